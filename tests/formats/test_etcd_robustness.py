@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 from pathlib import Path
-from typing import Any
 
 import pytest
 from hypothesis import given
 
+from tests.formats.etcd.robustness import Call, get, put, txn
 from tests.formats.fuzz import damaged, survives
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze
@@ -16,43 +16,12 @@ from tracekit.errors import TracekitError
 from tracekit.formats.etcd.robustness import FORMAT
 from tracekit.inputs.reading import read_trace
 
-Call = tuple[dict[str, Any], dict[str, Any]]
 LONG = "The quick brown fox jumps over the lazy dog"
 ITS_HASH = 0x048FFF90
 
 
-def txn(
-    step: dict[str, Any], revision: int, result: dict[str, Any], expects: int | None = None
-) -> Call:
-    conditions = None if expects is None else [{"Key": "x", "ExpectedRevision": expects}]
-    request = {"Conditions": conditions, "OperationsOnSuccess": [step], "OperationsOnFailure": None}
-    return {"Type": "txn", "Txn": request}, {
-        "Txn": {"Results": [result]},
-        "Revision": revision,
-        "Error": "",
-    }
-
-
-def put(value: str, revision: int, expects: int | None = None, lease: int = 0) -> Call:
-    step = {
-        "Type": "put-operation",
-        "Put": {"Key": "x", "Value": {"Value": value, "Hash": 0}, "LeaseID": lease},
-    }
-    return txn(step, revision, {}, expects)
-
-
 def delete(deleted: int, revision: int) -> Call:
     return txn({"Type": "delete-operation", "Delete": {"Key": "x"}}, revision, {"Deleted": deleted})
-
-
-def get(value: str | int | None, revision: int, **options: Any) -> Call:
-    pairs = value and [
-        {"Key": "x", "Value": {"Hash" if isinstance(value, int) else "Value": value}}
-    ]
-    return {"Type": "range", "Range": {"Start": "x", **options}}, {
-        "Range": {"KVs": pairs},
-        "Revision": revision,
-    }
 
 
 def operations(calls: list[Call], indent: int | None = None) -> list[str]:
@@ -102,7 +71,7 @@ AFTER_A_PUT = {
 
 @pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("case", AFTER_A_PUT)
-def test_requests(tmp_path: Path, case: str) -> None:
+def test_each_kind_of_request_gets_its_verdict(tmp_path: Path, case: str) -> None:
     calls, exit_code = AFTER_A_PUT[case]
     for k, text in enumerate(operations([put("a", 2), *calls], indent=2)):
         (tmp_path / f"client-{k}").mkdir()
@@ -124,12 +93,16 @@ RECORDS = operations([put("a", 2), delete(1, 3), put("b", 4, expects=0), get("b"
     ],
     ids=["dirt", "a deletion is not reported", "a write is cut off"],
 )
-def test_one_file(tmp_path: Path, lines: list[str], exit_code: int) -> None:
+def test_operations_in_one_file_get_their_verdict(
+    tmp_path: Path, lines: list[str], exit_code: int
+) -> None:
     (tmp_path / "all.json").write_text("\n".join(lines))
     assert analyze(tmp_path / "all.json").exit_code == exit_code
 
 
 @examples(100)
 @given(damaged("\n".join([*RECORDS, watch(2, 3), *operations([REVOKE, REFUSED], 2)]).encode()))
-def test_fuzzed(tmp_path_factory: pytest.TempPathFactory, data: bytes) -> None:
+def test_fuzzed_input_does_not_crash_the_reader(
+    tmp_path_factory: pytest.TempPathFactory, data: bytes
+) -> None:
     survives(FORMAT, tmp_path_factory.getbasetemp(), data)

@@ -12,8 +12,8 @@ import pytest
 from opentelemetry.proto.logs.v1.logs_pb2 import LogsData
 from opentelemetry.proto.metrics.v1.metrics_pb2 import MetricsData
 
+from tests.formats.otlp_request import REQUEST, SPANS
 from tests.formats.spans import events, jaeger, otlp, span, trace_of, zipkin_v2
-from tests.formats.test_span_sources import REQUEST, SPANS
 from tracekit import analyze
 from tracekit.formats.tracing import otlp_json, otlp_protobuf
 from tracekit.inputs.reading import read_trace
@@ -65,7 +65,7 @@ def test_jaeger_with_any_wrapper_and_with_times_from_zero(tmp_path: Path) -> Non
         assert events(read(tmp_path, document)) == expected
 
 
-def test_zero_is_no_start_among_dates(tmp_path: Path) -> None:
+def test_zero_is_not_a_start_time_among_dates(tmp_path: Path) -> None:
     document = jaeger(CALL)
     document["data"][0]["spans"][0]["startTime"] = 0
     (tmp_path / "spans").write_text(json.dumps(document))

@@ -14,10 +14,10 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tests.docs.test_mapping_page import EXAMPLES
+from tests.case_manifests import CASES
+from tests.docs.mapping_examples import EXAMPLES
 from tests.inputs.in_pieces import doubts, events, every_line, feed, metadata, random_cuts
 from tests.mappings.tables import HEADER, mapping
-from tests.test_cases import CASES
 from tracekit.cli.main import main
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.chunked import LogReader, jepsen, read_in_chunks
@@ -279,7 +279,7 @@ def test_a_doubt_withdraws_a_pass() -> None:
         "named clients",
     ],
 )
-def test_histories(lines: list[str]) -> None:
+def test_histories_read_the_same_however_they_are_cut(lines: list[str]) -> None:
     assert_same_however_cut(save("history.edn", lines))
 
 
@@ -450,7 +450,7 @@ def test_errors_name_the_line_in_the_log() -> None:
         (b'node-1  | {"process":"n1","kind":"internal"}\n' * 3, ErrorKind.NOT_IN_PIECES),
     ],
 )
-def test_what_cannot_be_read(contents: bytes, kind: ErrorKind) -> None:
+def test_unreadable_input_raises_the_expected_error(contents: bytes, kind: ErrorKind) -> None:
     Path("some.log").write_bytes(contents)
     with pytest.raises(TracekitError) as error:
         list(read_in_chunks(Path("some.log"), [], 40))

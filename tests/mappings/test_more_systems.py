@@ -6,9 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.mappings.test_systems import (
+from tests.mappings.system_logs import (
     DEMOTED,
     GETS,
+    GLOG,
+    JAVA,
     KLOG,
     OVERLAP,
     PATRONI,
@@ -25,8 +27,6 @@ from tests.mappings.test_systems import (
 )
 from tracekit.cli.main import main
 
-JAVA = "2024-03-04 TIME,000 INFO TEXT"
-GLOG = "I0304 TIME.000000 16 TEXT"
 WINS = {
     "sofa-jraft": (JAVA, "Node <g{group}/h{node}:7848> become leader of group, term={term}, conf=h1:7848, oldConf=."),
     "braft": (GLOG, "node.cpp:19] node g{group}:10.0.0.{node}:8100:0 term {term} become leader of group h:1:0"),
@@ -82,7 +82,7 @@ def test_a_former_leader_campaigns(tmp_path: Path) -> None:
     )
 
 
-def test_members_of_unknown_groups_are_no_rivals(tmp_path: Path) -> None:
+def test_members_of_unknown_groups_are_not_rivals(tmp_path: Path) -> None:
     one, two = (lines(GLOG, f"{node} log.go:34] {node} became leader at term 2") for node in (1, 2))
     assert outcome(tmp_path, one, two) == 3
     assert outcome(tmp_path, one, two.replace("term 2", "term 3")) == 0
@@ -151,7 +151,7 @@ def test_a_sentence_between_two_logs_shows_where_the_first_ends(tmp_path: Path) 
     assert outcome(tmp_path, f"{old}And then we get this:\n{new}") == 0
 
 
-def test_two_excerpts_of_one_member_are_no_pass_if_they_conflict(tmp_path: Path) -> None:
+def test_two_excerpts_of_one_member_do_not_pass_if_they_conflict(tmp_path: Path) -> None:
     paths = [tmp_path / "before.txt", tmp_path / "after.txt"]
     for path, said in zip(
         paths, ("1 a1 became leader at term 9", "9 a1 became leader at term 4"), strict=True

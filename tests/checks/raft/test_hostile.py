@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.checks.raft.test_oracle import results
+from tests.checks.raft.judging import results
 from tracekit.trace.builder import TraceBuilder
 
 NAMES = ("init", "restart", "crash", "become_leader", "become_candidate", "request_vote", "request_vote_response",
@@ -48,7 +48,7 @@ def event(draw: random.Random) -> dict[str, Any]:
 @pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(8))
-def test_any_events(seed: int) -> None:
+def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
     draw = random.Random(seed)
     for _ in range(40):
         builder = TraceBuilder()

@@ -6,7 +6,6 @@ from __future__ import annotations
 
 import random
 from collections import Counter
-from typing import Any
 
 import numpy as np
 import pytest
@@ -14,84 +13,13 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.checks.paxos.machine import trace_of
+from tests.checks.smr.runs import SMR, Row, copies, results
 from tests.oracle import smr as oracle
 from tests.strategies import examples
-from tracekit.execution import Execution, Options
 from tracekit.kernels import engine
-from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.trace import Trace
 
-Row = dict[str, Any]
-SMR = [name for name in checks() if name.startswith("smr.")]
 SEEDS = st.integers(0, 2**32)
-
-
-def results(trace: Trace) -> dict[str, CheckResult]:
-    execution = Execution(trace)
-    return {name: checks()[name].run(execution, Options()) for name in SMR}
-
-
-def copies(seed: int, mistakes: bool) -> list[Row]:
-    """Three copies apply one log, with restarts, checkpoints and states taken over; some go
-    wrong.
-    """
-    draw = random.Random(seed)
-    requests = [draw.choice(["r1", "r2", "r3", "r4", f"s{i}"]) for i in range(draw.randrange(1, 9))]
-    log = [
-        (f"do {request}", request) if draw.random() < 0.9 else ("no-op", None)
-        for request in requests
-    ]
-    states: dict[str, tuple[int, tuple[str, ...]]] = dict.fromkeys("abc", (0, ()))
-    rows: list[Row] = []
-
-    def tell(process: str, name: str, kind: str = "internal", **fields: Any) -> None:
-        index, done = states[process]
-        told = {"smr.index": index, "smr.state": " ".join(done), **fields}
-        rows.append(
-            {"process": process, "kind": kind, "name": f"smr.{name}"}
-            | {k: v for k, v in told.items() if v is not None}
-        )
-
-    for name in states:
-        tell(name, "init")
-    for _ in range(draw.randrange(25)):
-        process = draw.choice("abc")
-        wrong = mistakes and draw.random() < 0.2
-        index, done = states[process]
-        dice = draw.random()
-        if dice < 0.75 and index < len(log):
-            at = index if not wrong else draw.randrange(len(log))
-            command, request = log[at] if not wrong or draw.random() < 0.7 else ("do x", "x")
-            executed = request is not None and (
-                request not in done or (wrong and draw.random() < 0.5)
-            )
-            if executed:
-                done = (*done, str(request))
-            states[process] = (at + 1, done)
-            flag = None if request is None or (executed and draw.random() < 0.5) else executed
-            tell(
-                process,
-                "apply",
-                **{"smr.command": command, "smr.request": request, "smr.executed": flag},
-            )
-        elif dice < 0.85:
-            back = draw.choice([(0, ()), states[process]])
-            states[process] = back
-            hidden = (
-                {"smr.index": None, "smr.state": None}
-                if draw.random() < 0.3 and back[0] == 0
-                else {}
-            )
-            tell(process, "restart", "restart", **hidden)
-            if wrong:
-                states[process] = (draw.randrange(index + 1), back[1])
-        elif dice < 0.9:
-            other = states[draw.choice("abc")]
-            if other[0] >= index:
-                states[process] = other
-                tell(process, "install")
-    return rows
 
 
 def compare(rows: list[Row]) -> dict[str, CheckResult]:
@@ -105,17 +33,20 @@ def compare(rows: list[Row]) -> dict[str, CheckResult]:
 
 @examples(80)
 @given(SEEDS)
-def test_definitions_where_copies_go_wrong(seed: int) -> None:
+def test_checks_agree_with_the_oracle_on_faulty_replicas(seed: int) -> None:
     compare(copies(seed, mistakes=True))
 
 
 @examples(80)
 @given(SEEDS)
-def test_silent_where_they_do_not(seed: int) -> None:
+def test_correct_replicas_raise_no_alarm(seed: int) -> None:
     rows = copies(seed, mistakes=False)
     for name, result in compare(rows).items():
         if name == "smr.exactly-once" and not any("smr.request" in row for row in rows):
             continue  # whether requests are recorded at all cannot be told from no-ops
+        if name == "smr.state" and result.reasons == ("smr.state is not recorded",):
+            assert all(row.get("smr.state") is None for row in rows)
+            continue
         if not result.examined.get("applied commands", 1):
             assert result.reasons  # applied after a restart of unknown state, and never again
             continue
@@ -143,7 +74,7 @@ def nonsense(draw: st.DrawFn) -> list[Row]:
 
 @examples(80)
 @given(nonsense())
-def test_definitions_on_nonsense(rows: list[Row]) -> None:
+def test_checks_agree_with_the_oracle_on_arbitrary_events(rows: list[Row]) -> None:
     if any("smr.index" in row for row in rows):
         compare(rows)
 
@@ -169,7 +100,7 @@ def test_names_and_the_order_of_rows_do_not_matter(seed: int, draw: random.Rando
         )
 
 
-def test_compiled_kernels_say_the_same() -> None:
+def test_compiled_kernels_agree_with_python() -> None:
     traces = [trace_of(copies(seed, mistakes=True)) for seed in range(40)]
     interpreted = [results(trace) for trace in traces]
     with pytest.MonkeyPatch.context() as patch:
@@ -178,7 +109,7 @@ def test_compiled_kernels_say_the_same() -> None:
 
 
 @pytest.mark.slow
-def test_copies_break_every_rule() -> None:
+def test_the_generated_runs_break_every_rule() -> None:
     """The comparison means nothing for a property that the drawn histories never break."""
     broken: Counter[str] = Counter()
     for seed in range(100):

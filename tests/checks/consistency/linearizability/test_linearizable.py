@@ -19,41 +19,24 @@ from tests.checks.consistency.histories import (
     histories,
     trace_of,
 )
+from tests.checks.consistency.linearizability.judging import judge, relevant
 from tests.oracle.linearizability import Op, explains, linearizable
 from tests.strategies import examples
-from tracekit.analysis.whole import analyze
 from tracekit.checks.consistency.findings import Undecided
 from tracekit.checks.consistency.linearizability.search import exhaustive, refinement
 from tracekit.checks.consistency.linearizability.search.sweep import Precision, Sweep
 from tracekit.checks.consistency.linearizability.search.timeline import open_at_once
 from tracekit.checks.consistency.subhistories import without_unobserved
-from tracekit.execution import Budget, Options
+from tracekit.execution import Budget
 from tracekit.inputs.reading import read_trace
 from tracekit.kernels import engine
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.trace import Trace
 
 MANY = examples(250)
 
 
-def judge(trace: Trace, model: str | None = None, **options: Any) -> CheckResult:
-    result = analyze(
-        trace, check=["consistency.linearizable"], options=Options(model=model, **options)
-    )
-    [found] = [c for c in result.checks if c.check == "consistency.linearizable"]
-    return found
-
-
 def verdict_of(holds: bool) -> Verdict:
     return Verdict.HOLDS if holds else Verdict.VIOLATED
-
-
-def relevant(ops: list[Op]) -> bool:
-    """Whether the check can decide: without an invocation it does not apply, without any value it
-    knows nothing, and where nobody was answered it judges nothing.
-    """
-    answered = any(op.outcome != "info" and op.end is not None for op in ops)
-    return answered and any(op.start is not None for op in ops) and "value" in trace_of(ops)
 
 
 def compare(ops: list[Op], model: str, **oracle: Any) -> None:
@@ -81,19 +64,19 @@ def certified(ops: list[Op], found: CheckResult, **oracle: Any) -> None:
 
 @MANY
 @given(histories(unique=True, most=7))
-def test_registers_of_unique_values(ops: list[Op]) -> None:
+def test_registers_with_unique_values_agree_with_the_oracle(ops: list[Op]) -> None:
     compare(ops, "register")
 
 
 @MANY
 @given(histories(most=7))
-def test_registers_of_repeated_values(ops: list[Op]) -> None:
+def test_registers_with_repeated_values_agree_with_the_oracle(ops: list[Op]) -> None:
     compare(ops, "register")
 
 
 @MANY
 @given(histories(("read", "write", "cas", "cas"), values=(1, 2)))
-def test_compare_and_set(ops: list[Op]) -> None:
+def test_compare_and_set_agrees_with_the_oracle(ops: list[Op]) -> None:
     compare(ops, "cas-register")
 
 
@@ -113,7 +96,7 @@ def test_a_read_of_nil_may_constrain_nothing(ops: list[Op]) -> None:
 @given(
     histories(("read", "write", "cas", "append", "append"), values=("", "a", "ab", "b"), lost=False)
 )
-def test_key_value_with_append(ops: list[Op]) -> None:
+def test_key_value_stores_with_append_agree_with_the_oracle(ops: list[Op]) -> None:
     compare(ops, "kv", kv=True)
 
 
@@ -125,7 +108,7 @@ def test_an_absent_key_reads_as_null_or_as_empty(ops: list[Op]) -> None:
 
 @examples(100)
 @given(histories(("read", "write", "cas", "append"), values=("a", "ab", "b"), most=7))
-def test_the_compiled_search_says_the_same(ops: list[Op]) -> None:
+def test_the_compiled_search_agrees_with_python(ops: list[Op]) -> None:
     subhistories = without_unobserved(cells_of_ops(ops, "kv"))
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(engine, "COMPILE_FROM", 1 << 60)
@@ -157,7 +140,7 @@ def test_configurations_are_bounded_by_what_is_open_at_once(ops: list[Op]) -> No
     histories(("read", "write", "cas", "cas"), values=(1, 2), most=8, lost=False),
     st.sampled_from((1, 2, 9)),
 )
-def test_the_likely_configurations_first_changes_no_verdict(ops: list[Op], every: int) -> None:
+def test_trying_likely_configurations_first_changes_no_verdict(ops: list[Op], every: int) -> None:
     """Also where nearly all are left out at first: what then fails is not believed."""
     subhistories = cells_of_ops(ops, "cas-register")
     if not len(subhistories.key):

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from tests.checks.consistency.histories import by_definition, empty, text
-from tests.checks.consistency.linearizability.test_skew import register
+from tests.checks.consistency.linearizability.transitions import register
 from tests.oracle.linearizability import Op, explains_object, linearizable_object, precedes
 from tests.selection import Search
 from tracekit.checks.consistency.linearizability.check import linearizable as check
@@ -143,7 +143,7 @@ def test_a_hint_changes_no_verdict_and_its_certificates_are_orders(search: Searc
         assert min(seen.values()) > 100 and used > 200 and against > 50
 
 
-def test_asserted_it_is_part_of_the_definition(search: Search) -> None:
+def test_asserted_revisions_are_part_of_the_definition(search: Search) -> None:
     rng = random.Random(4)
     seen = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0, Verdict.UNKNOWN: 0}
     left = 0

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from tests.checks.consistency.histories import ANSWERED, by_definition, empty, text
+from tests.checks.consistency.linearizability.transitions import register
 from tests.oracle.linearizability import Op, linearizable_object
 from tests.oracle.objects import OBJECTS
 from tests.selection import Search
@@ -29,15 +30,6 @@ class Call(Op):
 
     client: int = 0
     turn: int = 0
-
-
-def register(state: Any, f: str, argument: Any, answers: list[Any] | None) -> list[Any]:
-    if f == "read":
-        return [state] if answers is None or answers[0] == state else []
-    if f == "cas":
-        old, new = argument
-        return [new] if state == old else []
-    return [argument]
 
 
 def precedes(skew: int) -> Any:
@@ -189,7 +181,7 @@ def test_program_order_is_exact_however_large_the_skew() -> None:
     assert other.verdict is Verdict.HOLDS
 
 
-def test_the_smallest_skew_that_excuses_is_told() -> None:
+def test_the_smallest_skew_that_excuses_is_reported() -> None:
     calls = [
         Call("write", 1, None, "ok", 0, 10, 0, 0),
         Call("write", 2, None, "ok", 20, 30, 0, 1),
@@ -214,7 +206,7 @@ def test_the_smallest_skew_that_excuses_is_told() -> None:
     )
 
 
-def test_what_no_skew_excuses_is_not_said_to_be_excused_by_one() -> None:
+def test_a_violation_that_no_skew_explains_says_so() -> None:
     """The witness spans two clients; but the reader's own calls, whose order no clock touches, are
     wrong as well.
     """
