@@ -35,60 +35,85 @@ class Choices:
 
 
 def judge_proposals(
-    proposals: PaxosSteps, votes: PaxosSteps, group: Acceptors, absent: int
+    proposals: PaxosSteps, votes: PaxosSteps, acceptors: Acceptors, absent: int
 ) -> Choices:
     """Judges proposals that are distinct in instance, ballot and value.
 
     O(proposals x acceptors), plus sorting.
 
-    votes: the acceptances of the group's members, distinct in instance, ballot, process and value.
+    votes: the acceptances of the named acceptors, distinct in instance, ballot, process and value.
     absent: how many acceptors have no recorded events.
     """
-    ballots = votes.per("instance", "ballot")
-    votes = ballots.facts
-    lower = ballots.facts[ballots.bounds[:-1]]
-    # Each acceptor's last vote up to each ballot.
-    last = np.full((len(ballots) + 1, len(group.members)), -1)
-    last[ballots.of, np.searchsorted(group.members, votes.process)] = np.arange(len(votes))
-    last[:-1] = np.maximum.accumulate(last[:-1], axis=0)
-    alike = votes.per("instance", "ballot", "process")
-    first = np.append(alike.bounds[alike.of], -1)
-    values = np.append(votes.value, -1)
-
-    def last_votes(rows: Int64, cases: PaxosSteps) -> tuple[Int64, Int64, Int64]:
-        """Each acceptor's last vote in each case's instance up to the ballot in `rows`, with its
-        ballot and value.
-
-        An acceptor that accepted several values under one ballot is bound by one that differs from
-        the case's.
-        """
-        vote = np.where(
-            last[rows] >= np.searchsorted(votes.instance, cases.instance)[:, None], last[rows], -1
-        )
-        vote = np.where(values[vote] == cases.value[:, None], first[vote], vote)
-        return vote, np.append(votes.ballot, -1)[vote], values[vote]
-
-    since = _known_since(proposals, lower)
-    closed = (last_votes(np.arange(len(lower)), lower)[1] >= since[:-1, None]).sum(
-        axis=1
-    ) >= group.blocking
-    keys = (lower + proposals).codes("instance", "ballot")
-    below = np.searchsorted(keys[: len(lower)], keys[len(lower) :]) - 1
+    history = _VotingHistory(votes, acceptors)
+    ballots = history.ballots
     value = proposals.value[:, None]
 
-    vote, ballot, other = last_votes(below, proposals)
-    highest = np.where(other == value, ballot, -1).max(axis=1, initial=-1)[:, None]
-    bound = (vote >= 0) & (other != value) & (ballot >= highest)
-    allowed = bound.sum(axis=1) + absent < group.blocking
+    # A ballot is closed if every quorum has a vote in the run of known ballots that leads up to it.
+    known_since = _known_since(proposals, ballots)
+    all_ballots = np.arange(len(ballots))
+    _, voted_in, _ = history.last_votes(all_ballots, ballots)
+    is_closed = (voted_in >= known_since[:-1, None]).sum(axis=1) >= acceptors.blocking
 
-    whole = np.append(np.maximum.accumulate(np.where(closed, np.arange(len(lower)), -1)), -1)[below]
-    vote, ballot, other = last_votes(whole, proposals)
-    again = np.maximum(since[whole], _before_with_same_value(proposals))[:, None]
-    bound = (other >= 0) & (other != value) & (ballot >= again)
-    broken = bound.sum(axis=1) >= group.blocking
-    return Choices(
-        np.where(broken, NO, np.where(allowed, YES, MAYBE)), votes, np.where(bound, vote, -1)
-    )
+    # A proposal is allowed if some quorum has no other value above its last vote for this one.
+    keys = (ballots + proposals).codes("instance", "ballot")
+    next_lower = np.searchsorted(keys[: len(ballots)], keys[len(ballots) :]) - 1
+    vote, voted_in, voted_for = history.last_votes(next_lower, proposals)
+    last_for_value = np.where(voted_for == value, voted_in, -1).max(axis=1, initial=-1)
+    may_object = (vote >= 0) & (voted_for != value) & (voted_in >= last_for_value[:, None])
+    allowed = may_object.sum(axis=1) + absent < acceptors.blocking
+
+    # It is forbidden if every quorum has another value above all ballots that may carry this one.
+    last_closed = np.maximum.accumulate(np.where(is_closed, all_ballots, -1))
+    closed_below = np.append(last_closed, -1)[next_lower]
+    vote, voted_in, voted_for = history.last_votes(closed_below, proposals)
+    binding_from = np.maximum(known_since[closed_below], _before_with_same_value(proposals))
+    objects = (voted_for >= 0) & (voted_for != value) & (voted_in >= binding_from[:, None])
+    forbidden = objects.sum(axis=1) >= acceptors.blocking
+
+    answers = np.where(allowed, YES, MAYBE)
+    answers[forbidden] = NO
+    return Choices(answers, history.votes, np.where(objects, vote, -1))
+
+
+class _VotingHistory:
+    """What each acceptor had accepted up to each ballot.
+
+    Attributes
+    ----------
+    votes: the acceptances, sorted by instance and ballot.
+    ballots: the first of the votes in each ballot.
+    """
+
+    def __init__(self, votes: PaxosSteps, acceptors: Acceptors) -> None:
+        by_ballot = votes.per("instance", "ballot")
+        votes = by_ballot.facts
+        self.votes = votes
+        self.ballots = votes[by_ballot.bounds[:-1]]
+
+        # Each array has an extra entry at its end, so that row -1 gives -1.
+        last_vote = np.full((len(by_ballot) + 1, len(acceptors.members)), -1)
+        acceptor = np.searchsorted(acceptors.members, votes.process)
+        last_vote[by_ballot.of, acceptor] = np.arange(len(votes))
+        last_vote[:-1] = np.maximum.accumulate(last_vote[:-1], axis=0)
+        self._last_vote = last_vote
+        by_acceptor = votes.per("instance", "ballot", "process")
+        self._first_in_ballot = np.append(by_acceptor.bounds[by_acceptor.of], -1)
+        self._ballot = np.append(votes.ballot, -1)
+        self._value = np.append(votes.value, -1)
+
+    def last_votes(self, up_to: Int64, cases: PaxosSteps) -> tuple[Int64, Int64, Int64]:
+        """Each acceptor's last vote in each case's instance, up to a row of `ballots`.
+
+        Returns its row in `votes`, its ballot and its value, each with shape (cases, acceptors).
+        """
+        vote = self._last_vote[up_to]
+        instance_start = np.searchsorted(self.votes.instance, cases.instance)
+        vote = np.where(vote >= instance_start[:, None], vote, -1)
+        # An acceptor that accepted several values under one ballot is bound by one that differs
+        # from the case's.
+        agrees = self._value[vote] == cases.value[:, None]
+        vote = np.where(agrees, self._first_in_ballot[vote], vote)
+        return vote, self._ballot[vote], self._value[vote]
 
 
 def _known_since(proposals: PaxosSteps, ballots: PaxosSteps) -> Int64:
@@ -96,13 +121,13 @@ def _known_since(proposals: PaxosSteps, ballots: PaxosSteps) -> Int64:
     known.
     """
     known = proposals.first("instance", "ballot")
-    new = np.append(True, (np.diff(known.instance) != 0) | (np.diff(known.ballot) != 1))[
-        : len(known)
-    ]
-    start = known.ballot[np.maximum.accumulate(np.where(new, np.arange(len(known)), 0))]
+    follows_gap = (np.diff(known.instance) != 0) | (np.diff(known.ballot) != 1)
+    starts_run = np.append(True, follows_gap)[: len(known)]
+    run_start = np.maximum.accumulate(np.where(starts_run, np.arange(len(known)), 0))
+
     since = np.full(len(ballots) + 1, np.iinfo(np.int64).max)
-    which, of = ballots.join(known, "instance", "ballot")
-    since[which] = start[of]
+    ballot, proposal = ballots.join(known, "instance", "ballot")
+    since[ballot] = known.ballot[run_start[proposal]]
     return since
 
 

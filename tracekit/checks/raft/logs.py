@@ -484,39 +484,48 @@ class Logs:
     def committed(self) -> Committed:
         """See `Committed`."""
         raft = self.raft
+        log, floor, replaced = self._logs_at_commit()
+
+        # Keep the events at which the committed part of the log changes.
+        committed_to = np.minimum(raft.commit, self.index_of(log))
+        committed_before = raft.before(committed_to)
+        log_changed = log != raft.before(log)
+        in_recorded_log = (committed_to >= floor) & (committed_to > 0)
+        at = np.flatnonzero(in_recorded_log & ((committed_to != committed_before) | log_changed))
+        entry = np.empty(len(at), np.int64)
+        self.loops.entries_at(self.nodes, log[at], floor[at], committed_to[at], entry)
+
+        # An entry that replaces a committed one is newly committed too.
+        kept_to = np.where(log_changed & (replaced > 0), replaced - 1, committed_before)
+        since = np.maximum(np.minimum(committed_before, kept_to) + 1, floor)
+        commits = Committed(at, raft.sections.of(at), entry, floor[at], since[at], self.reached[at])
+        return commits[entry > 0]
+
+    def _logs_at_commit(self) -> tuple[Int64, Int64, Int64]:
+        """By position, the log that the commit index refers to.
+
+        Returns its `log`, its `floor`, and `Changes.replaced` of the change that led to it.
+        """
+        raft = self.raft
         log = self.log
         floor = self.floor
-        replaced = np.zeros(len(self.log), self.raft.narrow)
+        replaced = np.zeros(len(log), raft.narrow)
         replaced[self.changes.at] = self.changes.replaced
+
         # What is committed may be the snapshot, not the entries that it replaced.
         if self._unrecorded_installs.any():
             restated = ~self.stale | (raft.numbers("raft.log_from") >= 1)
-            log = np.where(
-                raft.carry_forward(
-                    (~restated).astype(np.int64), self._unrecorded_installs | restated
-                )
-                > 0,
-                -1,
-                log,
-            )
+            switches = self._unrecorded_installs | restated
+            after_install = raft.carry_forward((~restated).astype(np.int64), switches) > 0
+            log = np.where(after_install, -1, log)
+
         if self.lag:
-            following = np.append(self.changes.at, -1)[np.cumsum(self.changed)]
-            log = np.where(
-                (following >= 0) & (raft.process[following] == raft.process), log[following], -1
-            )
-            floor = floor[following]
-            replaced = replaced[following]
-        reach = np.minimum(raft.commit, self.index_of(log))
-        before = raft.before(reach)
-        other_log = log != raft.before(log)
-        at = np.flatnonzero((reach >= floor) & (reach > 0) & ((reach != before) | other_log))
-        entry = np.empty(len(at), np.int64)
-        self.loops.entries_at(self.nodes, log[at], floor[at], reach[at], entry)
-        cut = np.where(other_log & (replaced > 0), replaced - 1, before)
-        since = np.maximum(np.minimum(before, cut) + 1, floor)
-        return Committed(at, raft.sections.of(at), entry, floor[at], since[at], self.reached[at])[
-            entry > 0
-        ]
+            next_change = np.append(self.changes.at, -1)[np.cumsum(self.changed)]
+            has_next = (next_change >= 0) & (raft.process[next_change] == raft.process)
+            log = np.where(has_next, log[next_change], -1)
+            floor = floor[next_change]
+            replaced = replaced[next_change]
+        return log, floor, replaced
 
     @cached_property
     def committed_entries(self) -> Applied:

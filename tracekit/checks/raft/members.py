@@ -131,24 +131,25 @@ class Members:
         elif self.assumed:
             self.used = np.repeat(self._code_all_servers(), np.diff(raft.sections.bounds))
         else:
-            at, lists = raft.groups("raft.voters", "raft.voters_outgoing")
-            codes = np.array(
-                [*(self._code(Configuration(voters, outgoing)) for voters, outgoing in lists), -1]
-            )[at]
-            # Where a log changed without a record, the voters may have changed too.
-            lost = (
-                isin(np.arange(len(codes)), self.logs.changes.at[self.logs.changes.agrees < 0])
-                | self.logs.stale
-            )
-            used = raft.carry_forward(
-                codes, (codes >= 0) | (lost & bool(raft.distinct("raft.entry_configurations")))
-            )
-            silent = ~raft.shows_in_run(lambda view: view.present("raft.voters_outgoing"))[
-                raft.process
-            ]
-            self.used = in_runs(
-                np.where((used == 0) | (silent & self._joint), -1, used).astype(raft.narrow)
-            )
+            self.used = in_runs(self._recorded_configurations())
+
+    def _recorded_configurations(self) -> Int64:
+        """By position, the configuration that the process last recorded; -1 if it is unknown."""
+        raft = self.raft
+        changes = self.logs.changes
+        list_at, lists = raft.groups("raft.voters", "raft.voters_outgoing")
+        codes = [self._code(Configuration(voters, outgoing)) for voters, outgoing in lists]
+        stated = np.array([*codes, -1])[list_at]
+
+        # Where a log changed without a record, the voters may have changed too.
+        log_unknown = isin(np.arange(len(stated)), changes.at[changes.agrees < 0]) | self.logs.stale
+        voters_change = bool(raft.distinct("raft.entry_configurations"))
+        used = raft.carry_forward(stated, (stated >= 0) | (log_unknown & voters_change))
+
+        # A process that never records outgoing voters may be in a joint configuration.
+        records_outgoing = raft.shows_in_run(lambda view: view.present("raft.voters_outgoing"))
+        may_be_joint = ~records_outgoing[raft.process] & self._joint
+        return np.where((used == 0) | may_be_joint, -1, used).astype(raft.narrow)
 
     def _code(self, configuration: Configuration) -> int:
         """The code of a configuration, which is added to `known` if new; 0 if it has no voters."""
@@ -173,20 +174,19 @@ class Members:
 
     def _why_unknown(self) -> Statement | None:
         raft = self.raft
-        logged = self.raft.distinct("raft.entry_configurations")
+        voters_change = raft.distinct("raft.entry_configurations")
         if not is_recorded(raft.execution, "raft.voters"):
-            if logged:
+            if voters_change:
                 return Statement(
                     Why.FIELD_MISSING,
                     "raft.voters is not recorded, and the logs contain membership changes "
                     "(raft.entry_configurations)",
                 )
-            return (
-                Statement(Why.FIELD_MISSING, "raft.voters is not recorded, and there are learners")
-                if raft.has_learners
-                else None
-            )
-        if self._joint and not is_recorded(raft.execution, "raft.voters_outgoing"):
+            if raft.has_learners:
+                return Statement(
+                    Why.FIELD_MISSING, "raft.voters is not recorded, and there are learners"
+                )
+        elif self._joint and not is_recorded(raft.execution, "raft.voters_outgoing"):
             return Statement(
                 Why.FIELD_MISSING,
                 "raft.voters_outgoing is not recorded, and there is joint consensus "

@@ -2,19 +2,28 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Sequence
 
 import numpy as np
 
+from tracekit.base.arrays import Bool
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.raft.rules.common import (
     COMMIT,
     raft_rule,
 )
-from tracekit.checks.raft.snapshots import committed_before, last_entries, progress_beyond
+from tracekit.checks.raft.snapshots import (
+    LastEntry,
+    Progress,
+    Snapshots,
+    committed_before,
+    last_entries,
+    progress_beyond,
+)
 from tracekit.checks.raft.state import occurs
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.answers import NO
+from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.rule import Finding, every
 from tracekit.results import Violation
 
@@ -34,84 +43,104 @@ def snapshot_safety(raft: Raft) -> Finding:
     """7: a snapshot replaces committed entries; Figure 13, receiver rules 6 to 8."""
     snapshots = raft.snapshots
     claims = last_entries(raft.logs, snapshots)
-    covered = committed_before(raft.logs, snapshots)
+    committed = committed_before(raft.logs, snapshots)
     progress = progress_beyond(raft, snapshots)
 
-    def disputed(facts: Any, column: str) -> Any:
-        """Which snapshots disagree in this column with another fact about the same index."""
-        alike = facts.per("group", "index")
-        conflicting = alike.where(alike.differ(column)).facts
-        return snapshots.among(conflicting, "group", "index") & (snapshots.columns[column] >= 0)
-
-    kinds = {
-        "snapshot-goes-back": (progress.at >= 0) & ~raft.may_have_restarted(snapshots.at),
-        "snapshot-of-uncommitted": covered == NO,
-        "snapshot-contradicts-log": disputed(claims, "term"),
-        "snapshots-differ": disputed(snapshots, "state"),
-    }
+    goes_back = (progress.at >= 0) & ~raft.may_have_restarted(snapshots.at)
+    contradicts_log = _disputed(snapshots, claims, "term")
+    states_differ = _disputed(snapshots, snapshots, "state")
+    answers = np.where(goes_back | contradicts_log | states_differ, NO, committed)
 
     def describe(case: int) -> Violation:
-        anomaly = next(name for name, which in kinds.items() if which[case])
-        position = int(snapshots.at[case])
-        index = snapshots.index[case]
-        term = snapshots.term[case]
-        taken = snapshots.taken[case]
-        name = raft.name(position)
-        what = f"a snapshot up to entry {index}" + (f" of term {term}" if term >= 0 else "")
-        at = -1
-        shows = ""
-        why = f"but no process that it had heard from knew entry {index} to be committed"
-        if anomaly == "snapshot-goes-back":
-            at = int(progress.at[case])
-            reached = progress.reached[case]
-            shows = (
-                f"applies entry {reached}"
-                if progress.applied[case]
-                else f"commits up to {raft.commit[at]}"
-            )
-            why = (
-                f"although it had already {'applied' if progress.applied[case] else 'committed'} "
-                f"entry {reached}"
-            )
-        elif anomaly == "snapshot-of-uncommitted" and taken:
-            why = (
-                f"but knew only entries up to {max(int(raft.known_commit[position]), 0)} to be "
-                "committed"
-            )
-        elif anomaly == "snapshot-contradicts-log":
-            other = np.flatnonzero(
-                (claims.index == index) & (claims.term >= 0) & (claims.term != term)
-            )[0]
-            at = int(claims.at[other])
-            shows = f"has entry {index} of term {claims.term[other]}"
-            why = f"but {raft.name(at)} {shows}"
-        elif anomaly == "snapshots-differ":
-            other = np.flatnonzero(
-                (snapshots.index == index)
-                & (snapshots.state >= 0)
-                & (snapshots.state != snapshots.state[case])
-            )[0]
-            at = int(snapshots.at[other])
-            shows = f"has a different state after entry {index}"
-            why = f"but {raft.name(at)} {shows}"
-        return raft.violation(
-            anomaly,
-            f"{name} {'took' if taken else 'installed'} {what}, {why}.",
-            [*[(at, shows)] * (at >= 0), (position, f"{'takes' if taken else 'installs'} {what}")],
-            facts={"process": name, "index": index, "term": term},
-            rivals=[at] if anomaly in ("snapshots-differ", "snapshot-contradicts-log") else (),
-        )
+        snapshot = snapshots[[case]]
+        if goes_back[case]:
+            return _describe_step_back(raft, snapshot, progress[[case]])
+        if committed[case] == NO:
+            return _describe_uncommitted(raft, snapshot)
+        if contradicts_log[case]:
+            return _describe_other_term(raft, snapshot, claims)
+        return _describe_other_state(raft, snapshot)
 
-    answers = np.where(np.logical_or.reduce(list(kinds.values())), NO, covered)
-    return every(
-        snapshots,
-        answers,
-        describe,
-        Statement(
-            Why.EVENTS_MISSING, "it is not recorded whether its entries were already committed"
-        ),
-        certain=disputed(claims[claims.stated], "term") | kinds["snapshots-differ"],
-        rests_on=raft.logs.past.rests_on
-        if raft.sections.any(snapshots.at[~snapshots.taken])
-        else (),
+    why = Statement(
+        Why.EVENTS_MISSING, "it is not recorded whether its entries were already committed"
+    )
+    certain = _disputed(snapshots, claims[claims.stated], "term") | states_differ
+    any_installed = raft.sections.any(snapshots.at[~snapshots.taken])
+    rests_on = raft.logs.past.rests_on if any_installed else ()
+    return every(snapshots, answers, describe, why, certain=certain, rests_on=rests_on)
+
+
+def _disputed(snapshots: Snapshots, facts: Facts, column: str) -> Bool:
+    """Which snapshots end at an index about which these facts disagree in this column."""
+    by_index = facts.per("group", "index")
+    conflicting = by_index.where(by_index.differ(column)).facts
+    is_stated: Bool = snapshots.columns[column] >= 0
+    return snapshots.among(conflicting, "group", "index") & is_stated
+
+
+def _describe_step_back(raft: Raft, snapshot: Snapshots, progress: Progress) -> Violation:
+    at = int(progress.at[0])
+    reached = progress.reached[0]
+    if progress.applied[0]:
+        label = f"applies entry {reached}"
+        objection = f"although it had already applied entry {reached}"
+    else:
+        label = f"commits up to {raft.commit[at]}"
+        objection = f"although it had already committed entry {reached}"
+    return _violation(raft, "snapshot-goes-back", snapshot, objection, [(at, label)])
+
+
+def _describe_uncommitted(raft: Raft, snapshot: Snapshots) -> Violation:
+    if snapshot.taken[0]:
+        commit = max(int(raft.known_commit[snapshot.at[0]]), 0)
+        objection = f"but knew only entries up to {commit} to be committed"
+    else:
+        index = snapshot.index[0]
+        objection = f"but no process that it had heard from knew entry {index} to be committed"
+    return _violation(raft, "snapshot-of-uncommitted", snapshot, objection)
+
+
+def _describe_other_term(raft: Raft, snapshot: Snapshots, claims: LastEntry) -> Violation:
+    index = snapshot.index[0]
+    has_other_term = (claims.term >= 0) & (claims.term != snapshot.term[0])
+    rivals = claims[(claims.index == index) & has_other_term]
+    at = int(rivals.at[0])
+    label = f"has entry {index} of term {rivals.term[0]}"
+    objection = f"but {raft.name(at)} {label}"
+    return _violation(raft, "snapshot-contradicts-log", snapshot, objection, [(at, label)], [at])
+
+
+def _describe_other_state(raft: Raft, snapshot: Snapshots) -> Violation:
+    snapshots = raft.snapshots
+    index = snapshot.index[0]
+    has_other_state = (snapshots.state >= 0) & (snapshots.state != snapshot.state[0])
+    at = int(snapshots.at[(snapshots.index == index) & has_other_state][0])
+    label = f"has a different state after entry {index}"
+    objection = f"but {raft.name(at)} {label}"
+    return _violation(raft, "snapshots-differ", snapshot, objection, [(at, label)], [at])
+
+
+def _violation(
+    raft: Raft,
+    anomaly: str,
+    snapshot: Snapshots,
+    objection: str,
+    evidence: Sequence[tuple[int, str]] = (),
+    rivals: Sequence[int] = (),
+) -> Violation:
+    """Says who took or installed a snapshot, and ends the sentence with `objection`."""
+    at = int(snapshot.at[0])
+    index = snapshot.index[0]
+    term = snapshot.term[0]
+    server = raft.name(at)
+    did, does = ("took", "takes") if snapshot.taken[0] else ("installed", "installs")
+    what = f"a snapshot up to entry {index}"
+    if term >= 0:
+        what += f" of term {term}"
+    return raft.violation(
+        anomaly,
+        f"{server} {did} {what}, {objection}.",
+        [*evidence, (at, f"{does} {what}")],
+        facts={"process": server, "index": index, "term": term},
+        rivals=rivals,
     )

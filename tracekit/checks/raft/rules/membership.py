@@ -8,7 +8,7 @@ import numpy as np
 
 from tracekit.base.arrays import union
 from tracekit.base.statements import Statement, Why
-from tracekit.checks.raft.members import Configuration
+from tracekit.checks.raft.members import Configuration, ConfigurationEntries
 from tracekit.checks.raft.rules.common import (
     COMMIT,
     ENTRIES,
@@ -65,77 +65,86 @@ def configuration_change(raft: Raft) -> Finding:
     """
     voters = raft.voters
     logs = raft.logs
-    changes = raft.voters.appended
-    node = voters.before(changes.entry)
+    changes = voters.appended
+    previous_entry = voters.before(changes.entry)
+    old = voters.of(previous_entry, raft.process[changes.at])
     commit = raft.known_commit[changes.at]
-    old = voters.of(node, raft.process[changes.at])
-    last = logs.index_of(node)
-    silent = ~raft.records_commits[changes.at] | (commit < 0)
-    alone = unless(silent & (last != 0), answer((last == 0) | (last <= commit), last >= 0))
-    own = equal(logs.term_of(logs.entries(changes.at, commit)), raft.term[changes.at])
-    # whether an entry of its own term is committed
-    own = unless(silent, np.where(commit > 0, own, NO))
-    pairs = zip(old, changes.new, strict=True)
-    step = np.array(
-        [
-            _classify_change(voters.known[a], voters.known[b]) if a > 0 else Change.UNKNOWN
-            for a, b in pairs
-        ],
-        np.int8,
-    )
-    overlap = answer(step != Change.APART, (step != Change.UNKNOWN) & logs.sure[changes.at])
+    commit_unknown = ~raft.records_commits[changes.at] | (commit < 0)
+
+    # The previous change, if there is one, must be committed.
+    previous_index = logs.index_of(previous_entry)
+    is_first = previous_index == 0
+    previous_committed = answer(is_first | (previous_index <= commit), known=previous_index >= 0)
+    previous_committed = unless(commit_unknown & ~is_first, previous_committed)
+
+    # Every old majority must overlap every new one.
+    step = np.full(len(changes), Change.UNKNOWN, np.int8)
+    for case in np.flatnonzero(old > 0):
+        step[case] = _classify_change(voters.known[old[case]], voters.known[changes.new[case]])
+    step_known = (step != Change.UNKNOWN) & logs.sure[changes.at]
+    majorities_overlap = answer(step != Change.APART, known=step_known)
+
+    # Before it changes a single voter, the leader must have committed an entry of its own term. A
+    # change that takes effect only when applied is itself such an entry, committed by the old
+    # voters.
+    committed_term = logs.term_of(logs.entries(changes.at, commit))
+    own_term_committed = np.where(commit > 0, equal(committed_term, raft.term[changes.at]), NO)
+    own_term_committed = unless(commit_unknown, own_term_committed)
+    needs_own_term = (step == Change.SINGLE) & (not voters.late)
+    leader_ready = np.where(needs_own_term, own_term_committed, YES)
 
     def describe(case: int) -> Violation:
-        at = int(changes.at[case])
-        index = changes.index[case]
-        before = voters.text(old[case])
-        name = raft.name(at)
-        term = raft.term[at]
-        new = voters.text(changes.new[case])
-        anomaly, why = list(UNSAFE_CHANGES.items())[(alone[case], overlap[case], NO).index(NO)]
-        return raft.violation(
-            anomaly,
-            f"{name}, leader of term {term}, changed the voters from {before} to {new} (entry "
-            f"{index}) " + why.format(last[case]),
-            [
-                *((p, f"leads term {term}") for p in raft.took_lead(at) if p != at),
-                (
-                    at,
-                    (
-                        f"appends entry {index}, configuration {new}; commit index "
-                        f"{max(int(raft.commit[at]), 0)}"
-                    ),
-                ),
-            ],
-            facts={"leader": name, "term": term, "index": index, "before": before},
-        )
+        if previous_committed[case] == NO:
+            anomaly = "change-before-last-committed"
+        elif majorities_overlap[case] == NO:
+            anomaly = "configurations-apart"
+        else:
+            anomaly = "change-before-own-term-committed"
+        return _describe_change(raft, anomaly, changes[[case]], old[case], previous_index[case])
 
-    # A change that takes effect only when applied is itself an entry of the term, committed by the
-    # old voters.
-    answers = np.minimum.reduce(
-        [alone, overlap, np.where((step == Change.SINGLE) & (not voters.late), own, YES)]
+    answers = np.minimum.reduce([previous_committed, majorities_overlap, leader_ready])
+    why = Statement(
+        Why.EVENTS_MISSING, "the previous configuration or the commit index is not recorded"
     )
-    return every(
-        changes,
-        answers,
-        describe,
-        Statement(
-            Why.EVENTS_MISSING, "the previous configuration or the commit index is not recorded"
-        ),
+    return every(changes, answers, describe, why)
+
+
+def _describe_change(
+    raft: Raft, anomaly: str, change: ConfigurationEntries, old: int, previous_index: int
+) -> Violation:
+    at = int(change.at[0])
+    index = change.index[0]
+    leader = raft.name(at)
+    term = raft.term[at]
+    commit = max(int(raft.commit[at]), 0)
+    old_voters = raft.voters.text(old)
+    new_voters = raft.voters.text(change.new[0])
+
+    events = [(event, f"leads term {term}") for event in raft.took_lead(at) if event != at]
+    label = f"appends entry {index}, configuration {new_voters}; commit index {commit}"
+    why_unsafe = UNSAFE_CHANGES[anomaly].format(previous_index)
+    return raft.violation(
+        anomaly,
+        f"{leader}, leader of term {term}, changed the voters from {old_voters} to {new_voters} "
+        f"(entry {index}) {why_unsafe}",
+        [*events, (at, label)],
+        facts={"leader": leader, "term": term, "index": index, "before": old_voters},
     )
 
 
 def _classify_change(old: Configuration, new: Configuration) -> Change:
     """Classifies the step from one configuration to the next."""
     if new.outgoing:
-        return (
-            Change.JOINT
-            if new == old or (not old.outgoing and new.outgoing == old.voters)
-            else Change.APART
-        )
+        enters_joint = not old.outgoing and new.outgoing == old.voters
+        return Change.JOINT if enters_joint or new == old else Change.APART
     if old.outgoing:
-        return Change.JOINT if new.voters == old.voters else Change.APART
-    return (Change.NONE, Change.SINGLE, Change.APART)[min(len({*old.voters} ^ {*new.voters}), 2)]
+        leaves_joint = new.voters == old.voters
+        return Change.JOINT if leaves_joint else Change.APART
+
+    added_or_removed = set(old.voters) ^ set(new.voters)
+    if not added_or_removed:
+        return Change.NONE
+    return Change.SINGLE if len(added_or_removed) == 1 else Change.APART
 
 
 @raft_rule(
@@ -151,61 +160,68 @@ def configuration_in_use(raft: Raft) -> Finding:
     is committed.
     """
     voters = raft.voters
-    late = raft.voters.late
-    if voters.reason or not voters.are_logged:
-        return Finding(0, reasons=(voters.reason,) if voters.reason else ())
-    won = raft.leaders.at[raft.leaders.won]
-    decisions = Facts(union(won, raft.logs.commits.at))
-    answers = (voters.in_use_late if late else voters.in_use)(decisions.at)
-    stated = is_recorded(raft.execution, "raft.effective")
-    if not stated and (answers == NO).any():
-        answers = unless(voters.in_use_late(decisions.at) != NO, answers)
+    effective_once_applied = voters.late
+    if voters.reason:
+        return Finding(0, reasons=(voters.reason,))
+    if not voters.are_logged:
+        return Finding(0)
+
+    # The voters matter when a server wins an election and when it commits.
+    elections = raft.leaders.at[raft.leaders.won]
+    decisions = Facts(union(elections, raft.logs.commits.at))
+    if effective_once_applied:
+        answers = voters.in_use_late(decisions.at)
+        method = "configuration in use at each decision; in effect once applied"
+    else:
+        answers = voters.in_use(decisions.at)
+        method = "configuration in use at each decision; in effect once in the log"
+
+    # If the run does not say when a configuration takes effect, either convention may be right.
+    missing = "the configuration in the log, or the one in use, is not recorded"
+    if not is_recorded(raft.execution, "raft.effective"):
+        missing += ", nor is when a new one takes effect (raft.effective)"
+        if (answers == NO).any():
+            answers = unless(voters.in_use_late(decisions.at) != NO, answers)
 
     def describe(case: int) -> Violation:
         at = int(decisions.at[case])
-        name = raft.name(at)
-        term = raft.term[at]
-        node = int(voters.in_log(np.array([at - 1]))[0])
-        wanted = voters.text(voters.of(np.array([node]), raft.process[[at]])[0])
-        used = voters.text(voters.used[at - 1])
-        index = int(raft.logs.index_of(np.array([max(node, 0)]))[0])
-        did = (
-            f"won the election of term {term}"
-            if at in won
-            else f"committed up to entry {raft.commit[at]}"
+        return _describe_wrong_voters(raft, at, is_election=at in elections)
+
+    return every(
+        decisions, answers, describe, Statement(Why.EVENTS_MISSING, missing), method=method
+    )
+
+
+def _describe_wrong_voters(raft: Raft, at: int, is_election: bool) -> Violation:
+    voters = raft.voters
+    server = raft.name(at)
+    term = raft.term[at]
+    entry = int(voters.in_log(np.array([at - 1]))[0])
+    index = int(raft.logs.index_of(np.array([max(entry, 0)]))[0])
+    in_log = voters.text(voters.of(np.array([entry]), raft.process[[at]])[0])
+    used = voters.text(voters.used[at - 1])
+
+    if is_election:
+        did = f"won the election of term {term}"
+        label = f"leads with the voters {used}"
+    else:
+        did = f"committed up to entry {raft.commit[at]}"
+        label = f"commits with the voters {used}"
+    if voters.late:
+        objection = (
+            "it did not know that this configuration was committed, or had applied a later one."
         )
-        but = (
-            f"the latest configuration in its log is {wanted} (entry {index}). "
+    else:
+        objection = (
+            f"the latest configuration in its log is {in_log} (entry {index}). "
             "A server must use its latest configuration immediately."
         )
-        if late:
-            but = (
-                "it did not know that this configuration was committed, or had applied a later one."
-            )
-        return raft.violation(
-            "wrong-configuration-in-use",
-            f"{name} {did} with the voters {used}, but {but}",
-            [
-                *(
-                    (p, f"stores entry {index}, configuration {wanted}")
-                    for p in (raft.logs.stored(node, raft.process[at]) if node > 0 else ())
-                ),
-                (at, f"{'leads' if at in won else 'commits'} with the voters {used}"),
-            ],
-            facts={"process": name, "term": term, "used": used, "in_log": wanted, "index": index},
-        )
 
-    unstated = "" if stated else ", nor is when a new one takes effect (raft.effective)"
-    return every(
-        decisions,
-        answers,
-        describe,
-        Statement(
-            Why.EVENTS_MISSING,
-            f"the configuration in the log, or the one in use, is not recorded{unstated}",
-        ),
-        method=(
-            "configuration in use at each decision; in effect once "
-            f"{'applied' if late else 'in the log'}"
-        ),
+    stored = raft.logs.stored(entry, raft.process[at]) if entry > 0 else ()
+    events = [(event, f"stores entry {index}, configuration {in_log}") for event in stored]
+    return raft.violation(
+        "wrong-configuration-in-use",
+        f"{server} {did} with the voters {used}, but {objection}",
+        [*events, (at, label)],
+        facts={"process": server, "term": term, "used": used, "in_log": in_log, "index": index},
     )

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, count, listed
-from tracekit.checks.raft.logs import SHORT, Entries
+from tracekit.checks.raft.logs import SHORT, Commits, Entries
 from tracekit.checks.raft.observed import (
     ENTRIES_ACKNOWLEDGED,
     OBSERVED,
@@ -46,50 +47,55 @@ from tracekit.results import Violation
 def leader_append_only(raft: Raft) -> Finding:
     """5.3: a leader never overwrites or deletes entries in its log; it only appends new entries."""
     logs = raft.logs
-    changes = raft.logs.changes[raft.logs.still_leads[raft.logs.changes.at]]
+    changes = logs.changes[logs.still_leads[logs.changes.at]]
     rewrites = changes[changes.replaced > 0]
+
     # Only the leader itself can have written, and removed, entries of its own term.
-    own = logs.term_of(logs.entries(rewrites.at - 1, rewrites.replaced)) == raft.term[rewrites.at]
+    removed_term = logs.term_of(logs.entries(rewrites.at - 1, rewrites.replaced))
+    of_own_term = removed_term == raft.term[rewrites.at]
+
+    may_omit_entries = raft.sections.having(changes.at[~raft.flags(OBSERVED)[changes.at]])
+    lists_entries = raft.sections.having(changes.at[changes.listed > 0])
+    reasons: tuple[Statement, ...] = ()
+    if (may_omit_entries & ~lists_entries).any():
+        missing = (
+            "leaders changed their logs, but what they wrote is not recorded (raft.entry_terms)"
+        )
+        reasons = (Statement(Why.FIELD_MISSING, missing),)
 
     def describe(case: int) -> Violation:
-        at = int(rewrites.at[case])
-        index = int(rewrites.replaced[case])
-        name = raft.name(at)
-        term = raft.term[at]
-        old, what, new = logs.rewritten(at, index)
-        return raft.violation(
-            "leader-rewrote-log",
-            f"{name} {f'replaced {what} in' if new else f'removed {what} from'} its own log while "
-            f"it led term {term}. A leader may only append.",
-            [
-                *((p, f"leads term {term}") for p in raft.took_lead(at)),
-                *((p, f"stores {what}") for p in logs.stored(old, raft.process[at])),
-                (at, f"replaces it with {new}" if new else "removes it"),
-            ],
-            facts={"leader": name, "term": term, "index": index},
-        )
+        return _describe_rewrite(raft, int(rewrites.at[case]), int(rewrites.replaced[case]))
 
-    may_omit_entries = changes.at[~raft.flags(OBSERVED)[changes.at]]
-    unstated = (
-        raft.sections.having(may_omit_entries)
-        & ~raft.sections.having(changes.at[changes.listed > 0])
-    ).any()
     return every(
         rewrites,
-        answer(False, own | logs.kept(rewrites.at)),
+        answer(False, known=of_own_term | logs.kept(rewrites.at)),
         describe,
         OTHER_CHANGES,
-        certain=own & raft.present(TERM)[rewrites.at],
+        certain=of_own_term & raft.present(TERM)[rewrites.at],
         examined=int(changes.listed.sum()),
-        reasons=(
-            Statement(
-                Why.FIELD_MISSING,
-                "leaders changed their logs, but what they wrote is not recorded "
-                "(raft.entry_terms)",
-            ),
-        )
-        if unstated
-        else (),
+        reasons=reasons,
+    )
+
+
+def _describe_rewrite(raft: Raft, at: int, index: int) -> Violation:
+    leader = raft.name(at)
+    term = raft.term[at]
+    entry, old, new = raft.logs.rewritten(at, index)
+    if new:
+        did = f"replaced {old} in"
+        label = f"replaces it with {new}"
+    else:
+        did = f"removed {old} from"
+        label = "removes it"
+
+    events = [(event, f"leads term {term}") for event in raft.took_lead(at)]
+    events += [(event, f"stores {old}") for event in raft.logs.stored(entry, raft.process[at])]
+    events.append((at, label))
+    return raft.violation(
+        "leader-rewrote-log",
+        f"{leader} {did} its own log while it led term {term}. A leader may only append.",
+        events,
+        facts={"leader": leader, "term": term, "index": index},
     )
 
 
@@ -105,37 +111,41 @@ def truncate_on_conflict(raft: Raft) -> Finding:
     index but different terms), delete the existing entry and all that follow it.
     """
     logs = raft.logs
-    at = raft.logs.changes.at
+    at = logs.changes.at
     by_snapshot = raft.numbers("raft.snapshot_index")[at] >= 1  # Figure 13
-    changes = logs.changes[
-        ~logs.still_leads[at] & ~raft.restart[at] & ~by_snapshot & ~raft.flags("raft.rollback")[at]
-    ]
+    by_rollback = raft.flags("raft.rollback")[at]
+    changes = logs.changes[~logs.still_leads[at] & ~raft.restart[at] & ~by_snapshot & ~by_rollback]
     removals = changes[changes.replaced > 0]
-    conflict = logs.entries(removals.at, removals.replaced) != SHORT
+    has_conflict = logs.entries(removals.at, removals.replaced) != SHORT
+
     # If the entries before the first removed one are not recorded, the conflict may be among them.
-    before = [logs.entries(at, removals.replaced - 1) for at in (removals.at - 1, removals.at)]
-    same = (removals.replaced == 1) | ((before[0] == before[1]) & (before[0] >= 0))
+    old_prefix = logs.entries(removals.at - 1, removals.replaced - 1)
+    new_prefix = logs.entries(removals.at, removals.replaced - 1)
+    same_prefix = (removals.replaced == 1) | ((old_prefix == new_prefix) & (old_prefix >= 0))
 
     def describe(case: int) -> Violation:
-        at = int(removals.at[case])
-        index = int(removals.replaced[case])
-        name = raft.name(at)
-        old, what, _ = logs.rewritten(at, index)
-        others = int(logs.last_index[at - 1]) - index
-        removed = f"{what} and {count(others, 'more entry')}" if others > 0 else what
-        return raft.violation(
-            "removed-without-conflict",
-            f"{name} removed {removed}, although it was sent no conflicting entry. "
-            "A server may remove entries only on a conflict.",
-            [
-                *((p, f"stores {what}") for p in logs.stored(old, raft.process[at])),
-                (at, raft.text(at)),
-            ],
-            facts={"process": name, "index": index, "removed": others + 1, "term": raft.term[at]},
-        )
+        return _describe_removal(raft, int(removals.at[case]), int(removals.replaced[case]))
 
-    answers = answer(conflict, conflict | (same & logs.kept(removals.at)))
+    answers = answer(has_conflict, known=has_conflict | (same_prefix & logs.kept(removals.at)))
     return every(removals, answers, describe, OTHER_CHANGES, examined=len(changes))
+
+
+def _describe_removal(raft: Raft, at: int, index: int) -> Violation:
+    logs = raft.logs
+    server = raft.name(at)
+    entry, what, _ = logs.rewritten(at, index)
+    following = int(logs.last_index[at - 1]) - index
+    removed = f"{what} and {count(following, 'more entry')}" if following > 0 else what
+
+    events = [(event, f"stores {what}") for event in logs.stored(entry, raft.process[at])]
+    events.append((at, raft.text(at)))
+    return raft.violation(
+        "removed-without-conflict",
+        f"{server} removed {removed}, although it was sent no conflicting entry. "
+        "A server may remove entries only on a conflict.",
+        events,
+        facts={"process": server, "index": index, "removed": following + 1, "term": raft.term[at]},
+    )
 
 
 @raft_rule(
@@ -152,56 +162,55 @@ def log_matching(raft: Raft) -> Finding:
     """
     entries = raft.logs.all
     same_entry = ["group", "index", "term"]
+    describe = partial(_describe_mismatch, raft)
 
-    def describe(alike: Entries) -> Violation:
-        which, pair = first_difference(alike, "command", "previous_term")
-        pair = raft.in_file_order(pair)
-        index = pair.index[0]
-        term = pair.term[0]
-        names = [raft.name(at) for at in pair.at]
-        how = "different commands in"
-        words = [f"command {raft.logs.digest(entry)}" for entry in pair.entry]
-        if which == "previous_term":
-            how = "different entries before"
-            words = [
-                f"after an entry of term {term}" if term else "as the first entry"
-                for term in pair.previous_term
-            ]
-        return raft.violation(
-            "same-entry-different-command" if which == "command" else "same-entry-different-prefix",
-            f"{both(names)} had {how} entry {index} of term {term}. "
-            "Entries with the same index and term must be the same, and so must all earlier "
-            "entries.",
-            [
-                (at, f"stores entry {index} of term {term}, {text}")
-                for at, text in zip(pair.at, words, strict=True)
-            ],
-            facts={"index": index, "term": term, "processes": names},
-            rivals=pair.at,
-        )
-
-    def proven() -> list[Entries]:
-        """Different commands are always certain; different predecessors only if the same events
-        list them.
-        """
-        inner = entries[entries.inner]
-        return [
-            *one("command", per=same_entry, of=entries, describe=describe).broken,
-            *one("previous_term", per=same_entry, of=inner, describe=describe).broken,
-        ]
-
+    # By induction, logs agree in all preceding entries if each entry has only one predecessor.
     reasons = without_commands(entries.command, "raft.entry_digests")
     finding = one(
         "command", "previous_term", per=same_entry, of=entries, describe=describe, reasons=reasons
     )
+
+    def certain_mismatches() -> list[Entries]:
+        # Different commands are always certain; different predecessors only if the same events
+        # list them.
+        with_predecessor = entries[entries.inner]
+        commands = one("command", per=same_entry, of=entries, describe=describe)
+        predecessors = one("previous_term", per=same_entry, of=with_predecessor, describe=describe)
+        return [*commands.broken, *predecessors.broken]
+
     changed = raft.logs.changes.at
-    several_logs = raft.sections.agree(
-        raft.sections.count_distinct(raft.process[changed], changed) > 1
-    )
-    return replace(
-        finding,
-        certain=proven,
-        examined=finding.examined if several_logs or len(finding.broken) else 0,
+    logs_per_group = raft.sections.count_distinct(raft.process[changed], changed)
+    has_several_logs = raft.sections.agree(logs_per_group > 1)
+    examined = finding.examined if has_several_logs or len(finding.broken) else 0
+    return replace(finding, certain=certain_mismatches, examined=examined)
+
+
+def _describe_mismatch(raft: Raft, entries: Entries) -> Violation:
+    column, pair = first_difference(entries, "command", "previous_term")
+    pair = raft.in_file_order(pair)
+    index = pair.index[0]
+    term = pair.term[0]
+    names = [raft.name(at) for at in pair.at]
+    if column == "command":
+        anomaly = "same-entry-different-command"
+        difference = "different commands in"
+        details = [f"command {raft.logs.digest(entry)}" for entry in pair.entry]
+    else:
+        anomaly = "same-entry-different-prefix"
+        difference = "different entries before"
+        details = [
+            f"after an entry of term {previous}" if previous else "as the first entry"
+            for previous in pair.previous_term
+        ]
+
+    labels = [f"stores entry {index} of term {term}, {detail}" for detail in details]
+    return raft.violation(
+        anomaly,
+        f"{both(names)} had {difference} entry {index} of term {term}. "
+        "Entries with the same index and term must be the same, and so must all earlier entries.",
+        zip(pair.at, labels, strict=True),
+        facts={"index": index, "term": term, "processes": names},
+        rivals=pair.at,
     )
 
 
@@ -216,36 +225,40 @@ def commit_index_monotonic(raft: Raft) -> Finding:
     """Figure 2: commitIndex increases monotonically; it is volatile."""
     old = raft.before(raft.commit)
     new = raft.commit
-    judged = (old >= 0) & (new >= 0) & ~raft.restart
-    falls = Facts(np.flatnonzero(judged & (new < old)))
+    comparable = (old >= 0) & (new >= 0) & ~raft.restart
+    decreases = Facts(np.flatnonzero(comparable & (new < old)))
+
+    # An unrecorded restart would explain a decrease, but it would also end a leadership.
+    at = decreases.at
+    still_leads = raft.still_leads[at] & raft.present(ROLE)[at] & raft.present(TERM)[at]
+    answers = answer(False, known=still_leads | ~raft.may_have_restarted(at))
+
+    commits = np.flatnonzero((comparable & (new != old)) | ((old < 0) & (new > 0)))
+    examined = int(raft.sections.count(commits)[raft.sections.having(comparable)].sum())
 
     def describe(case: int) -> Violation:
-        at = falls.at[case]
-        name = raft.name(at)
-        what = f"{raft.text(at)}: commit index {new[at]}"
-        return raft.violation(
-            "commit-index-decreased",
-            f"{name}'s commit index fell from {old[at]} to {new[at]}. "
-            "Committed entries stay committed, so it can only grow.",
-            [(raft.since(raft.commit, at - 1), f"commits up to {old[at]}"), (at, what)],
-            facts={"process": name, "from": old[at], "to": new[at], "term": raft.term[at]},
-        )
+        return _describe_lower_commit(raft, at[case], old[at[case]])
 
-    commits = np.flatnonzero((judged & (new != old)) | ((old < 0) & (new > 0)))
-    went_on = (
-        raft.still_leads[falls.at] & raft.present(ROLE)[falls.at] & raft.present(TERM)[falls.at]
+    why = Statement(
+        Why.EVENTS_MISSING,
+        "the commit index fell, but the process may have restarted (record raft.init or "
+        "raft.restart at every start)",
     )
-    return every(
-        falls,
-        answer(False, went_on | ~raft.may_have_restarted(falls.at)),
-        describe,
-        Statement(
-            Why.EVENTS_MISSING,
-            "the commit index fell, but the process may have restarted (record raft.init or "
-            "raft.restart at every start)",
-        ),
-        certain=went_on,
-        examined=int(raft.sections.count(commits)[raft.sections.having(judged)].sum()),
+    return every(decreases, answers, describe, why, certain=still_leads, examined=examined)
+
+
+def _describe_lower_commit(raft: Raft, at: int, old: int) -> Violation:
+    server = raft.name(at)
+    new = raft.commit[at]
+    return raft.violation(
+        "commit-index-decreased",
+        f"{server}'s commit index fell from {old} to {new}. "
+        "Committed entries stay committed, so it can only grow.",
+        [
+            (raft.since(raft.commit, at - 1), f"commits up to {old}"),
+            (at, f"{raft.text(at)}: commit index {new}"),
+        ],
+        facts={"process": server, "from": old, "to": new, "term": raft.term[at]},
     )
 
 
@@ -260,49 +273,48 @@ def commit_index_monotonic(raft: Raft) -> Finding:
 def commit_stability(raft: Raft) -> Finding:
     """5.3: committed entries are durable."""
     logs = raft.logs
-    changes = raft.logs.changes
-    known = raft.before(raft.running_max(raft.commit))[changes.at]
+    changes = logs.changes
+    commit_before = raft.before(raft.running_max(raft.commit))[changes.at]
     if logs.lag:  # Use what was known before the previous change.
         process = raft.process[changes.at]
-        known = np.where(process == np.roll(process, 1), np.roll(known, 1), -1)
-        known[:1] = -1
-    broken = (changes.replaced > 0) & (changes.replaced <= known)
-    losses = changes[broken]
-    committed = known[broken]
+        commit_before = np.where(process == np.roll(process, 1), np.roll(commit_before, 1), -1)
+        commit_before[:1] = -1
+
+    loses_committed = (changes.replaced > 0) & (changes.replaced <= commit_before)
+    losses = changes[loses_committed]
+    commit = commit_before[loses_committed]
+    # A log that ends before the commit index is wrong whatever it held before.
+    too_short = (logs.index_of(logs.log[losses.at]) < commit) & (not logs.lag)
 
     def describe(case: int) -> Violation:
-        at = int(losses.at[case])
-        index = int(losses.replaced[case])
-        name = raft.name(at)
-        begin = raft.begin[at]
-        _, what, new = logs.rewritten(at, index)
-        knew = begin + np.flatnonzero(raft.commit[begin:at] >= index)[0]
-        return raft.violation(
-            "committed-entry-lost",
-            f"{name} {'replaced' if new else 'removed'} {what}, which it knew to be committed "
-            f"(commit index {committed[case]}). Committed entries never change.",
-            [
-                (knew, f"commits up to {raft.commit[knew]}"),
-                (at, f"{raft.text(at)}: entry {index} is lost"),
-            ],
-            facts={
-                "process": name,
-                "index": index,
-                "commit": committed[case],
-                "term": raft.term[at],
-            },
-        )
+        return _describe_loss(raft, int(losses.at[case]), int(losses.replaced[case]), commit[case])
 
-    # Wrong whatever the log held before.
-    shorter = (logs.index_of(logs.log[losses.at]) < committed) & (not logs.lag)
     return every(
         losses,
-        answer(False, shorter | logs.kept(losses.at)),
+        answer(False, known=too_short | logs.kept(losses.at)),
         describe,
         OTHER_CHANGES,
-        certain=shorter,
-        examined=int(changes.listed[known >= 0].sum()),
+        certain=too_short,
+        examined=int(changes.listed[commit_before >= 0].sum()),
         rests_on=logs.rests_on,
+    )
+
+
+def _describe_loss(raft: Raft, at: int, index: int, commit: int) -> Violation:
+    server = raft.name(at)
+    _, old, new = raft.logs.rewritten(at, index)
+    did = "replaced" if new else "removed"
+    begin = raft.begin[at]
+    committed_at = begin + np.flatnonzero(raft.commit[begin:at] >= index)[0]
+    return raft.violation(
+        "committed-entry-lost",
+        f"{server} {did} {old}, which it knew to be committed (commit index {commit}). "
+        "Committed entries never change.",
+        [
+            (committed_at, f"commits up to {raft.commit[committed_at]}"),
+            (at, f"{raft.text(at)}: entry {index} is lost"),
+        ],
+        facts={"process": server, "index": index, "commit": commit, "term": raft.term[at]},
     )
 
 
@@ -312,57 +324,59 @@ def commit_quorum(raft: Raft) -> Finding:
     of the servers.
     """
     commits = raft.logs.commits
-    by_states = (
-        bool(raft.logs.past.why_no_order) and not raft.voters.reason and are_logs_observed(raft)
-    )
+    is_unordered = bool(raft.logs.past.why_no_order)
+    by_states = is_unordered and not raft.voters.reason and are_logs_observed(raft)
     past = PastByValue(raft, raft.term) if by_states else raft.logs.past
     stored = _find_replicas(raft, past)
 
     def describe(case: int) -> Violation:
-        at = int(commits.at[case])
-        index = commits.index[case]
-        entry = int(commits.entry[case])
-        group = raft.voters.at(at)
-        what = raft.logs.text(entry)
-        name = raft.name(at)
-        term = raft.term[at]
-        names = [raft.names[v] for v in group.members if stored[case, v] == YES]
-        events = np.array(raft.logs.stored(entry))
-        return raft.violation(
-            "committed-without-quorum",
-            f"{name}, leader of term {term}, committed {what} when only {listed(names)} had "
-            f"stored it; it needs {group.needs(raft.names)}.",
-            [
-                *((p, f"stores {what}") for p in events[past.includes(events, at)]),
-                (at, f"commits up to {index}"),
-            ],
-            facts={
-                "leader": name,
-                "term": term,
-                "index": index,
-                "stored_on": names,
-                "needed": group.needed,
-            },
-        )
+        return _describe_too_few_replicas(raft, past, commits[[case]], stored[case])
 
     if by_states and raft.sections.any(commits.at):
-        return every(
-            commits,
-            raft.unless_deferred(commits.at, _judge_by_states(raft, stored)),
-            describe,
-            Statement(
-                Why.ORDER_UNKNOWN,
-                "too few servers show the entry before its commit (record each state before the "
-                "response leaves, or record the messages)",
-            ),
-            rests_on=(*raft.voters.rests_on, ENTRIES_ACKNOWLEDGED),
-            method="entries that the servers' states show",
+        answers = raft.unless_deferred(commits.at, _judge_by_states(raft, stored))
+        why = Statement(
+            Why.ORDER_UNKNOWN,
+            "too few servers show the entry before its commit (record each state before the "
+            "response leaves, or record the messages)",
         )
+        rests_on = (*raft.voters.rests_on, ENTRIES_ACKNOWLEDGED)
+        method = "entries that the servers' states show"
+        return every(commits, answers, describe, why, rests_on=rests_on, method=method)
+
     why = Statement(
         Why.EVENTS_MISSING, "the logs of too many voters are not recorded at that point"
     )
-    return raft.by_quorum(
-        commits, stored, past, describe, why, method="entries stored before each commit"
+    method = "entries stored before each commit"
+    return raft.by_quorum(commits, stored, past, describe, why, method=method)
+
+
+def _describe_too_few_replicas(
+    raft: Raft, past: Past, commit: Commits, stored: Answers
+) -> Violation:
+    at = int(commit.at[0])
+    index = commit.index[0]
+    entry = int(commit.entry[0])
+    leader = raft.name(at)
+    term = raft.term[at]
+    what = raft.logs.text(entry)
+    configuration = raft.voters.at(at)
+    holders = [raft.names[member] for member in configuration.members if stored[member] == YES]
+
+    stored_at = np.array(raft.logs.stored(entry))
+    events = [(event, f"stores {what}") for event in stored_at[past.includes(stored_at, at)]]
+    events.append((at, f"commits up to {index}"))
+    return raft.violation(
+        "committed-without-quorum",
+        f"{leader}, leader of term {term}, committed {what} when only {listed(holders)} had "
+        f"stored it; it needs {configuration.needs(raft.names)}.",
+        events,
+        facts={
+            "leader": leader,
+            "term": term,
+            "index": index,
+            "stored_on": holders,
+            "needed": configuration.needed,
+        },
     )
 
 
@@ -370,12 +384,12 @@ def _find_replicas(raft: Raft, past: Past) -> Answers:
     """Shape (commits, names): who had stored the entry in the past of each commit."""
     commits = raft.logs.commits
     stored = raft.logs.stored_before(commits, past)
-    raft.logs.add_removed_entries(
-        stored, commits, raft.voters.quorum(commits.at, stored) != YES, past
-    )
-    return raft.logs.add_acknowledgements(
-        stored, commits, raft.voters.quorum(commits.at, stored) != YES
-    )
+
+    # Look for further evidence only where a quorum is still lacking.
+    lacks_quorum = raft.voters.quorum(commits.at, stored) != YES
+    raft.logs.add_removed_entries(stored, commits, lacks_quorum, past)
+    lacks_quorum = raft.voters.quorum(commits.at, stored) != YES
+    return raft.logs.add_acknowledgements(stored, commits, lacks_quorum)
 
 
 def _judge_by_states(raft: Raft, stored_in_term: Answers) -> Answers:

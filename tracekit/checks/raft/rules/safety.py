@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import numpy as np
 
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
 from tracekit.checks.raft.damage import damage_of
+from tracekit.checks.raft.logs import Commits, Committed
 from tracekit.checks.raft.rules.common import (
     COMMIT,
     ENTRIES,
@@ -16,9 +19,9 @@ from tracekit.checks.raft.rules.common import (
     raft_rule,
     without_commands,
 )
-from tracekit.checks.raft.state import Applied
+from tracekit.checks.raft.state import Applied, Leaders
 from tracekit.checks.raft.view import Raft
-from tracekit.checks.raft.votes import candidacies
+from tracekit.checks.raft.votes import Candidacy, Votes, candidacies
 from tracekit.checks.rules.answers import answer
 from tracekit.checks.rules.facts import first_difference
 from tracekit.checks.rules.fields import is_recorded, missing_fields
@@ -37,65 +40,81 @@ def vote_up_to_date(raft: Raft) -> Finding:
     """5.4.1: the voter denies its vote if its own log is more up-to-date than that of the
     candidate.
     """
-    votes = raft.votes[(raft.votes.candidate != raft.votes.voter) & raft.votes.cast].by("term")
+    for_others = raft.votes.candidate != raft.votes.voter
+    votes = raft.votes[for_others & raft.votes.cast].by("term")
     logs = raft.logs
-    candidacy = candidacies(raft.logs, votes)
-    granted = candidacy.asked & (candidacy.at == votes.at)
-    # Granting a request does not change the log. Any other event changes it only after the vote.
-    own = (
-        votes.at
-        - 1
-        + (granted & ~raft.present(LOG)[votes.at] & (np.minimum(*logs.ends)[votes.at] >= 0))
-    )
-    term = logs.last_term[own]
-    index = logs.last_index[own]
-    steady = (
-        (term == logs.last_term[votes.at])
-        & (index == logs.last_index[votes.at])
-        & (term < votes.term)
-    )
-    known = (
-        np.minimum.reduce([term, index, candidacy.last_term, candidacy.last_index]) >= 0
-    ) & logs.ends_there[own]
-    behind = (candidacy.last_term < term) | (
-        (candidacy.last_term == term) & (candidacy.last_index < index)
-    )
+    candidacy = candidacies(logs, votes)
+
+    # Find the event that shows the voter's log as it was at the vote. Granting a request does not
+    # change the log. Any other event changes it only after the vote.
+    grants_request = candidacy.asked & (candidacy.at == votes.at)
+    shows_log_end = np.minimum(*logs.ends)[votes.at] >= 0
+    shows_log_at_vote = grants_request & ~raft.present(LOG)[votes.at] & shows_log_end
+    log_at = np.where(shows_log_at_vote, votes.at, votes.at - 1)
+    last_term = logs.last_term[log_at]
+    last_index = logs.last_index[log_at]
+
+    # Logs are compared by their last term, and then by their length.
+    has_older_term = candidacy.last_term < last_term
+    is_shorter = (candidacy.last_term == last_term) & (candidacy.last_index < last_index)
+    candidate_is_behind = has_older_term | is_shorter
+
+    # A vote that only a state shows was cast at some earlier time. It counts only if the log is
+    # unchanged and has nothing from the term of the vote.
+    unchanged = (last_term == logs.last_term[votes.at]) & (last_index == logs.last_index[votes.at])
+    is_log_of_vote = grants_request | (unchanged & (last_term < votes.term))
+    both_ends = [last_term, last_index, candidacy.last_term, candidacy.last_index]
+    ends_known = (np.minimum.reduce(both_ends) >= 0) & logs.ends_there[log_at]
 
     def describe(case: int) -> Violation:
-        at = votes.at[case]
-        of = votes.term[case]
-        shown = candidacy.at[case]
-        mine = (int(index[case]), int(term[case]))
-        theirs = (int(candidacy.last_index[case]), int(candidacy.last_term[case]))
-        ends = "ends with entry {} of term {}".format
-        voter = raft.name(at)
-        candidate = raft.names[votes.candidate[case]]
-        last = raft.since(logs.last_index, own[case])
-        return raft.violation(
-            "vote-for-stale-candidate",
-            f"{voter} voted for {candidate} in term {of}, although its own log is more up to "
-            f"date. Its log {ends(*mine)}, and {candidate}'s {ends(*theirs)}. "
-            "Such a leader may lack committed entries.",
-            [
-                *[(last, f"its log {ends(*mine)}")] * int(last != at),
-                *[(shown, f"its log {ends(*theirs)}")] * int(shown != at),
-                (at, f"votes for {candidate} in term {of}, whose log {ends(*theirs)}"),
-            ],
-            facts={
-                "voter": voter,
-                "candidate": candidate,
-                "term": of,
-                "voter_last": mine[::-1],
-                "candidate_last": theirs[::-1],
-            },
-        )
+        return _describe_stale_vote(raft, votes[[case]], candidacy[[case]], log_at[case])
 
+    answers = answer(~candidate_is_behind, known=ends_known & is_log_of_vote)
     why = Statement(
         Why.FIELD_MISSING,
         "the last log entry of the voter or the candidate is not recorded (raft.last_index, "
         "raft.last_term)",
     )
-    return every(votes, answer(~behind, known & (granted | steady)), describe, why)
+    return every(votes, answers, describe, why)
+
+
+def _describe_stale_vote(raft: Raft, vote: Votes, candidacy: Candidacy, log_at: int) -> Violation:
+    """Describes a vote for an outdated candidate. The event `log_at` shows the voter's log."""
+    logs = raft.logs
+    at = vote.at[0]
+    term = vote.term[0]
+    voter = raft.name(at)
+    candidate = raft.names[vote.candidate[0]]
+    voter_last = (int(logs.last_term[log_at]), int(logs.last_index[log_at]))
+    candidate_last = (int(candidacy.last_term[0]), int(candidacy.last_index[0]))
+    voter_ends = _ends_with(*voter_last)
+    candidate_ends = _ends_with(*candidate_last)
+
+    events = []
+    last_change = raft.since(logs.last_index, log_at)
+    if last_change != at:
+        events.append((last_change, f"its log {voter_ends}"))
+    if candidacy.at[0] != at:
+        events.append((candidacy.at[0], f"its log {candidate_ends}"))
+    events.append((at, f"votes for {candidate} in term {term}, whose log {candidate_ends}"))
+    return raft.violation(
+        "vote-for-stale-candidate",
+        f"{voter} voted for {candidate} in term {term}, although its own log is more up to date. "
+        f"Its log {voter_ends}, and {candidate}'s {candidate_ends}. "
+        "Such a leader may lack committed entries.",
+        events,
+        facts={
+            "voter": voter,
+            "candidate": candidate,
+            "term": term,
+            "voter_last": voter_last,
+            "candidate_last": candidate_last,
+        },
+    )
+
+
+def _ends_with(term: int, index: int) -> str:
+    return f"ends with entry {index} of term {term}"
 
 
 @raft_rule(
@@ -110,54 +129,54 @@ def vote_up_to_date(raft: Raft) -> Finding:
 def commit_current_term(raft: Raft) -> Finding:
     """5.4.2: only log entries from the leader's current term are committed by counting replicas."""
     commits = raft.logs.commits.by("term")
-    old = raft.logs.term_of(commits.entry)
+    entry_term = raft.logs.term_of(commits.entry)
+    is_current = entry_term == commits.term
+    term_is_certain = (entry_term >= 0) & raft.logs.sure[commits.at]
 
     def describe(case: int) -> Violation:
-        at = int(commits.at[case])
-        entry = int(commits.entry[case])
-        index = commits.index[case]
-        term = commits.term[case]
-        name = raft.name(at)
-        what = f"entry {index} of term {old[case]}"
-        stored = np.array(raft.logs.stored(entry))
-        stored = stored[raft.logs.past.includes(stored, at)]
-        created = (raft.term[stored] == old[case]) & raft.leads[stored]
-        events = {
-            p: f"{'appends' if own else 'stores'} {what}"
-            for p, own in zip(stored.tolist(), created, strict=True)
-        }
-        holders = [raft.names[p] for p in sorted(raft.process[stored])]
-        if len(holders) > 1:
-            events[max((p for p in events if p != at), key=lambda p: raft.rows[p])] += (
-                f": {listed(holders)} have it"
-            )
-        return raft.violation(
-            "older-term-committed-by-counting",
-            f"{name}, leader of term {term}, committed {what} by counting replicas. "
-            "Only entries of the leader's own term may be committed that way.",
-            [
-                *events.items(),
-                *((p, f"leads term {term}") for p in raft.took_lead(at)),
-                (at, f"commits {what}"),
-            ],
-            facts={
-                "leader": name,
-                "term": term,
-                "index": index,
-                "entry_term": old[case],
-                "stored_on": holders,
-            },
-            damage=damage_of(raft, at, entry),
-        )
+        return _describe_old_term_commit(raft, commits[[case]], entry_term[case])
 
-    answers = answer(
-        old == commits.term, (old == commits.term) | ((old >= 0) & raft.logs.sure[commits.at])
-    )
-    return every(
-        commits,
-        answers,
-        describe,
-        Statement(Why.FIELD_MISSING, "the term of the entry is not recorded (raft.entry_terms)"),
+    answers = answer(is_current, known=is_current | term_is_certain)
+    why = Statement(Why.FIELD_MISSING, "the term of the entry is not recorded (raft.entry_terms)")
+    return every(commits, answers, describe, why)
+
+
+def _describe_old_term_commit(raft: Raft, commit: Commits, entry_term: int) -> Violation:
+    at = int(commit.at[0])
+    entry = int(commit.entry[0])
+    index = commit.index[0]
+    term = commit.term[0]
+    leader = raft.name(at)
+    what = f"entry {index} of term {entry_term}"
+
+    stored = np.array(raft.logs.stored(entry))
+    stored = stored[raft.logs.past.includes(stored, at)]
+    holders = [raft.names[process] for process in sorted(raft.process[stored])]
+    labels = {}
+    for event in stored.tolist():
+        created_it = raft.term[event] == entry_term and raft.leads[event]
+        labels[event] = f"appends {what}" if created_it else f"stores {what}"
+    if len(holders) > 1:
+        earlier = [event for event in labels if event != at]
+        last_stored = max(earlier, key=lambda event: raft.rows[event])
+        labels[last_stored] += f": {listed(holders)} have it"
+
+    events = list(labels.items())
+    events += [(event, f"leads term {term}") for event in raft.took_lead(at)]
+    events.append((at, f"commits {what}"))
+    return raft.violation(
+        "older-term-committed-by-counting",
+        f"{leader}, leader of term {term}, committed {what} by counting replicas. "
+        "Only entries of the leader's own term may be committed that way.",
+        events,
+        facts={
+            "leader": leader,
+            "term": term,
+            "index": index,
+            "entry_term": entry_term,
+            "stored_on": holders,
+        },
+        damage=damage_of(raft, at, entry),
     )
 
 
@@ -174,58 +193,69 @@ def leader_completeness(raft: Raft) -> Finding:
     higher terms.
     """
     logs = raft.logs
+    sections = raft.sections
     leaders = raft.leaders.by("group", "term")
-    known = logs.committed[raft.term[logs.committed.at] >= 0].by("group", "term")
-    if not raft.sections.agree(raft.sections.having(known.at) & raft.sections.having(leaders.at)):
-        roles = (
-            () if raft.sections.any(raft.role >= 0) else missing_fields(raft.execution, ROLE)
-        )  # Names may give the roles.
-        return Finding(0, reasons=raft.unreadable(ROLE) or roles)
-    lacks, head, full = logs.first_missing(leaders, known)
+    committed = logs.committed[raft.term[logs.committed.at] >= 0].by("group", "term")
+    if not sections.agree(sections.having(committed.at) & sections.having(leaders.at)):
+        has_roles = sections.any(raft.role >= 0)  # Names may give the roles.
+        missing_roles = () if has_roles else missing_fields(raft.execution, ROLE)
+        return Finding(0, reasons=raft.unreadable(ROLE) or missing_roles)
+
+    missing_index, committed_log, gave_up = logs.first_missing(leaders, committed)
+    is_complete = missing_index == 0
+    has_log = logs.log[leaders.at] >= 0
+    answers = answer(is_complete, known=has_log & (is_complete | logs.sure[leaders.at]))
 
     def describe(case: int) -> Violation:
-        at, term, index = (int(column[case]) for column in (leaders.at, leaders.term, lacks))
-        entry = logs.ancestor(head[case], index)
-        name = raft.name(at)
-        own = int(logs.entries(at, index)[0])
-        has = np.flatnonzero((known.term < term) & (logs.index_of(known.entry) >= index))
-        first = next(fact for fact in has if logs.ancestor(known.entry[fact], index) == entry)
-        knew = known.at[first]
-        before = known.term[first]
-        what = logs.text(entry)
-        instead = f"; it has {logs.text(own)} instead" if own >= 0 else ""
-        return raft.violation(
-            "committed-entry-missing",
-            f"{name}, leader of term {term}, lacks {what}{instead}. "
-            f"{raft.name(knew)} knew that entry to be committed in term {before}, "
-            "and every later leader must have it.",
-            [
-                (logs.writer(entry), f"stores {what}"),
-                (knew, f"commits up to {raft.commit[knew]}, in term {before}"),
-                (at, f"leads term {term} without {what}"),
-            ],
-            facts={
-                "leader": name,
-                "term": term,
-                "index": index,
-                "committed_by": raft.name(knew),
-                "committed_in": before,
-            },
-        )
+        index = int(missing_index[case])
+        entry = logs.ancestor(committed_log[case], index)
+        return _describe_missing_entry(raft, leaders[[case]], committed, entry, index)
 
-    return every(
-        leaders,
-        answer(lacks == 0, (logs.log[leaders.at] >= 0) & ((lacks == 0) | logs.sure[leaders.at])),
-        describe,
-        Statement(
-            Why.EVENTS_MISSING,
-            "the leader's log is not fully recorded (raft.log_from, or raft.last_index and "
-            "raft.last_term)",
-        ),
-        reasons=(Statement(Why.UNSUPPORTED, "committed logs diverge too much to follow them all"),)
-        if full
-        else raft.unreadable(ROLE),
-        rests_on=logs.rests_on,
+    why = Statement(
+        Why.EVENTS_MISSING,
+        "the leader's log is not fully recorded (raft.log_from, or raft.last_index and "
+        "raft.last_term)",
+    )
+    too_diverse = Statement(Why.UNSUPPORTED, "committed logs diverge too much to follow them all")
+    reasons = (too_diverse,) if gave_up else raft.unreadable(ROLE)
+    return every(leaders, answers, describe, why, reasons=reasons, rests_on=logs.rests_on)
+
+
+def _describe_missing_entry(
+    raft: Raft, leader: Leaders, committed: Committed, entry: int, index: int
+) -> Violation:
+    logs = raft.logs
+    at = int(leader.at[0])
+    term = int(leader.term[0])
+    name = raft.name(at)
+    what = logs.text(entry)
+    own_entry = int(logs.entries(at, index)[0])
+    instead = f"; it has {logs.text(own_entry)} instead" if own_entry >= 0 else ""
+
+    # Find the first commit in an earlier term that covers the entry.
+    far_enough = np.flatnonzero((committed.term < term) & (logs.index_of(committed.entry) >= index))
+    first = next(row for row in far_enough if logs.ancestor(committed.entry[row], index) == entry)
+    commit_at = committed.at[first]
+    commit_term = committed.term[first]
+    committer = raft.name(commit_at)
+
+    return raft.violation(
+        "committed-entry-missing",
+        f"{name}, leader of term {term}, lacks {what}{instead}. "
+        f"{committer} knew that entry to be committed in term {commit_term}, "
+        "and every later leader must have it.",
+        [
+            (logs.writer(entry), f"stores {what}"),
+            (commit_at, f"commits up to {raft.commit[commit_at]}, in term {commit_term}"),
+            (at, f"leads term {term} without {what}"),
+        ],
+        facts={
+            "leader": name,
+            "term": term,
+            "index": index,
+            "committed_by": committer,
+            "committed_in": commit_term,
+        },
     )
 
 
@@ -236,44 +266,20 @@ def state_machine_safety(raft: Raft) -> Finding:
     """5.4.3: if a server has applied a log entry at a given index, no other server ever applies
     another one there.
     """
-    applied = is_recorded(raft.execution, "raft.apply_index")
-    in_other_parts = raft.sample is not None and raft.appliers > 1
-    indexes = raft.sections.count_distinct(raft.applied.index, raft.applied.at)
-    if (
-        applied
-        and not in_other_parts
-        and raft.sections.agree(indexes == raft.sections.count(raft.applied.at))
-    ):
-        # No two applications can be compared.
-        applied = not raft.sections.any(raft.logs.committed_entries.at)
-    entries = raft.applied if applied else raft.logs.committed_entries
-
-    def describe(alike: Applied) -> Violation:
-        which, pair = first_difference(alike, "term", "command")
-        index = pair.index[0]
-        names = [raft.name(at) for at in pair.at]
-        column = "raft.apply_digest"
-        if which == "term":
-            texts = [f"of term {term}" for term in pair.term]
-        else:
-            texts = [
-                f"with command {raft.value(column, a) if applied else raft.logs.digest(e)}"
-                for a, e in zip(pair.at, pair.entry, strict=True)
-            ]
-        did, does = ("applied", "applies") if applied else ("committed", "commits")
-        return raft.violation(
-            f"different-entries-{did}",
-            f"{both(names)} {did} different entries at index {index}, "
-            f"one {texts[0]} and one {texts[1]}. All servers must apply the same entry there.",
-            [(at, f"{does} entry {index} {text}") for at, text in zip(pair.at, texts, strict=True)],
-            facts={"index": index, "processes": names},
-            rivals=pair.at,
-        )
+    by_applied = _compares_applied_entries(raft)
+    if by_applied:
+        entries = raft.applied
+        digest_fields = ["raft.apply_digest"]
+        unit = "applied entry"
+        method = "entries applied, by index"
+    else:
+        entries = raft.logs.committed_entries
+        digest_fields = ["raft.entry_digests", "raft.apply_digest"]
+        unit = "committed entry"
+        method = "committed entries, by index, since no applied entries can be compared"
 
     if raft.sections.any(entries.at[entries.command < 0]):
-        reasons = without_commands(
-            entries.command, *("raft.entry_digests",) * (not applied), "raft.apply_digest"
-        )
+        reasons = without_commands(entries.command, *digest_fields)
     else:
         reasons = raft.merely_counts("raft.apply_digest", "raft.apply_index")
     return one(
@@ -281,14 +287,51 @@ def state_machine_safety(raft: Raft) -> Finding:
         "command",
         per=["group", "index"],
         of=entries,
-        among=(raft.process[entries.at], "index") if applied else None,
-        describe=describe,
+        among=(raft.process[entries.at], "index") if by_applied else None,
+        describe=partial(_describe_different_entries, raft, by_applied),
         examined=len(entries),
-        certain=np.full(len(entries), applied),
-        rests_on=() if applied else raft.logs.rests_on,
+        certain=np.full(len(entries), by_applied),
+        rests_on=() if by_applied else raft.logs.rests_on,
         reasons=reasons,
-        unit=f"{'applied' if applied else 'committed'} entry",
-        method="entries applied, by index"
-        if applied
-        else "committed entries, by index, since no applied entries can be compared",
+        unit=unit,
+        method=method,
+    )
+
+
+def _compares_applied_entries(raft: Raft) -> bool:
+    """Whether to compare the entries that servers apply, rather than those that they commit."""
+    sections = raft.sections
+    if not is_recorded(raft.execution, "raft.apply_index"):
+        return False
+    applied_in_other_parts = raft.sample is not None and raft.appliers > 1
+    if applied_in_other_parts:
+        return True
+
+    indexes = sections.count_distinct(raft.applied.index, raft.applied.at)
+    no_index_applied_twice = sections.agree(indexes == sections.count(raft.applied.at))
+    if no_index_applied_twice:
+        return not sections.any(raft.logs.committed_entries.at)
+    return True
+
+
+def _describe_different_entries(raft: Raft, by_applied: bool, entries: Applied) -> Violation:
+    column, pair = first_difference(entries, "term", "command")
+    index = pair.index[0]
+    names = [raft.name(at) for at in pair.at]
+    if column == "term":
+        details = [f"of term {term}" for term in pair.term]
+    elif by_applied:
+        details = [f"with command {raft.value('raft.apply_digest', at)}" for at in pair.at]
+    else:
+        details = [f"with command {raft.logs.digest(entry)}" for entry in pair.entry]
+
+    did, does = ("applied", "applies") if by_applied else ("committed", "commits")
+    labels = [f"{does} entry {index} {detail}" for detail in details]
+    return raft.violation(
+        f"different-entries-{did}",
+        f"{both(names)} {did} different entries at index {index}, "
+        f"one {details[0]} and one {details[1]}. All servers must apply the same entry there.",
+        zip(pair.at, labels, strict=True),
+        facts={"index": index, "processes": names},
+        rivals=pair.at,
     )
