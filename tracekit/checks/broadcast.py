@@ -8,7 +8,7 @@ chapters 3 and 6.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any
 
 import numpy as np
@@ -124,52 +124,65 @@ class Broadcasts(Timeline):
 )
 def integrity(b: Broadcasts) -> Finding:
     """A process delivers a message at most once, and only if it was broadcast before."""
-    delivered, sent = (events[events.message >= 0] for events in (b.delivered, b.broadcast))
-    case, source = delivered.join(sent, "message")
-    early = Past(b, unique(b.process), {}).precedes(delivered.at[case], sent.at[source])
-    answers = np.full(len(delivered), MAYBE if b.unrecorded else NO)
-    answers[case[early]] = NO
-    answers[case[~early]] = YES
-
-    def again(alike: MessageEvents) -> Violation:
-        first, second = alike.at[:2]
-        message = b.message(alike.at[0])
-        return b.violation(
-            "delivered-again",
-            f"{b.name(second)} delivered {message} again, without a restart in between. "
-            "Every message must be delivered at most once.",
-            [(at, b.text(at)) for at in (first, second)],
-            facts={"process": b.name(second), "message": message},
-        )
-
-    def unsent(i: int) -> Violation:
-        at = delivered.at[i]
-        later = sent.at[sent.message == delivered.message[i]][:1]
-        name = b.name(at)
-        message = b.message(at)
-        what = (
-            f"before {b.name(later[0])} broadcast it"
-            if len(later)
-            else "which nobody had broadcast"
-        )
-        return b.violation(
-            "delivered-before-broadcast" if len(later) else "never-broadcast",
-            f"{name} delivered {message}, {what}. Only messages that were broadcast may be "
-            "delivered.",
-            [(position, b.text(position)) for position in (at, *later)],
-            facts={"process": name, "message": message},
-        )
-
-    why = b.unrecorded and b.unrecorded.reworded(
-        f"no broadcast of its message is recorded, but {b.unrecorded}"
+    deliveries = b.delivered[b.delivered.message >= 0]
+    broadcasts = b.broadcast[b.broadcast.message >= 0]
+    at_most_once = one(
+        "at",
+        per=["incarnation", "message"],
+        of=deliveries,
+        describe=partial(_describe_duplicate, b),
+        examined=0,
     )
-    return together(
-        b,
-        "delivery",
-        one("at", per=["incarnation", "message"], of=delivered, describe=again, examined=0),
-        every(
-            delivered, answers, unsent, why, certain=isin(np.arange(len(delivered)), case[early])
-        ),
+
+    # Any broadcast of its message justifies a delivery, unless the delivery happened before it.
+    delivery, broadcast = deliveries.join(broadcasts, "message")
+    past = Past(b, unique(b.process), {})
+    too_early = past.precedes(deliveries.at[delivery], broadcasts.at[broadcast])
+    answers = np.full(len(deliveries), MAYBE if b.unrecorded else NO)
+    answers[delivery[too_early]] = NO
+    answers[delivery[~too_early]] = YES
+
+    def describe(case: int) -> Violation:
+        later_broadcasts = broadcasts.at[broadcasts.message == deliveries.message[case]]
+        return _describe_unjustified(b, deliveries.at[case], later_broadcasts[:1])
+
+    why = None
+    if b.unrecorded:
+        why = b.unrecorded.reworded(f"no broadcast of its message is recorded, but {b.unrecorded}")
+    certain = isin(np.arange(len(deliveries)), delivery[too_early])
+    only_if_broadcast = every(deliveries, answers, describe, why, certain=certain)
+    return together(b, "delivery", at_most_once, only_if_broadcast)
+
+
+def _describe_duplicate(b: Broadcasts, deliveries: MessageEvents) -> Violation:
+    first, second = deliveries.at[:2]
+    process = b.name(second)
+    message = b.message(first)
+    return b.violation(
+        "delivered-again",
+        f"{process} delivered {message} again, without a restart in between. "
+        "Every message must be delivered at most once.",
+        [(first, b.text(first)), (second, b.text(second))],
+        facts={"process": process, "message": message},
+    )
+
+
+def _describe_unjustified(b: Broadcasts, at: int, later_broadcast: Int64) -> Violation:
+    """Describes a delivery whose message was broadcast only later, or never if that is empty."""
+    process = b.name(at)
+    message = b.message(at)
+    if len(later_broadcast):
+        anomaly = "delivered-before-broadcast"
+        objection = f"before {b.name(later_broadcast[0])} broadcast it"
+    else:
+        anomaly = "never-broadcast"
+        objection = "which nobody had broadcast"
+    return b.violation(
+        anomaly,
+        f"{process} delivered {message}, {objection}. "
+        "Only messages that were broadcast may be delivered.",
+        [(event, b.text(event)) for event in (at, *later_broadcast)],
+        facts={"process": process, "message": message},
     )
 
 

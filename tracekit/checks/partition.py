@@ -80,6 +80,21 @@ class Assignments(Facts):
     group: Int64
 
 
+@immutable
+class Jumps(Facts):
+    """Pairs of consecutive deliveries that leave out some offsets. `at` is the second of each.
+
+    Attributes
+    ----------
+    before, after: their rows in `Partitions.delivered`.
+    by_one_consumer: whether they are consecutive for one consumer, rather than for its group.
+    """
+
+    before: Int64
+    after: Int64
+    by_one_consumer: Bool
+
+
 class Partitions(Timeline):
     """The partition events of a run."""
 
@@ -234,55 +249,69 @@ def one_record(p: Partitions) -> Finding:
 def durability(p: Partitions) -> Finding:
     """No consumer skips an acknowledged record that nobody ever receives."""
     appended = p.appended.first("partition", "offset")
-    got = p.delivered
-    received = appended.among(got, "partition", "offset")
-    missing = appended[~received]
-    steps = np.flatnonzero(p.follows & (np.diff(got.offset) > 1))
-    whose = got.codes("group", "partition")
-    by = order_by(whose, got.offset)  # What a group received, across its consumers.
-    gaps = np.flatnonzero((np.diff(whose[by]) == 0) & (np.diff(got.offset[by]) > 1))
-    low = np.append(steps, by[gaps])
-    high = np.append(steps + 1, by[gaps + 1])
-    # Find the missing records between two deliveries by coding all three in one order of partition
-    # and offset.
-    codes = (missing + got[low] + got[high]).codes("partition", "offset")
-    positions, before, after = np.split(codes, [len(missing), len(missing) + len(low)])
-    step, case = expand_ranges(
-        np.searchsorted(positions, before), np.searchsorted(positions, after)
+    is_delivered = appended.among(p.delivered, "partition", "offset")
+    undelivered = appended[~is_delivered]
+
+    # Find the undelivered records that lie within a jump, by coding them and both ends of each jump
+    # in one order of partition and offset.
+    jumps = _find_jumps(p)
+    ends = p.delivered[jumps.before] + p.delivered[jumps.after]
+    codes = (undelivered + ends).codes("partition", "offset")
+    records, low, high = np.split(codes, [len(undelivered), len(undelivered) + len(jumps)])
+    jump, record = expand_ranges(np.searchsorted(records, low), np.searchsorted(records, high))
+
+    # A jump proves a loss only within one recorded assignment. For each record, prefer such a jump.
+    is_proof = p.delivered.held[jumps.before[jump]] & jumps.by_one_consumer[jump]
+    by_preference = order_by(record, ~is_proof, jump)
+    skipped, first = np.unique(record[by_preference], return_index=True)
+    best_jumps = jumps[jump[by_preference[first]]]
+    is_lost = is_proof[by_preference[first]]
+
+    def describe(case: int) -> Violation:
+        before, after = p.delivered.at[[best_jumps.before[case], best_jumps.after[case]]].tolist()
+        return _describe_lost_record(p, int(undelivered.at[skipped[case]]), before, after)
+
+    lacks_assignment = ~is_lost & best_jumps.by_one_consumer
+    no_retention = Statement(
+        Assumed.CONVENTION, "records: none is removed by compaction or retention (assumed)"
     )
-    sure = got.held[low[step]] & (step < len(steps))
-    by = order_by(case, ~sure, step)
-    passed, which = np.unique(case[by], return_index=True)
-    step = step[by[which]]
-    sure = sure[by[which]]
-    why = UNASSIGNED if (~sure & (step < len(steps))).any() else HANDED_OVER
-
-    def describe(i: int) -> Violation:
-        at = int(missing.at[passed[i]])
-        before, after = got.at[[low[step[i]], high[step[i]]]].tolist()
-        offsets = [p.value("partition.offset", position) for position in (before, after)]
-        return p.violation(
-            "acknowledged-record-lost",
-            f"The record at {p.offset(at)} is lost. It was acknowledged at {p.name(at)}, "
-            f"but {p.name(after)} jumped from offset {offsets[0]} to {offsets[1]}, "
-            "and no consumer got it. Acknowledged records must be delivered.",
-            [(position, p.text(position)) for position in (at, before, after)],
-            facts={"passed by": p.name(after)},
-        )
-
     return every(
-        missing[passed],
-        answer(False, sure),
+        undelivered[skipped],
+        answer(False, known=is_lost),
         describe,
-        why,
-        examined=int(received.sum()) + len(passed),
-        rests_on=(
-            Statement(
-                Assumed.CONVENTION, "records: none is removed by compaction or retention (assumed)"
-            ),
-        )
-        if sure.any()
-        else (),
+        UNASSIGNED if lacks_assignment.any() else HANDED_OVER,
+        examined=int(is_delivered.sum()) + len(skipped),
+        rests_on=(no_retention,) if is_lost.any() else (),
+    )
+
+
+def _find_jumps(p: Partitions) -> Jumps:
+    """The jumps of single consumers, followed by those of groups across their consumers."""
+    delivered = p.delivered
+    in_consumer = np.flatnonzero(p.follows & (np.diff(delivered.offset) > 1))
+
+    stream = delivered.codes("group", "partition")
+    by_offset = order_by(stream, delivered.offset)
+    same_stream = np.diff(stream[by_offset]) == 0
+    in_group = np.flatnonzero(same_stream & (np.diff(delivered.offset[by_offset]) > 1))
+
+    before = np.append(in_consumer, by_offset[in_group])
+    after = np.append(in_consumer + 1, by_offset[in_group + 1])
+    by_one_consumer = np.arange(len(before)) < len(in_consumer)
+    return Jumps(delivered.at[after], before, after, by_one_consumer)
+
+
+def _describe_lost_record(p: Partitions, at: int, before: int, after: int) -> Violation:
+    """Describes the record appended at `at`, which a consumer skipped between two deliveries."""
+    from_offset = p.value("partition.offset", before)
+    to_offset = p.value("partition.offset", after)
+    return p.violation(
+        "acknowledged-record-lost",
+        f"The record at {p.offset(at)} is lost. It was acknowledged at {p.name(at)}, "
+        f"but {p.name(after)} jumped from offset {from_offset} to {to_offset}, "
+        "and no consumer got it. Acknowledged records must be delivered.",
+        [(event, p.text(event)) for event in (at, before, after)],
+        facts={"passed by": p.name(after)},
     )
 
 
@@ -358,34 +387,32 @@ def ownership(p: Partitions) -> Finding:
     """A consumer that gave up a partition receives nothing more from it once another of its group
     has it.
     """
-    assigned = p.named("partition.assign")
-    late = p.delivered[(p.delivered.since >= 0) & ~p.delivered.held]
-    late = late[::-1].first("since")  # The last one after each revocation is late if any is.
-    given = p.assignments(late.since)
-    taken = p.assignments(np.flatnonzero(assigned))
-    case, other = given.join(taken, "partition", "group")
-    time = RealTime(p, np.concatenate([late.at, given.at, taken.at]))
-    assigns = p.in_run(lambda run: run.shows(run.named("partition.assign")))
-    proven = assigns[p.process[late.at[case]]] & (
-        p.process[late.at[case]] != p.process[taken.at[other]]
-    )
-    proven &= time.before(given.at[case], taken.at[other]) & time.before(
-        taken.at[other], late.at[case]
-    )
-    answers = np.full(len(late), MAYBE)
-    answers[case[proven]] = NO
+    # If any delivery after a revocation is too late, then the last one is.
+    after_revocation = p.delivered[(p.delivered.since >= 0) & ~p.delivered.held]
+    deliveries = after_revocation[::-1].first("since")
+    revocations = p.assignments(deliveries.since)
+    assignments = p.assignments(np.flatnonzero(p.named("partition.assign")))
+    time = RealTime(p, np.concatenate([deliveries.at, revocations.at, assignments.at]))
 
-    def describe(i: int) -> Violation:
-        at = int(late.at[i])
-        revoked = int(given.at[i])
-        new = int(taken.at[other[proven & (case == i)][0]])
-        return p.violation(
-            "work-after-revocation",
-            f"{p.name(at)} got {p.offset(at)} after it had given up the partition and "
-            f"{p.name(new)} had been assigned it. Only the consumer that owns a partition may get "
-            "its records.",
-            [(position, p.text(position)) for position in (revoked, new, at)],
-            facts={"consumers": [p.name(at), p.name(new)]},
+    # Look for an assignment to another consumer between the revocation and the delivery.
+    case, assignment = revocations.join(assignments, "partition", "group")
+    revoked_at = revocations.at[case]
+    assigned_at = assignments.at[assignment]
+    delivered_at = deliveries.at[case]
+    consumer = p.process[delivered_at]
+    to_another = consumer != p.process[assigned_at]
+    in_between = time.before(revoked_at, assigned_at) & time.before(assigned_at, delivered_at)
+    # A consumer that records no assignments may have gotten the partition back.
+    records_assignments = p.in_run(lambda run: run.shows(run.named("partition.assign")))
+    is_proof = to_another & in_between & records_assignments[consumer]
+
+    answers = np.full(len(deliveries), MAYBE)
+    answers[case[is_proof]] = NO
+
+    def describe(row: int) -> Violation:
+        proof = np.flatnonzero(is_proof & (case == row))[0]
+        return _describe_late_delivery(
+            p, revoked_at[proof], assigned_at[proof], delivered_at[proof]
         )
 
     why = Statement(
@@ -393,13 +420,18 @@ def ownership(p: Partitions) -> Finding:
         "its consumer had given up the partition, but it is not known whether another owned it by "
         "then",
     )
-    return every(
-        late,
-        answers,
-        describe,
-        why,
-        examined=len(p.delivered),
-        rests_on=(Statement(Assumed.REAL_TIME, f"order between consumers: {time.text}"),)
-        if len(late)
-        else (),
+    order = Statement(Assumed.REAL_TIME, f"order between consumers: {time.text}")
+    rests_on = (order,) if len(deliveries) else ()
+    return every(deliveries, answers, describe, why, examined=len(p.delivered), rests_on=rests_on)
+
+
+def _describe_late_delivery(p: Partitions, revoked_at: int, assigned_at: int, at: int) -> Violation:
+    old_owner = p.name(at)
+    new_owner = p.name(assigned_at)
+    return p.violation(
+        "work-after-revocation",
+        f"{old_owner} got {p.offset(at)} after it had given up the partition and {new_owner} had "
+        "been assigned it. Only the consumer that owns a partition may get its records.",
+        [(event, p.text(event)) for event in (revoked_at, assigned_at, at)],
+        facts={"consumers": [old_owner, new_owner]},
     )

@@ -73,13 +73,6 @@ class _MachineEvents(Facts):
     machine: Int64
 
 
-@immutable
-class _Repeated(Facts):
-    """Requests that were executed again. `at` and `earlier` are both rows of `Machines.steps`."""
-
-    earlier: Int64
-
-
 class Machines(Timeline):
     """The replicated machines of a run."""
 
@@ -160,38 +153,25 @@ class Machines(Timeline):
     def rests_on(self) -> tuple[Statement, ...]:
         """The assumption about restarts that do not state their index, if there are any."""
         steps = self.steps
-        unknown = (
-            (steps.restart & (steps.index < 0))[:-1]
-            & self.applied[1:]
-            & (steps.replica[1:] == steps.replica[:-1])
+        restarts_without_index = steps.restart & (steps.index < 0)
+        applies_next = self.applied[1:] & (steps.replica[1:] == steps.replica[:-1])
+        if not (restarts_without_index[:-1] & applies_next).any():
+            return ()
+        assumption = (
+            "a restarted replica resumes from the state just before the next command that it "
+            "applies (assumed)"
         )
-        return (
-            Statement(
-                Assumed.INITIAL_VALUE,
-                "a restarted replica resumes from the state just before the next command that it "
-                "applies (assumed)",
-            ),
-        ) * bool(unknown.any())
+        return (Statement(Assumed.INITIAL_VALUE, assumption),)
 
     def without_index(self, what: str) -> tuple[Statement, ...]:
         """A reason if commands, or states, are recorded without their index."""
-        lost = (
-            (self.values(f"smr.{what}") >= 0)
-            & (self.numbers("smr.index") < 0)
-            & ~self.kind(Kind.FAULT)
-        )
+        is_stated = (self.values(f"smr.{what}") >= 0) & ~self.kind(Kind.FAULT)
+        number = int((is_stated & (self.numbers("smr.index") < 0)).sum())
+        if not number:
+            return ()
         applied = " applied" if what == "command" else ""
-        number = int(lost.sum())
-        return (
-            (
-                Statement(
-                    Why.FIELD_MISSING,
-                    f"the index of {count(number, what)}{applied} is not recorded (smr.index)",
-                ),
-            )
-            if number
-            else ()
-        )
+        missing = f"the index of {count(number, what)}{applied} is not recorded (smr.index)"
+        return (Statement(Why.FIELD_MISSING, missing),)
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Reports fields of the wrong type, and events that do not name their machine."""
@@ -252,34 +232,34 @@ smr_rule = partial(rule, Machines)
 def slot_agreement(machines: Machines) -> Finding:
     """No two replicas apply different commands at the same index."""
     applied = machines.in_file_order(machines.steps[machines.applied])
-
-    def describe(alike: ReplicaSteps) -> Violation:
-        _, pair = first_difference(alike, "command")
-        commands = [machines.value("smr.command", at) for at in pair.at]
-        names = [machines.name(at) for at in pair.at]
-        index = pair.index[0]
-        return machines.violation(
-            "different-commands-applied",
-            f"{both(names)} applied different commands at {machines.where(pair)}: "
-            f"{commands[0]} and {commands[1]}. All replicas must apply the same command there.",
-            [
-                (at, f"applies command {index}: {c}")
-                for at, c in zip(pair.at, commands, strict=True)
-            ],
-            facts={"index": index, "processes": names, "commands": commands},
-            rivals=pair.at,
-        )
-
+    reasons = machines.without_index("command") or machines.merely_counts(
+        "smr.command", "smr.index"
+    )
     return one(
         "command",
         per=["slot"],
         of=applied,
         among=(applied.process, "index"),
-        describe=describe,
+        describe=partial(_describe_different_commands, machines),
         certain=np.full(len(applied), True),
         examined=len(applied),
-        reasons=machines.without_index("command")
-        or machines.merely_counts("smr.command", "smr.index"),
+        reasons=reasons,
+    )
+
+
+def _describe_different_commands(machines: Machines, steps: ReplicaSteps) -> Violation:
+    _, pair = first_difference(steps, "command")
+    commands = [machines.value("smr.command", at) for at in pair.at]
+    names = [machines.name(at) for at in pair.at]
+    index = pair.index[0]
+    labels = [f"applies command {index}: {command}" for command in commands]
+    return machines.violation(
+        "different-commands-applied",
+        f"{both(names)} applied different commands at {machines.where(pair)}: "
+        f"{commands[0]} and {commands[1]}. All replicas must apply the same command there.",
+        zip(pair.at, labels, strict=True),
+        facts={"index": index, "processes": names, "commands": commands},
+        rivals=pair.at,
     )
 
 
@@ -289,46 +269,49 @@ def state(machines: Machines) -> Finding:
     steps = machines.in_file_order(machines.steps)
     states = steps[(steps.index >= 0) & (steps.state >= 0)]
 
-    def describe(alike: ReplicaSteps) -> Violation:
-        _, pair = first_difference(alike, "state")
-        digests, names = (
-            [f(at) for at in pair.at] for f in (partial(machines.value, "smr.state"), machines.name)
-        )
-        same = bool(pair.command[0] == pair.command[1] >= 0)
-        though = (
-            f", although both applied {machines.value('smr.command', pair.at[0])}" if same else ""
-        )
-        return machines.violation(
-            "states-differ",
-            f"{both(names)} {'have' if names[0] != names[1] else 'has'} different states after "
-            f"{machines.where(pair)}: {digests[0]} and {digests[1]}{though}.",
-            [
-                (at, f"{machines.text(at)}, state {d}")
-                for at, d in zip(pair.at, digests, strict=True)
-            ],
-            facts={
-                "index": pair.index[0],
-                "processes": names,
-                "states": digests,
-                "same_command": same,
-            },
-            rivals=pair.at,
-        )
-
-    missing = (
-        ()
-        if len(states) or not machines.applied.any()
-        else missing_fields(machines.execution, "smr.state")
-    )
+    reasons = machines.without_index("state")
+    if not reasons and not len(states) and machines.applied.any():
+        reasons = missing_fields(machines.execution, "smr.state")
     return one(
         "state",
         per=["slot"],
         of=states,
         among=(states.process, "index"),
-        describe=describe,
+        describe=partial(_describe_different_states, machines),
         certain=np.full(len(states), True),
         examined=len(states),
-        reasons=machines.without_index("state") or missing,
+        reasons=reasons,
+    )
+
+
+def _describe_different_states(machines: Machines, steps: ReplicaSteps) -> Violation:
+    _, pair = first_difference(steps, "state")
+    digests = [machines.value("smr.state", at) for at in pair.at]
+    names = [machines.name(at) for at in pair.at]
+    have = "has" if names[0] == names[1] else "have"
+    summary = (
+        f"{both(names)} {have} different states after {machines.where(pair)}: "
+        f"{digests[0]} and {digests[1]}"
+    )
+    same_command = bool(pair.command[0] == pair.command[1] >= 0)
+    if same_command:
+        summary += f", although both applied {machines.value('smr.command', pair.at[0])}"
+
+    events = [
+        (at, f"{machines.text(at)}, state {digest}")
+        for at, digest in zip(pair.at, digests, strict=True)
+    ]
+    return machines.violation(
+        "states-differ",
+        f"{summary}.",
+        events,
+        facts={
+            "index": pair.index[0],
+            "processes": names,
+            "states": digests,
+            "same_command": same_command,
+        },
+        rivals=pair.at,
     )
 
 
@@ -340,63 +323,51 @@ def state(machines: Machines) -> Finding:
 )
 def prefix(machines: Machines) -> Finding:
     """A replica applies command i + 1 only to the state after command i."""
-    chosen = np.flatnonzero(machines.applied & (machines.index_before >= 0))
-    known = machines.steps[chosen]
-    before = machines.index_before[chosen]
-
-    def describe(case: int) -> Violation:
-        at, index, last = (int(column[case]) for column in (known.at, known.index, before))
-        name = machines.name(at)
-        command = machines.value("smr.command", at)
-        anomaly = "applied-again"
-        why = f"again, although its state already included commands up to {last}"
-        if index > last + 1:
-            missing = (
-                f"command {last + 1}"
-                if index == last + 2
-                else f"commands {last + 1} to {index - 1}"
-            )
-            anomaly = "applied-too-early"
-            why = f"without {missing}"
-        return machines.violation(
-            anomaly,
-            f"{name} applied command {index} ({command}) {why}. "
-            "Commands must be applied in order, each once.",
-            [(p, machines.text(p)) for p in (machines.steps.at[chosen[case] - 1], at)],
-            facts={"process": name, "index": index, "state": last},
-            missing=_line_before(name, index, last),
-        )
+    steps = np.flatnonzero(machines.applied & (machines.index_before >= 0))
+    cases = machines.steps[steps]
+    answers = answer(cases.index == machines.index_before[steps] + 1)
 
     reasons = machines.without_index("command")
-    whole = machines.of_run
-    if (
-        machines.applied.any()
-        and not len(known)
-        and not (whole.index_before[whole.applied] >= 0).any()
-    ):
-        reasons += (
-            Statement(
-                Why.FIELD_MISSING, "the state before a command is not recorded anywhere (smr.index)"
-            ),
-        )
-    return every(
-        known,
-        answer(known.index == before + 1),
-        describe,
-        reasons=reasons,
-        rests_on=machines.rests_on,
-    )
+    whole_run = machines.of_run
+    nothing_to_compare = machines.applied.any() and not len(cases)
+    if nothing_to_compare and not (whole_run.index_before[whole_run.applied] >= 0).any():
+        missing = "the state before a command is not recorded anywhere (smr.index)"
+        reasons += (Statement(Why.FIELD_MISSING, missing),)
+
+    def describe(case: int) -> Violation:
+        return _describe_out_of_order(machines, steps[case])
+
+    return every(cases, answers, describe, reasons=reasons, rests_on=machines.rests_on)
 
 
-def _line_before(name: str, index: int, last: int) -> str:
-    """The single missing line that would explain why command `index` follows the state after
-    command `last`.
-    """
-    if index == last + 2:
-        return f"{name} applies command {last + 1}"
-    return (
-        f"{name} {'restarts from' if index <= last else 'installs'} the state after command "
-        f"{index - 1}"
+def _describe_out_of_order(machines: Machines, step: int) -> Violation:
+    steps = machines.steps
+    at = int(steps.at[step])
+    index = int(steps.index[step])
+    previous = int(machines.index_before[step])
+    replica = machines.name(at)
+    command = machines.value("smr.command", at)
+
+    if index <= previous:
+        anomaly = "applied-again"
+        objection = f"again, although its state already included commands up to {previous}"
+        missing_line = f"{replica} restarts from the state after command {index - 1}"
+    elif index == previous + 2:
+        anomaly = "applied-too-early"
+        objection = f"without command {previous + 1}"
+        missing_line = f"{replica} applies command {previous + 1}"
+    else:
+        anomaly = "applied-too-early"
+        objection = f"without commands {previous + 1} to {index - 1}"
+        missing_line = f"{replica} installs the state after command {index - 1}"
+
+    return machines.violation(
+        anomaly,
+        f"{replica} applied command {index} ({command}) {objection}. "
+        "Commands must be applied in order, each once.",
+        [(event, machines.text(event)) for event in (steps.at[step - 1], at)],
+        facts={"process": replica, "index": index, "state": previous},
+        missing=missing_line,
     )
 
 
@@ -409,59 +380,64 @@ def _line_before(name: str, index: int, last: int) -> str:
 def exactly_once(machines: Machines) -> Finding:
     """A replica never executes a client request that its state already contains."""
     steps = machines.steps
-    of_client = machines.applied & (steps.request >= 0)
-    if not of_client.any():
-        return Finding(
-            0,
-            reasons=missing_fields(machines.execution, "smr.request")
-            if machines.applied.any()
-            else (),
-        )
-    earlier = _executed_again(machines, of_client & steps.executed)
-    again = np.flatnonzero(earlier >= 0)
-    repeated = _Repeated(again, earlier[again])
+    if not machines.applied.any():
+        return Finding(0)
+    applies_request = machines.applied & (steps.request >= 0)
+    if not applies_request.any():
+        return Finding(0, reasons=missing_fields(machines.execution, "smr.request"))
 
-    def describe(case: int) -> Violation:
-        first = int(repeated.earlier[case])
-        second = int(repeated.at[case])
-        name = machines.name(steps.at[second])
-        request = machines.value("smr.request", steps.at[second])
-        restarts = first + 1 + np.flatnonzero(steps.restart[first + 1 : second])[-1:]
-        kept = "".join(
-            f" It had restarted ({machines.event(steps.at[r])})"
-            + (f" from the state after command {steps.index[r]}." if steps.index[r] >= 0 else ".")
-            for r in restarts
-        )
-        return machines.violation(
-            "executed-again",
-            f"{name} executed request {request} again, as command {steps.index[second]}, "
-            f"although its state already included it (command {steps.index[first]}).{kept}",
-            [(at, machines.text(at)) for at in steps.at[[first, *restarts, second]]],
-            facts={
-                "process": name,
-                "request": request,
-                "index": steps.index[second],
-                "before": steps.index[first],
-                "restarted": len(restarts) > 0,
-            },
-            missing=""
-            if len(restarts)
-            else f"{name} restarts from a state before command {steps.index[first]}",
-        )
+    earlier_step = _executed_again(machines, applies_request & steps.executed)
+    repeats = np.flatnonzero(earlier_step >= 0)
+    originals = earlier_step[repeats]
 
-    assumed = Statement(
-        Assumed.CONVENTION,
-        "every command applied was executed (assumed: smr.executed is not recorded)",
-    )
+    rests_on = machines.rests_on
+    if not is_recorded(machines.execution, "smr.executed"):
+        assumption = "every command applied was executed (assumed: smr.executed is not recorded)"
+        rests_on += (Statement(Assumed.CONVENTION, assumption),)
     return Finding(
-        int(of_client.sum()),
-        range(len(repeated)),
-        describe,
-        locate=steps.at[repeated.at].take,
+        examined=int(applies_request.sum()),
+        broken=range(len(repeats)),
+        describe=lambda case: _describe_repeat(machines, int(originals[case]), int(repeats[case])),
+        locate=steps.at[repeats].take,
         reasons=machines.without_index("command"),
-        rests_on=machines.rests_on
-        if is_recorded(machines.execution, "smr.executed")
-        else (*machines.rests_on, assumed),
+        rests_on=rests_on,
+    )
+
+
+def _describe_repeat(machines: Machines, first: int, second: int) -> Violation:
+    """Describes two rows of `Machines.steps` that execute the same request."""
+    steps = machines.steps
+    replica = machines.name(steps.at[second])
+    request = machines.value("smr.request", steps.at[second])
+    summary = (
+        f"{replica} executed request {request} again, as command {steps.index[second]}, "
+        f"although its state already included it (command {steps.index[first]})."
+    )
+
+    last_restart = first + 1 + np.flatnonzero(steps.restart[first + 1 : second])[-1:]
+    restarted = len(last_restart) > 0
+    missing_line = ""
+    if restarted:
+        restart = last_restart[0]
+        summary += f" It had restarted ({machines.event(steps.at[restart])})"
+        if steps.index[restart] >= 0:
+            summary += f" from the state after command {steps.index[restart]}"
+        summary += "."
+    else:
+        missing_line = f"{replica} restarts from a state before command {steps.index[first]}"
+
+    return machines.violation(
+        "executed-again",
+        summary,
+        [(at, machines.text(at)) for at in steps.at[[first, *last_restart, second]]],
+        facts={
+            "process": replica,
+            "request": request,
+            "index": steps.index[second],
+            "before": steps.index[first],
+            "restarted": restarted,
+        },
+        missing=missing_line,
     )
 
 

@@ -71,42 +71,43 @@ def agreement(transactions: Transactions) -> Finding:
     """AC1: all processes that reach a decision reach the same one."""
     decided = transactions.done[DECISION].per("txn")
     # Reversing one's own decision is another rule.
-    shared = decided.where(decided.differ("process")).facts
-
-    def describe(decisions: Acts) -> Violation:
-        decisions = transactions.in_causal_order(decisions)
-        process = decisions.process
-        value = decisions.value
-        pair = next(
-            [first, second]
-            for second in range(len(decisions))
-            for first in range(second)
-            if process[first] != process[second] and value[first] != value[second]
-        )
-        committed, aborted = (
-            transactions.who(decisions[value == v])[:MAX_NAMED] for v in (COMMIT, ABORT)
-        )
-        name = transactions.txn_name(decisions.txn[0])
-        began = transactions.began(decisions.txn[0])
-        return transactions.violation(
-            "different-decisions",
-            f"{listed(committed)} committed {name}, and {listed(aborted)} aborted it. "
-            "All participants must reach the same decision.",
-            transactions.texts_of(*began, *decisions.at[pair]),
-            facts={"transaction": name, "committed": committed, "aborted": aborted},
-            rivals=decisions.at[pair],
-        )
-
+    by_several = decided.where(decided.differ("process")).facts
     finding = one(
         "value",
         per=["txn"],
-        of=shared,
-        describe=describe,
-        certain=np.full(len(shared), True),
+        of=by_several,
+        describe=partial(_describe_disagreement, transactions),
+        certain=np.full(len(by_several), True),
         examined=len(decided),
         reasons=transactions.doubts(DECISION),
     )
     return compared(finding, decided, decided.facts.process, "transaction")
+
+
+def _describe_disagreement(transactions: Transactions, decisions: Acts) -> Violation:
+    decisions = transactions.in_causal_order(decisions)
+    txn = decisions.txn[0]
+    process = decisions.process
+    value = decisions.value
+    first_conflict = next(
+        [first, second]
+        for second in range(len(decisions))
+        for first in range(second)
+        if process[first] != process[second] and value[first] != value[second]
+    )
+    rivals = decisions.at[first_conflict]
+
+    name = transactions.txn_name(txn)
+    committed = transactions.who(decisions[value == COMMIT])[:MAX_NAMED]
+    aborted = transactions.who(decisions[value == ABORT])[:MAX_NAMED]
+    return transactions.violation(
+        "different-decisions",
+        f"{listed(committed)} committed {name}, and {listed(aborted)} aborted it. "
+        "All participants must reach the same decision.",
+        transactions.texts_of(*transactions.began(txn), *rivals),
+        facts={"transaction": name, "committed": committed, "aborted": aborted},
+        rivals=rivals,
+    )
 
 
 @commit_rule(
@@ -162,70 +163,98 @@ def validity(transactions: Transactions) -> Finding:
     decisions = transactions.done[DECISION]
     votes = transactions.done[VOTE]
     commits = decisions[decisions.value == COMMIT].first("txn", "process")
+
+    # Every participant's yes vote must come before the commit.
     voters = transactions.members(commits)
-    agreed = did_before(transactions, commits, voters, VOTE, YES_VOTE)
+    voted_yes = did_before(transactions, commits, voters, VOTE, YES_VOTE)
     rests_on = transactions.past.rests_on
     if transactions.trace.run.is_described:  # No verb says when a vote arrived.
-        is_unordered = (agreed == MAYBE) & voters.among(
-            votes[votes.value == YES_VOTE], "txn", "process"
-        )
-        agreed = np.where(is_unordered, YES, agreed)
+        has_yes_vote = voters.among(votes[votes.value == YES_VOTE], "txn", "process")
+        is_unordered = (voted_yes == MAYBE) & has_yes_vote
         if is_unordered.any():
-            rests_on += (
-                Statement(
-                    Assumed.ORDER, "yes votes arrived before the decisions to commit (assumed)"
-                ),
-            )
-    refusals = votes[votes.value == NO_VOTE] + _reported_refusals(
-        transactions, commits, _all(commits, voters, agreed)
-    )
+            voted_yes = np.where(is_unordered, YES, voted_yes)
+            assumption = "yes votes arrived before the decisions to commit (assumed)"
+            rests_on += (Statement(Assumed.ORDER, assumption),)
+    all_voted_yes = _all(commits, voters, voted_yes)
 
-    def describe(decision: int) -> Violation:
-        at = commits.at[decision]
-        txn = commits.txn[decision]
-        process = transactions.name(at)
-        name = transactions.txn_name(txn)
-        shown = refusals[refusals.txn == txn].first("process")
-        names = transactions.who(shown)[:MAX_NAMED]
-        anomaly = "committed-despite-no"
-        why = f"although {listed(names)} voted no"
-        if not len(shown):
-            lacking = voters[(voters.decision == decision) & (agreed == NO)]
-            shown = votes[votes.among(lacking, "txn", "process")]
-            names = transactions.who(lacking)[:MAX_NAMED]
-            silent = not lacking.among(shown, "process").all()
-            anomaly = "committed-without-vote" if silent else "committed-before-vote"
-            why = f"without {'a' if silent else 'knowing the'} yes vote of {listed(names)}"
-        return transactions.violation(
-            anomaly,
-            f"{process} committed {name} {why}. A transaction may commit only if all participants "
-            "have voted yes.",
-            transactions.texts_of(*transactions.began(txn), *shown.at[:MAX_NAMED], at),
-            facts={"transaction": name, "process": process, "participants at fault": names},
-        )
+    # A no vote rules out the commit, whenever it was cast.
+    no_votes = votes[votes.value == NO_VOTE]
+    no_votes += _reported_refusals(transactions, commits, all_voted_yes)
+    is_refused = commits.among(no_votes, "txn")
 
-    refused = commits.among(refusals, "txn")
+    def describe(commit: int) -> Violation:
+        if is_refused[commit]:
+            return _describe_commit_despite_no(transactions, commits[[commit]], no_votes)
+        lacking = voters[(voters.decision == commit) & (voted_yes == NO)]
+        return _describe_commit_without_yes(transactions, commits[[commit]], lacking)
+
+    def why(commit: int) -> Statement:
+        unclear = voters[(voters.decision == commit) & (voted_yes == MAYBE)]
+        return _why_unclear(transactions, unclear, VOTE)
+
     return _each_transaction(
         transactions,
         commits,
-        np.where(refused, NO, _all(commits, voters, agreed)),
+        np.where(is_refused, NO, all_voted_yes),
         describe,
-        lambda commit: _why_unclear(
-            transactions, voters[(voters.decision == commit) & (agreed == MAYBE)], VOTE
-        ),
-        certain=refused,
+        why,
+        certain=is_refused,
         reasons=transactions.doubts(DECISION, VOTE),
         rests_on=rests_on,
         method="votes of all participants",
     )
 
 
-def _reported_refusals(transactions: Transactions, commits: Acts, agreed: Answers) -> Acts:
+def _describe_commit_despite_no(
+    transactions: Transactions, commit: Acts, no_votes: Acts
+) -> Violation:
+    votes = no_votes[no_votes.txn == commit.txn[0]].first("process")
+    voters = transactions.who(votes)[:MAX_NAMED]
+    objection = f"although {listed(voters)} voted no"
+    return _invalid_commit(transactions, "committed-despite-no", commit, objection, voters, votes)
+
+
+def _describe_commit_without_yes(
+    transactions: Transactions, commit: Acts, lacking: Members
+) -> Violation:
+    all_votes = transactions.done[VOTE]
+    votes = all_votes[all_votes.among(lacking, "txn", "process")]
+    voters = transactions.who(lacking)[:MAX_NAMED]
+    if lacking.among(votes, "process").all():
+        anomaly = "committed-before-vote"
+        objection = f"without knowing the yes vote of {listed(voters)}"
+    else:
+        anomaly = "committed-without-vote"
+        objection = f"without a yes vote of {listed(voters)}"
+    return _invalid_commit(transactions, anomaly, commit, objection, voters, votes)
+
+
+def _invalid_commit(
+    transactions: Transactions,
+    anomaly: str,
+    commit: Acts,
+    objection: str,
+    voters: Sequence[str],
+    votes: Acts,
+) -> Violation:
+    at = commit.at[0]
+    txn = commit.txn[0]
+    process = transactions.name(at)
+    name = transactions.txn_name(txn)
+    return transactions.violation(
+        anomaly,
+        f"{process} committed {name} {objection}. "
+        "A transaction may commit only if all participants have voted yes.",
+        transactions.texts_of(*transactions.began(txn), *votes.at[:MAX_NAMED], at),
+        facts={"transaction": name, "process": process, "participants at fault": voters},
+    )
+
+
+def _reported_refusals(transactions: Transactions, commits: Acts, all_voted_yes: Answers) -> Acts:
     """The no votes that only messages show, from processes that record no vote."""
-    reports = transactions.reports(VOTE, commits.txn[agreed != YES])
-    return reports[
-        (reports.value == NO_VOTE) & ~reports.among(transactions.done[VOTE], "txn", "process")
-    ]
+    reports = transactions.reports(VOTE, commits.txn[all_voted_yes != YES])
+    has_own_record = reports.among(transactions.done[VOTE], "txn", "process")
+    return reports[(reports.value == NO_VOTE) & ~has_own_record]
 
 
 def _all(decisions: Acts, members: Members, answers: Answers) -> Answers:

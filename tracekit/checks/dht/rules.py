@@ -14,17 +14,24 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.statements import Assumed, Statement, Why
-from tracekit.base.words import count, listed
+from tracekit.base.words import count
 from tracekit.checks.dht.picture import DrawnRing
-from tracekit.checks.dht.ring import MAYBE_IN, OUT, Copies, Ring, Stays
+from tracekit.checks.dht.ring import MAYBE_IN, Copies, Lookups, Ring, Stays
+from tracekit.checks.dht.violations import (
+    describe_absent_node,
+    describe_lost_key,
+    describe_skipped_node,
+    describe_too_few_copies,
+    describe_wrong_move,
+    describe_wrong_successor,
+)
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, unless
 from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.checks.rules.rule import Finding, every, rule
 from tracekit.execution import Execution
 from tracekit.results import Violation
-from tracekit.trace.schema import Kind
 
 dht_rule = partial(rule, DrawnRing)
 
@@ -61,61 +68,69 @@ def lookup(ring: Ring) -> Finding:
     """A lookup finds the successor of its position, counting each node as it was at some time
     during the lookup.
     """
-    calls = ring.lookups
-    nodes = ring.inside
-    gone = ring.outside
-    judged = (calls.position >= 0) & (calls.node >= 0)
-    absent, skipped, answers = (
-        *np.full((2, len(calls)), -1),
-        answer(True, judged & calls.among(ring.states, "node")),
-    )
-    case, span = calls.join(gone, "node")
-    whole = ring.time.before(gone.at[span], calls.began[case]) & ring.time.before(
-        calls.at[case], gone.until[span]
-    )
-    absent[case[whole]] = span[whole]
-    low, high = on_the_way(nodes, calls.position, calls.node)
-    # One node at a time; most lookups pass none.
-    for step in range(int((high - low).max(initial=0))):
-        left = np.flatnonzero(judged & (skipped < 0) & (low + step < high))
-        which = (low[left] + step) % len(nodes)
-        there = ring.throughout(nodes[which], calls.began[left], calls.at[left])
-        skipped[left[there == YES]] = which[there == YES]
-        answers[left[there == MAYBE]] = MAYBE
+    lookups = ring.lookups
+    is_complete = (lookups.position >= 0) & (lookups.node >= 0)
+    answers = answer(True, known=is_complete & lookups.among(ring.states, "node"))
 
-    def describe(i: int) -> Violation:
-        at = int(calls.at[i])
-        began = int(calls.began[i])
-        position = ring.value("dht.position", at)
-        owner = ring.value("dht.owner", at)
-        other = int(nodes.at[skipped[i]] if skipped[i] >= 0 else gone.at[absent[i]])
-        node = f"{ring.value('dht.node', other)} of {ring.name(other)}"
-        why = f"although node {node} is closer and was on the ring the whole time"
-        if skipped[i] < 0:
-            why = "which was not on the ring at any time during the lookup"
-        begins = [began] if ring.named("dht.lookup")[began] else []
-        return ring.violation(
-            "nearer-node-skipped" if skipped[i] >= 0 else "absent-node-found",
-            f"{ring.name(at)} found node {owner} for position {position}, {why}. "
-            "A position belongs to the first node at or after it.",
-            [(event, ring.text(event)) for event in (other, *begins, at)],
-            facts={"position": position, "found": owner},
-        )
+    # The node that was found must have been on the ring, and no closer node may have been.
+    absence = _absence_of_result(ring, lookups)
+    skipped, may_have_skipped = _skipped_nodes(ring, lookups, is_complete)
+    answers[may_have_skipped] = MAYBE
+    is_wrong = is_complete & ((skipped >= 0) | (absence >= 0))
+    answers[is_wrong] = np.where(lookups.bounded[is_wrong], NO, MAYBE)
 
-    wrong = judged & ((skipped >= 0) | (absent >= 0))
-    answers[wrong] = np.where(calls.bounded[wrong], NO, MAYBE)
-    sentence = (
+    def describe(case: int) -> Violation:
+        if skipped[case] >= 0:
+            return describe_skipped_node(ring, lookups[[case]], int(ring.inside.at[skipped[case]]))
+        return describe_absent_node(ring, lookups[[case]], int(ring.outside.at[absence[case]]))
+
+    missing = (
         "dht.state of the node that was found is not recorded, or a closer one may still have been "
         "on the ring"
     )
-    if (wrong & ~calls.bounded).any():
-        sentence = (
+    if (is_wrong & ~lookups.bounded).any():
+        missing = (
             "a lookup may have started before its log begins (record dht.lookup or dht.init), "
-            f"or {sentence}"
+            f"or {missing}"
         )
-    why = Statement(Why.EVENTS_MISSING, sentence)
+    why = Statement(Why.EVENTS_MISSING, missing)
     order = Statement(Assumed.REAL_TIME, f"order between hosts: {ring.time.text}")
-    return every(calls, answers, describe, why, rests_on=(order,) if NO in answers else ())
+    return every(lookups, answers, describe, why, rests_on=(order,) if NO in answers else ())
+
+
+def _absence_of_result(ring: Ring, lookups: Lookups) -> Int64:
+    """For each lookup, the row of `Ring.outside` that has its result off the ring throughout; -1 if
+    there is none.
+    """
+    absences = ring.outside
+    case, span = lookups.join(absences, "node")
+    left_before = ring.time.before(absences.at[span], lookups.began[case])
+    returned_after = ring.time.before(lookups.at[case], absences.until[span])
+    throughout = left_before & returned_after
+
+    absence = np.full(len(lookups), -1)
+    absence[case[throughout]] = span[throughout]
+    return absence
+
+
+def _skipped_nodes(ring: Ring, lookups: Lookups, is_complete: Bool) -> tuple[Int64, Bool]:
+    """Finds nodes between a lookup's position and its result that were on the ring throughout.
+
+    Returns the first for each lookup, as a row of `Ring.inside` or -1, and whether the lookup
+    passed a node that may have been.
+    """
+    nodes = ring.inside
+    skipped = np.full(len(lookups), -1)
+    may_have_skipped = np.zeros(len(lookups), np.bool_)
+    low, high = on_the_way(nodes, lookups.position, lookups.node)
+    # One node at a time; most lookups pass none.
+    for step in range(int((high - low).max(initial=0))):
+        case = np.flatnonzero(is_complete & (skipped < 0) & (low + step < high))
+        node = (low[case] + step) % len(nodes)
+        on_ring = ring.throughout(nodes[node], lookups.began[case], lookups.at[case])
+        skipped[case[on_ring == YES]] = node[on_ring == YES]
+        may_have_skipped[case[on_ring == MAYBE]] = True
+    return skipped, may_have_skipped
 
 
 # The ring is one cycle in the order of positions (Zave 2017, "ideal state")
@@ -132,49 +147,26 @@ def lookup(ring: Ring) -> Finding:
 def one_ring(ring: Ring) -> Finding:
     """Once the ring is settled, every node's successor is the next node."""
     nodes = ring.members
-    final = ring.final
-    following = nodes[np.roll(np.arange(len(nodes)), -1)]
-    right = nodes.successor == following.node
-    row = np.minimum(np.searchsorted(final.node, nodes.successor), len(final) - 1)
-    # A successor that is not recorded, or is about to join, may be the next node.
-    known = (
-        (final.node[row] == nodes.successor)
-        & (final.member[row] != MAYBE_IN)
-        & (not ring.unsettled)
-    )
-    for among in (nodes, following, final[row]):
-        known &= ring.recorded_to_end[among.process]
+    next_nodes = nodes[np.roll(np.arange(len(nodes)), -1)]
+    is_correct = nodes.successor == next_nodes.node
 
-    def describe(i: int) -> Violation:
-        at = int(nodes.at[i])
-        after = int(following.at[i])
-        other = int(final.at[row[i]])
-        node, successor, missed = (ring.value("dht.node", p) for p in (at, other, after))
-        gone = final.node[row[i]] not in nodes.node
-        why = (
-            "which is no longer on the ring"
-            if gone
-            else f"skipping node {missed} of {ring.name(after)}"
-        )
-        end = int(ring.last[final.process[row[i]]])
-        if final.member[row[i]] == OUT:
-            shown = [end if ring.kind(Kind.CRASH)[end] else other]
-        else:
-            shown = []
-        return ring.violation(
-            "successor-gone" if gone else "node-skipped",
-            f"Node {node} of {ring.name(at)} has node {successor} as its successor, {why}. "
-            "On a stable ring, every node's successor is the next "
-            f"node{f', here {missed}' * gone}.",
-            [(p, ring.text(p)) for p in (*shown, after, at)],
-            facts={"node": node, "successor": successor, "next": missed},
-        )
+    # A successor that is not recorded, or is about to join, may be the next node.
+    final = ring.final
+    successors = final[np.minimum(np.searchsorted(final.node, nodes.successor), len(final) - 1)]
+    is_recorded = successors.node == nodes.successor
+    is_certain = is_recorded & (successors.member != MAYBE_IN) & (not ring.unsettled)
+    for involved in (nodes, next_nodes, successors):
+        is_certain &= ring.recorded_to_end[involved.process]
+
+    def describe(case: int) -> Violation:
+        at = int(nodes.at[case])
+        return describe_wrong_successor(ring, at, int(next_nodes.at[case]), successors[[case]])
 
     why = ring.unsettled or Statement(
         Why.EVENTS_MISSING,
         "nodes may have changed after their last event, or their links are not recorded",
     )
-    answers = answer(right, right | known)
+    answers = answer(is_correct, known=is_correct | is_certain)
     return every(nodes, answers, describe, why, rests_on=ring.assumed_ends(answers))
 
 
@@ -194,32 +186,20 @@ def replication(ring: Ring) -> Finding:
     """Once the ring is settled, every key has its copies, or one on every host if there are
     fewer.
     """
-    on_ring = ring.held[isin(ring.held.process, ring.hosts)]
     # The next rule handles lost keys.
     puts = ring.puts[ring.puts.among(ring.held, "key") | (ring.unseen > 0)]
-    copies = _count_copies(on_ring, puts)
-    most = _count_copies(ring.held[~ring.gone[ring.held.process]], puts) + ring.unseen
     needed = np.minimum(puts.replicas, len(ring.hosts))
-    answers = answer(
-        copies >= needed, (puts.replicas >= 0) & ((copies >= needed) | (most < needed))
-    )
+
+    on_ring = ring.held[isin(ring.held.process, ring.hosts)]
+    at_least = _count_copies(on_ring, puts)
+    at_most = _count_copies(ring.held[~ring.gone[ring.held.process]], puts) + ring.unseen
+    has_enough = at_least >= needed
+    answers = answer(has_enough, known=(puts.replicas >= 0) & (has_enough | (at_most < needed)))
     answers = unless(bool(ring.unsettled), answers)
 
-    def describe(i: int) -> Violation:
-        at = int(puts.at[i])
-        key = ring.value("dht.key", puts.at[i])
-        mine = on_ring[on_ring.key == puts.key[i]]
-        names = [ring.name(event) for event in mine.at]
-        dropped = ring.copies[(ring.copies.key == puts.key[i]) & ~ring.copies.held].at.tolist()[-1:]
-        return ring.violation(
-            "too-few-copies",
-            f"{key} ended with "
-            f"{count(len(names), 'replica')}{f' (on {listed(names)})' * bool(names)}, "
-            f"although {len(ring.hosts)} hosts were on the ring. "
-            f"It must be on {needed[i]} of them.",
-            [(event, ring.text(event)) for event in (at, *mine.at, *dropped)],
-            facts={"key": key, "copies": names, "needed": needed[i]},
-        )
+    def describe(case: int) -> Violation:
+        copies = on_ring[on_ring.key == puts.key[case]]
+        return describe_too_few_copies(ring, puts[[case]], copies, needed[case])
 
     why = ring.unsettled or Statement(
         Why.EVENTS_MISSING, "it may have unrecorded replicas, or dht.replicas is not recorded"
@@ -237,55 +217,47 @@ def durability(ring: Ring) -> Finding:
     """No acknowledged key is lost if fewer of its hosts fail between two rebalancings than it has
     copies.
     """
-    gone = ring.puts[~ring.puts.among(ring.held, "key")]
-    key, copy = gone.join(ring.copies, "key")
-    failed = ring.failed[copy] >= 0
-    at = np.maximum(ring.failed, ring.copies.at)[copy]
-    stored = ring.stored[ring.stored.held]
-    last_copy = _latest(ring, len(gone), *_copy_events(gone, stored))
-    end = _latest(ring, len(gone), key, at)
-    repaired = (last_copy[key] >= 0) & ring.time.before(at, last_copy[key])
-    failures = np.bincount(key[failed & ~repaired], minlength=len(gone))
-    survives, keeper = _surviving_node(ring, last_copy, end)
-    too_many = answer(
-        (failures > 0) & (failures >= gone.replicas), (gone.replicas >= 0) | (failures == 0)
-    )
-    excused = np.where(
-        (last_copy >= 0) & (ring.unseen == 0), np.maximum(too_many, YES - survives), MAYBE
+    lost = ring.puts[~ring.puts.among(ring.held, "key")]
+
+    # Each copy of a lost key ended when its host failed, or else with the last event about it.
+    key, copy = lost.join(ring.copies, "key")
+    ended_at = np.maximum(ring.failed, ring.copies.at)[copy]
+    stores = ring.stored[ring.stored.held]
+    last_stored_at = _latest(ring, len(lost), *_copy_events(lost, stores))
+    lost_at = _latest(ring, len(lost), key, ended_at)
+
+    # The loss is excused if as many hosts failed since the last new copy as the key has replicas.
+    was_repaired = (last_stored_at[key] >= 0) & ring.time.before(ended_at, last_stored_at[key])
+    is_unrepaired_failure = (ring.failed[copy] >= 0) & ~was_repaired
+    failures = np.bincount(key[is_unrepaired_failure], minlength=len(lost))
+    too_many_failed = answer(
+        (failures > 0) & (failures >= lost.replicas), known=(lost.replicas >= 0) | (failures == 0)
     )
 
-    def describe(i: int) -> Violation:
-        at_once = failed & ~repaired & (key == i)
-        name = ring.value("dht.key", gone.at[i])
-        who = [ring.name(event) for event in at[at_once]]
-        return ring.violation(
-            "acknowledged-key-lost",
-            f"{name} is lost. {ring.name(gone.at[i])} acknowledged it, "
-            "but no host holds it anymore, although "
-            f"{f'only {listed(who)}' if who else 'no host'} failed since it was last replicated. "
-            "A key must survive as long as fewer hosts fail than it has replicas.",
-            [
-                (int(event), ring.text(event))
-                for event in (gone.at[i], last_copy[i], *at[key == i], end[i])
-            ],
-            facts={
-                "key": name,
-                "failed": who,
-                "could have kept it": ring.names[ring.inside.process[keeper[i]]],
-            },
-        )
+    # It is also excused if no node stayed on the ring that could have kept the key.
+    some_node_stayed, survivor = _surviving_node(ring, last_stored_at, lost_at)
+    excused = np.maximum(too_many_failed, YES - some_node_stayed)
+    all_copies_known = (last_stored_at >= 0) & (ring.unseen == 0)
+    answers = np.where(all_copies_known, excused, MAYBE)
 
+    def describe(case: int) -> Violation:
+        of_key = key == case
+        history = [last_stored_at[case], *ended_at[of_key], lost_at[case]]
+        failed_at = ended_at[of_key & is_unrepaired_failure]
+        return describe_lost_key(ring, lost.at[case], history, failed_at, survivor[case])
+
+    why = Statement(
+        Why.EVENTS_MISSING,
+        "other hosts may hold it, or may have left, or dht.replicas is not recorded",
+    )
     return every(
-        gone,
-        excused,
+        lost,
+        answers,
         describe,
-        Statement(
-            Why.EVENTS_MISSING,
-            "other hosts may hold it, or may have left, or dht.replicas is not recorded",
-        ),
+        why,
         examined=len(ring.puts),
-        facts={"lost": len(gone), "lost as too many hosts failed": int((excused == YES).sum())},
-        rests_on=ring.assumed_ends(excused),
+        facts={"lost": len(lost), "lost as too many hosts failed": int((answers == YES).sum())},
+        rests_on=ring.assumed_ends(answers),
     )
 
 
@@ -340,59 +312,45 @@ def movement(ring: Ring) -> Finding:
     """Copies move only to hosts where their keys belong."""
     nodes = ring.inside
     replicas = int(ring.puts.replicas.max(initial=-1))
-    moved = ring.moved[::-1].first("call", "process", "arc")  # Keys on the same arc move together.
-    low, high = on_the_way(nodes, moved.position, moved.node)
-    case, which = expand_ranges(low, high)
-    which %= max(len(nodes), 1)
-    there = ring.throughout(nodes[which], moved.began[case], moved.at[case])
-    there[nodes.process[which] == moved.process[case]] = NO
+    moves = ring.moved[::-1].first("call", "process", "arc")  # Keys on the same arc move together.
 
-    def nearer(least: np.int8) -> Int64:
-        """Distinct pairs of a row of `moved` and a host that has a nearer node."""
-        return np.unique(np.stack([case, nodes.process[which]])[:, there >= least], axis=1)
+    # Pair each move with the nodes of other hosts that lie between its key and its destination.
+    move, node = expand_ranges(*on_the_way(nodes, moves.position, moves.node))
+    node %= max(len(nodes), 1)
+    host = nodes.process[node]
+    is_closer = ring.throughout(nodes[node], moves.began[move], moves.at[move])
+    is_closer[host == moves.process[move]] = NO
 
-    certain, possible = (
-        np.bincount(nearer(least)[0], minlength=len(moved)) for least in (YES, MAYBE)
+    def closer_hosts(at_least: np.int8) -> Int64:
+        """Shape (2, pairs): distinct pairs of a row of `moves` and a host with a closer node."""
+        return np.unique(np.stack([move, host])[:, is_closer >= at_least], axis=1)
+
+    # A copy belongs at its destination if fewer hosts are closer than the key has replicas.
+    certainly_closer = np.bincount(closer_hosts(YES)[0], minlength=len(moves))
+    possibly_closer = np.bincount(closer_hosts(MAYBE)[0], minlength=len(moves))
+    is_misplaced = certainly_closer >= replicas
+    is_decided = (replicas > 0) & (is_misplaced | (possibly_closer < replicas))
+    answers = answer(~is_misplaced, known=is_decided)
+
+    def describe(case: int) -> Violation:
+        of_move, hosts = closer_hosts(YES)
+        return describe_wrong_move(ring, moves[[case]], hosts[of_move == case])
+
+    why = Statement(
+        Why.EVENTS_MISSING,
+        "closer nodes may still have been on the ring, or dht.replicas is not recorded",
     )
-    answers = answer(
-        certain < replicas, (replicas > 0) & ((certain >= replicas) | (possible < replicas))
+    placement = Statement(
+        Assumed.CONVENTION, "placement: replicas belong on the first hosts after a key (assumed)"
     )
-
-    def describe(i: int) -> Violation:
-        at = int(moved.at[i])
-        began = int(moved.began[i])
-        key = ring.value("dht.key", at)
-        position = ring.value("dht.position", at)
-        of, host = nearer(YES)
-        hosts = [ring.names[p] for p in host[of == i]]
-        return ring.violation(
-            "moved-to-wrong-host",
-            f"{ring.name(began)} moved {key} to {ring.name(at)}, where it does not belong: "
-            f"{listed(hosts)} {'has a node' if len(hosts) == 1 else 'have nodes'} closer to its "
-            f"position {position}. When a node joins or leaves, only the keys in its own ranges "
-            "may move.",
-            [(event, ring.text(event)) for event in (began, at)],
-            facts={"key": key, "position": position, "nearer": hosts},
-        )
-
     return every(
-        moved,
+        moves,
         answers,
         describe,
-        Statement(
-            Why.EVENTS_MISSING,
-            "closer nodes may still have been on the ring, or dht.replicas is not recorded",
-        ),
+        why,
         examined=len(ring.moved),
+        rests_on=(placement,) if NO in answers else (),
         **_measure_share(ring, replicas),
-        rests_on=(
-            Statement(
-                Assumed.CONVENTION,
-                "placement: replicas belong on the first hosts after a key (assumed)",
-            ),
-        )
-        if NO in answers
-        else (),
     )
 
 

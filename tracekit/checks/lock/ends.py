@@ -75,42 +75,42 @@ class Ends(Facts):
 
 def leases(locks: Locks, time: RealTime, events: Events) -> Ends:
     """The ends of the leases that events record. `events` is sorted by holding, then by time."""
-    length = np.minimum(locks.numbers("lock.lease_ns")[events.at], MAX_READING)
-    own, expires = (
-        np.clip(locks.numbers(name)[events.at], -MAX_READING, MAX_READING)
-        for name in ("time_ns", "lock.expires_ns")
-    )
-    absolute = (
-        (length < 0)
-        & locks.present("lock.expires_ns")[events.at]
-        & locks.present("time_ns")[events.at]
-    )
-    length = np.where(absolute, np.maximum(expires - own, 0), length)
+    length = _lease_lengths(locks, events.at)
     has_length = (length >= 0) & (events.what != END)
-    chosen = np.flatnonzero(
-        has_length | ((events.what == EXTEND) & isin(events.holding, events.holding[has_length]))
-    )
-    events = events[chosen]
-    length = length[chosen]
-    has_length = has_length[chosen]
-    ends = Ends.between(
-        events.at, events.holding, events.process, events.at, np.full(len(events), -1)
-    )
+    extends_lease = (events.what == EXTEND) & isin(events.holding, events.holding[has_length])
+    starts_lease = np.flatnonzero(has_length | extends_lease)
+    events = events[starts_lease]
+    length = length[starts_lease]
+    has_length = has_length[starts_lease]
+
+    # A lease ends some time after its event, unless the next lease of its holding replaces it.
+    unbounded = np.full(len(events), -1)
+    ends = Ends.between(events.at, events.holding, events.process, since=events.at, until=unbounded)
     ends.renewed[:-1] = np.where(np.diff(ends.holding) == 0, ends.at[1:], -1)
     if not time.clock or not has_length.any():
         return ends
+
+    # An extension without a length does not shorten the lease, so it keeps the lower bounds of the
+    # last lease that had one.
     measured = _locate_ends(locks, time, ends[has_length], length[has_length])
-    last = np.maximum(np.cumsum(has_length) - 1, 0)
-    # An extension without a length does not shorten the lease.
-    known = has_length | (measured.holding[last] == ends.holding)
-    latest = measured[last]
+    latest = measured[np.maximum(np.cumsum(has_length) - 1, 0)]
+    has_lower_bound = has_length | (latest.holding == ends.holding)
     return replace(
         ends,
-        since=np.where(known, latest.since, ends.since),
+        since=np.where(has_lower_bound, latest.since, ends.since),
         until=np.where(has_length, latest.until, -1),
-        early=np.where(known, latest.early, ends.early),
+        early=np.where(has_lower_bound, latest.early, ends.early),
         late=np.where(has_length, latest.late, ends.late),
     )
+
+
+def _lease_lengths(locks: Locks, at: Int64) -> Int64:
+    """The length of the lease that each event states, or implies by its expiry; negative if none."""
+    stated = np.minimum(locks.numbers("lock.lease_ns")[at], MAX_READING)
+    now = np.clip(locks.numbers("time_ns")[at], -MAX_READING, MAX_READING)
+    expires = np.clip(locks.numbers("lock.expires_ns")[at], -MAX_READING, MAX_READING)
+    has_expiry = locks.present("lock.expires_ns")[at] & locks.present("time_ns")[at]
+    return np.where((stated < 0) & has_expiry, np.maximum(expires - now, 0), stated)
 
 
 def _locate_ends(locks: Locks, time: RealTime, ends: Ends, length: Int64) -> Ends:

@@ -110,11 +110,9 @@ class Holdings:
         ends = events[(events.what == END) & (events.holding >= 0)]
         sure[ends.holding[~self.time.before(heads.at[ends.holding], ends.at)]] = False
         stated = events[self.locks.mode[events.at] >= 0]
-        sure[
-            stated.holding[1:][
-                (np.diff(stated.holding) == 0) & (np.diff(self.locks.mode[stated.at]) != 0)
-            ]
-        ] = False
+        same_holding = np.diff(stated.holding) == 0
+        mode_changes = np.diff(self.locks.mode[stated.at]) != 0
+        sure[stated.holding[1:][same_holding & mode_changes]] = False
         unnamed = events[~identified(events)]
         unnamed = unnamed[self.time.in_order(unnamed.at)].by("lock", "holder")
         before = unnamed[:-1]

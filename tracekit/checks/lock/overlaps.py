@@ -112,37 +112,55 @@ def overlaps(holdings: Holdings) -> Overlaps:
     This is O(h) if no two overlap: a holding that ended before the next one began also ended before
     all later ones. Later holdings whose order is uncertain are compared one by one.
     """
-    h = len(holdings)
-    all = holdings.all
-    time = holdings.time
-    result = Overlaps(all.at, np.arange(h), np.full(h, YES), np.full(h, -1), np.zeros(h, np.int64))
-    loose = 1 + np.flatnonzero(
-        ~(time.before(all.at[:-1], all.at[1:]) & holdings.start_known[1:] & all.sure[1:])
+    total = len(holdings)
+    periods = holdings.all
+    result = Overlaps(
+        periods.at,
+        holding=np.arange(total),
+        apart=np.full(total, YES),
+        other=np.full(total, -1),
+        why=np.zeros(total, np.int64),
     )
-    following = np.append(loose, h)[np.searchsorted(loose, np.arange(h), side="right")]
-    last = np.searchsorted(all.lock, all.lock, side="right")
-    first = np.arange(h)
+
+    # For each holding, the next one that may have begun before its predecessor.
+    in_order = holdings.time.before(periods.at[:-1], periods.at[1:])
+    unordered = 1 + np.flatnonzero(~(in_order & holdings.start_known[1:] & periods.sure[1:]))
+    unordered_so_far = np.searchsorted(unordered, np.arange(total), side="right")
+    next_unordered = np.append(unordered, total)[unordered_so_far]
+
+    end_of_lock = np.searchsorted(periods.lock, periods.lock, side="right")
+    is_reader = (holdings.mode == SHARED) & periods.sure
+    writers = np.append(np.flatnonzero(~is_reader), total)
+
+    # Each round compares every holding that is still open with one later holding of its lock.
+    first = np.arange(total)
     second = first + 1
     compared = 0
-    shared = (holdings.mode == SHARED) & all.sure
-    writers = np.append(np.flatnonzero(~shared), h)
     while len(first) and compared <= MAX_PAIRS:
-        second = np.where(shared[first], writers[np.searchsorted(writers, second)], second)
-        inside = second < last[first]
-        first = first[inside]
-        second = second[inside]
+        # A reader conflicts only with writers.
+        second = np.where(is_reader[first], writers[np.searchsorted(writers, second)], second)
+        same_lock = second < end_of_lock[first]
+        first = first[same_lock]
+        second = second[same_lock]
         compared += len(first)
-        over = _over_before(holdings, first, second)
-        others = all.holder[first] != all.holder[second]
-        apart, why, going = (
-            _apart(holdings, first, second, over) if others.any() else (over, over, others)
-        )
-        worse = others & (apart < result.apart[first])
-        for column, values in ((result.apart, apart), (result.other, second), (result.why, why)):
-            column[first[worse]] = values[worse]
-        second = np.where((over == YES) & all.sure[first], following[second], second + 1)
-        first = first[going | ~others]
-        second = second[going | ~others]
+
+        ended_before = _over_before(holdings, first, second)
+        holders_differ = periods.holder[first] != periods.holder[second]
+        stays_open = ~holders_differ
+        if holders_differ.any():
+            apart, why, goes_on = _apart(holdings, first, second, ended_before)
+            stays_open |= goes_on
+            is_worse = holders_differ & (apart < result.apart[first])
+            worsened = first[is_worse]
+            result.apart[worsened] = apart[is_worse]
+            result.other[worsened] = second[is_worse]
+            result.why[worsened] = why[is_worse]
+
+        can_skip = (ended_before == YES) & periods.sure[first]
+        second = np.where(can_skip, next_unordered[second], second + 1)
+        first = first[stays_open]
+        second = second[stays_open]
+
     result.apart[first] = np.minimum(result.apart[first], MAYBE)  # Too many to compare.
     return result
 

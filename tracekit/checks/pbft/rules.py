@@ -405,58 +405,54 @@ def checkpoint(p: Pbft) -> Finding:
     """Honest replicas agree on the state at a checkpoint, and it is stable once a quorum has signed
     it.
     """
-    signed = p.messages("pbft.checkpoint")
-    signed = p.in_file_order(signed[p.honest[signed.signer]])
+    messages = p.messages("pbft.checkpoint")
+    from_honest = p.in_file_order(messages[p.honest[messages.signer]])
+    states_agree = one(
+        "digest",
+        per=["sequence"],
+        of=from_honest,
+        describe=partial(_describe_different_states, p),
+        certain=np.full(len(from_honest), True),
+    )
+
+    # Where the recorded proof does not decide, the messages can show a quorum but not refute it.
     stable = _stable(p)
+    by_proof = p.quorum_proof(stable.at)
+    by_messages = _quorum_signed(p, stable, messages, "pbft.checkpoint")
+    stable_by_quorum = every(
+        stable,
+        np.where(by_proof == MAYBE, np.maximum(by_messages, MAYBE), by_proof),
+        lambda case: _describe_early_checkpoint(p, stable.at[case], stable.sequence[case]),
+        Statement(Why.FIELD_MISSING, "the signers of its proof are not recorded (pbft.signers)"),
+        certain=np.full(len(stable), True),
+    )
+    return together(p, "checkpoint", states_agree, stable_by_quorum, rests_on=p.rests_on)
 
-    def differ(alike: Messages) -> Violation:
-        _, pair = first_difference(alike, "digest")
-        names = [p.names[code] for code in pair.signer]
-        states = [p.text_of(digest) for digest in pair.digest]
-        return p.violation(
-            "checkpoints-differ",
-            f"{both(names)} signed different states for checkpoint {pair.sequence[0]}: "
-            f"{states[0]} and {states[1]}. Honest replicas must have the same state.",
-            [(at, p.text(at)) for at in pair.at],
-            facts={"sequence": pair.sequence[0], "replicas": names, "states": states},
-            rivals=pair.at,
-        )
 
-    def early(i: int) -> Violation:
-        at = stable.at[i]
-        signers = p.signers(stable.at[i])
-        return p.violation(
-            "stable-without-quorum",
-            f"{p.name(at)} treated checkpoint {stable.sequence[i]} as stable with checkpoint "
-            f"messages only from {listed(signers)}. It must have them from "
-            f"{count(p.quorum, 'different replica')}.",
-            [(at, p.text(at))],
-            facts={"replica": p.name(at), "signers": signers, "needed": p.quorum},
-        )
+def _describe_different_states(p: Pbft, checkpoints: Messages) -> Violation:
+    _, pair = first_difference(checkpoints, "digest")
+    sequence = pair.sequence[0]
+    replicas = [p.names[signer] for signer in pair.signer]
+    states = [p.text_of(digest) for digest in pair.digest]
+    return p.violation(
+        "checkpoints-differ",
+        f"{both(replicas)} signed different states for checkpoint {sequence}: "
+        f"{states[0]} and {states[1]}. Honest replicas must have the same state.",
+        [(at, p.text(at)) for at in pair.at],
+        facts={"sequence": sequence, "replicas": replicas, "states": states},
+        rivals=pair.at,
+    )
 
-    answers = p.quorum_proof(stable.at)
-    counted = _quorum_signed(p, stable, p.messages("pbft.checkpoint"), "pbft.checkpoint")
-    answers = np.where(answers == MAYBE, np.maximum(counted, MAYBE), answers)
-    return together(
-        p,
-        "checkpoint",
-        one(
-            "digest",
-            per=["sequence"],
-            of=signed,
-            describe=differ,
-            certain=np.full(len(signed), True),
-        ),
-        every(
-            stable,
-            answers,
-            early,
-            Statement(
-                Why.FIELD_MISSING, "the signers of its proof are not recorded (pbft.signers)"
-            ),
-            certain=np.full(len(stable), True),
-        ),
-        rests_on=p.rests_on,
+
+def _describe_early_checkpoint(p: Pbft, at: int, sequence: int) -> Violation:
+    replica = p.name(at)
+    signers = p.signers(at)
+    return p.violation(
+        "stable-without-quorum",
+        f"{replica} treated checkpoint {sequence} as stable with checkpoint messages only from "
+        f"{listed(signers)}. It must have them from {count(p.quorum, 'different replica')}.",
+        [(at, p.text(at))],
+        facts={"replica": replica, "signers": signers, "needed": p.quorum},
     )
 
 

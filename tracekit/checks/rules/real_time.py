@@ -45,49 +45,63 @@ class RealTime:
 
     def __init__(self, timeline: Timeline, at: Int64, in_file_order: bool = False) -> None:
         self.timeline = timeline
-        self.clock = next(
-            (name for name in ("true_time_ns", "time_ns") if _usable(timeline, name, at)), ""
-        )
-        readable = (
-            timeline.present(self.clock) if self.clock else np.zeros(len(timeline.rows), np.bool_)
-        )
+
+        # Read the best clock that all the events have.
+        usable = (name for name in ("true_time_ns", "time_ns") if _usable(timeline, name, at))
+        self.clock = next(usable, "")
+        if self.clock:
+            has_reading = timeline.present(self.clock)
+        else:
+            has_reading = np.zeros(len(timeline.rows), np.bool_)
         reading = timeline.numbers(self.clock)
-        self.known: Bool = readable & (reading > -MAX_READING) & (reading < MAX_READING)
+        self.known: Bool = has_reading & (reading > -MAX_READING) & (reading < MAX_READING)
         self.reading: Int64 = np.where(self.known, reading, 0)
-        self.assumed = False
-        differ = ""
-        self._offsets: Offsets | None = None
+
+        # Only the processes' own clocks can disagree.
         self.skew = Skew.uniform(timeline.trace, 0)
-        if self.clock == "time_ns":
-            execution = timeline.execution
-            everybody = np.arange(len(timeline.trace.processes))
-            asked_ns = execution.options.skew_ns
-            clocks = compare_clocks(
-                timeline.trace, everybody, asked_ns, lambda: execution.happens_before
-            )
-            self.skew = clocks.skew
-            self.assumed = clocks.basis is Basis.ASSUMED and not asked_ns
-            # Messages in other parts may contradict the offsets that those of one part allow.
-            by_messages = clocks.basis is Basis.REFUTED and not timeline.by_column
-            self._offsets = offsets_of(execution.happens_before) if by_messages else None
-            differ = _describe(clocks, unique(timeline.process[at]), bool(asked_ns))
-            differ = BY_MESSAGES if self._offsets is not None else differ
-        self._time: Int64 | None = self.reading if self.clock else None
-        self.total = self.clock == "true_time_ns"
-        text = differ or "happens-before only"
+        self.assumed = False
+        self._offsets: Offsets | None = None
+        about_clocks = self._compare_clocks(at) if self.clock == "time_ns" else ""
+
+        # Choose what orders the events that no messages order.
+        self._time: Int64 | None
+        self.total = True
         if timeline.one_recorder:
             self._time = timeline.numbers("index")
-            self.total = True
-            text = "index (one recorder)"
-        elif self.total:
-            text = "the simulator's clock"
+            source = "index (one recorder)"
+        elif self.clock == "true_time_ns":
+            self._time = self.reading
+            source = "the simulator's clock"
         elif in_file_order and not self.clock:
             self._time = timeline.rows
-            self.total = True
-            text = "file order (assumed to come from one recorder)"
-        self.text = Statement(Assumed.REAL_TIME, text)
+            source = "file order (assumed to come from one recorder)"
+        else:
+            self._time = self.reading if self.clock else None
+            self.total = False
+            source = about_clocks or "happens-before only"
+
+        self.text = Statement(Assumed.REAL_TIME, source)
         if self.assumed and not self.total:
             self.text = Guess(Assumed.REAL_TIME, "one shared clock", "assumed", "--skew DURATION")
+
+    def _compare_clocks(self, at: Int64) -> str:
+        """Sets how far the processes' clocks may differ, and returns that in words."""
+        timeline = self.timeline
+        execution = timeline.execution
+        processes = np.arange(len(timeline.trace.processes))
+        skew_ns = execution.options.skew_ns
+        clocks = compare_clocks(
+            timeline.trace, processes, skew_ns, lambda: execution.happens_before
+        )
+        self.skew = clocks.skew
+        self.assumed = clocks.basis is Basis.ASSUMED and not skew_ns
+
+        # Messages in other parts may contradict the offsets that those of one part allow.
+        if clocks.basis is Basis.REFUTED and not timeline.by_column:
+            self._offsets = offsets_of(execution.happens_before)
+        if self._offsets is not None:
+            return BY_MESSAGES
+        return _describe(clocks, unique(timeline.process[at]), bool(skew_ns))
 
     def before(self, first: Int64, second: Int64) -> Bool:
         """Whether each event in `first` certainly came before its partner in `second`.
