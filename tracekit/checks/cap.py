@@ -336,9 +336,12 @@ def cap(p: Partitions) -> Finding:
 
 
 def _given_up(without: Requests, behind: Requests | None) -> list[str]:
-    return ["availability"] * bool(len(without)) + ["consistency"] * bool(
-        behind is not None and len(behind)
-    )
+    given_up = []
+    if len(without):
+        given_up.append("availability")
+    if behind is not None and len(behind):
+        given_up.append("consistency")
+    return given_up
 
 
 def _longest(p: Partitions) -> list[int]:

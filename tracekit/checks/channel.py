@@ -403,7 +403,9 @@ def fifo(c: Channels) -> Finding:
     if not _fifo_declared(c.execution):
         return Finding(len(receipts), facts=facts, remark=remark, remarkable=False)
     facts["lost"] = lost = _passed_by_later_ones(c, channels, sent[last])
-    remark += f"{', ' if remark else ''}{lost:,} lost (later ones arrived)" if lost else ""
+    if lost:
+        separator = ", " if remark else ""
+        remark += f"{separator}{lost:,} lost (later ones arrived)"
     late = late[order_by(c.execution.happens_before.lamport(receipts.at[late]), receipts.at[late])]
 
     def describe(i: int) -> Violation:

@@ -147,36 +147,36 @@ def _too_early(times: Times) -> tuple[int, Int64, Int64]:
     contradicts most.
     """
     order = times.execution.happens_before
-    program = times.execution.program_order
-    trace = times.trace
-    highest, holder = times.latest()
+    starts = times.execution.program_order.starts
+    latest_time, latest_row = times.latest()
     receives = order.receives
-    process = trace.process[receives]
-    reading = times.time[receives]
-    known = times.timed[receives] & ~isin(receives, order.unordered)
-    worst = np.zeros(len(receives), np.int64)
-    cause = np.full(len(receives), -1, np.int64)
-    compared = np.zeros(len(receives), np.bool_)
-    for p in range(len(trace.processes)):
-        seen = np.flatnonzero(
-            known
-            & (order.vectors[:, p] > 0)
-            & (process != p)
-            & (times.skew[p, process] < UNDECLARED)
-        )
-        position = program.starts[p] + order.vectors[seen, p].astype(np.int64) - 1
-        seen = seen[holder[position] >= 0]
-        position = position[holder[position] >= 0]
-        compared[seen] = True
+    receiver = times.trace.process[receives]
+    receive_time = times.time[receives]
+    is_usable = times.timed[receives] & ~isin(receives, order.unordered)
+
+    is_compared = np.zeros(len(receives), np.bool_)
+    worst_excess = np.zeros(len(receives), np.int64)
+    worst_cause = np.full(len(receives), -1, np.int64)
+    for process in range(len(times.trace.processes)):
+        # Compare each receive with this process's largest reading in its causal past.
+        events_known = order.vectors[:, process]
+        has_bound = (receiver != process) & (times.skew[process, receiver] < UNDECLARED)
+        cases = np.flatnonzero(is_usable & has_bound & (events_known > 0))
+        last_known = starts[process] + events_known[cases].astype(np.int64) - 1
+        has_reading = latest_row[last_known] >= 0
+        cases = cases[has_reading]
+        last_known = last_known[has_reading]
+        is_compared[cases] = True
+
         # Times and bounds are within 2^62. Clamp large negative differences, which would overflow.
-        excess = (
-            np.maximum(highest[position] - reading[seen], -(2**62)) - times.skew[p, process[seen]]
-        )
-        more = excess > worst[seen]
-        worst[seen[more]] = excess[more]
-        cause[seen[more]] = holder[position[more]]
-    early = np.flatnonzero(cause >= 0)
-    return int(compared.sum()), receives[early], cause[early]
+        behind = np.maximum(latest_time[last_known] - receive_time[cases], -(2**62))
+        excess = behind - times.skew[process, receiver[cases]]
+        is_worse = excess > worst_excess[cases]
+        worst_excess[cases[is_worse]] = excess[is_worse]
+        worst_cause[cases[is_worse]] = latest_row[last_known[is_worse]]
+
+    early = np.flatnonzero(worst_cause >= 0)
+    return int(is_compared.sum()), receives[early], worst_cause[early]
 
 
 def _measure(times: Times) -> tuple[dict[str, Any], str]:
@@ -257,7 +257,6 @@ def _bounds(readings: Readings, pair: Pair) -> dict[str, Any]:
         facts["not linear between"] = [
             readings.trace.event(int(row)) for row in readings.targets[ends]
         ]
-        facts["not linear from, to, ns"] = np.where(
-            received, readings.received[ends], readings.sent[ends]
-        ).tolist()
+        times = np.where(received, readings.received[ends], readings.sent[ends])
+        facts["not linear from, to, ns"] = times.tolist()
     return facts

@@ -410,9 +410,8 @@ def termination(transactions: Transactions) -> Finding:
     def describe(late: Acts) -> Violation:
         names = transactions.who(late)[:MAX_NAMED]
         name = transactions.txn_name(late.txn[0])
-        last = np.flatnonzero(
-            (transactions.txn == late.txn[0]) & (transactions.process == late.process[0])
-        )[-1]
+        in_transaction = transactions.txn == late.txn[0]
+        last = np.flatnonzero(in_transaction & (transactions.process == late.process[0]))[-1]
         others = decisions.at[decisions.txn == late.txn[0]][:1]
         return transactions.violation(
             "never-decided",

@@ -5,6 +5,7 @@ clocks").
 from __future__ import annotations
 
 from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -49,6 +50,7 @@ class HybridClocks(LogicalClocks):
     cause: shape (n,): the row with the largest timestamp that must be smaller; -1 if there is none.
     bound: shape (n,): events whose possible sources are all recorded. There is a previous
         timestamp, with no gap or restart since, and a receive has its send.
+    equal: shape (n,): events that have the same timestamp as their `cause`.
     reading, readable: shape (n,): the process's own physical clock, and where it is recorded.
     by_reading: shape (n,): events whose l is judged against that clock.
     """
@@ -57,34 +59,13 @@ class HybridClocks(LogicalClocks):
 
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
-        physical, logical = (self.trace.get(name) for name in COLUMNS)
-        assert physical is not None and logical is not None, "the analysis asked for the columns"
-        self.physical = physical.values
-        self.logical = logical.values
-        both = physical.present & logical.present
-        self.clock = self.physical
-        self.zero = both & (self.physical == 0) & (self.logical == 0)
-        self.timed = timed = Timed.known(execution, both, self.physical, self.zero)
-        self.still = timed.not_advancing(self.physical)
-        self.cause = largest_causes(
-            execution.happens_before, self.physical, self.logical, timed.present
-        )
-        send_of = self.messages.send_of
-        self.bound = (
-            timed.next & ((send_of < 0) | timed.present[send_of]) & ~may_have_learned(execution)
-        )
-        self.equal = timed.present & (self.cause >= 0)
-        self.equal &= (self.physical == self.physical[self.cause]) & (
-            self.logical == self.logical[self.cause]
-        )
-        time = self.trace.get("time_ns")
-        none = np.zeros(len(self.trace), np.int64)
-        self.reading = none if time is None else time.values
-        self.readable = (
-            none > 0 if time is None else time.present & timed.present & in_safe_range(time.values)
-        )
+        self._read_timestamps()
+        self._find_causes()
+        self._read_physical_clocks()
+
+        # Recorders differ from the paper, so infer this one's conventions before judging it.
         self.convention = Convention.of(self._ticks(), self.whole)
-        self.by_reading, remarks = follows_readings(
+        self.by_reading, remarks_on_l = follows_readings(
             self.trace.process,
             self.physical,
             self.physical[self.cause],
@@ -92,8 +73,42 @@ class HybridClocks(LogicalClocks):
             self.reading,
             self.readable,
         )
-        self.counts, counted = self._counts()
-        self._remarks = (*counted, *remarks)
+        self.counts, remarks_on_c = self._counts()
+        self._remarks = (*remarks_on_c, *remarks_on_l)
+
+    def _read_timestamps(self) -> None:
+        physical, logical = (self.trace.get(name) for name in COLUMNS)
+        assert physical is not None and logical is not None, "the analysis asked for the columns"
+        self.physical = physical.values
+        self.logical = logical.values
+        self.clock = self.physical
+
+        has_both = physical.present & logical.present
+        self.zero = has_both & (self.physical == 0) & (self.logical == 0)
+        self.timed = Timed.known(self.execution, has_both, self.physical, self.zero)
+        self.still = self.timed.not_advancing(self.physical)
+
+    def _find_causes(self) -> None:
+        has_stamp = self.timed.present
+        order = self.execution.happens_before
+        self.cause = largest_causes(order, self.physical, self.logical, has_stamp)
+
+        send_of = self.messages.send_of
+        no_unstamped_send = (send_of < 0) | has_stamp[send_of]
+        self.bound = self.timed.next & no_unstamped_send & ~may_have_learned(self.execution)
+
+        self.equal = has_stamp & (self.cause >= 0)
+        self.equal &= self.physical == self.physical[self.cause]
+        self.equal &= self.logical == self.logical[self.cause]
+
+    def _read_physical_clocks(self) -> None:
+        time = self.trace.get("time_ns")
+        if time is None:
+            self.reading = np.zeros(len(self.trace), np.int64)
+            self.readable = np.zeros(len(self.trace), np.bool_)
+        else:
+            self.reading = time.values
+            self.readable = time.present & self.timed.present & in_safe_range(time.values)
 
     @property
     def inferences(self) -> tuple[str, ...]:
@@ -102,10 +117,8 @@ class HybridClocks(LogicalClocks):
 
     def has_same_stamp(self, rows: Int64, others: Int64) -> Bool:
         """Whether each of some rows has the l and the c of its counterpart."""
-        is_same: Bool = super().has_same_stamp(rows, others) & (
-            self.logical[rows] == self.logical[others]
-        )
-        return is_same
+        same_count: Bool = self.logical[rows] == self.logical[others]
+        return super().has_same_stamp(rows, others) & same_count
 
     def _compare(self, by_reading: Bool | None = None) -> NDArray[np.int8]:
         """Shape (n,): each event's `HybridError` under the paper's algorithm; see the attribute
@@ -148,29 +161,37 @@ class HybridClocks(LogicalClocks):
 
     def judge(self) -> Errors:
         """Compares each event with its largest cause. O(n)."""
-        error = self._compare(self.by_reading)
-        timed = self.timed
-        must = self.convention.must[self.trace.kind]
-        must[self.copies] = False
-        code = np.zeros(len(self.trace), np.int64)
-        code[
-            (error == HybridError.WRONG_COUNT) & ((self.bound & self.counts) | (self.logical < 0))
-        ] = WRONG_COUNT
-        code[(error == HybridError.AHEAD) & self.bound] = AHEAD
-        code[(error == HybridError.BEHIND_CLOCK) & must] = BEHIND
-        late = (error == HybridError.NOT_LATER) & (~self.equal | must)
-        own = self.cause == timed.before
-        code[late] = np.where(self.equal[late], STOOD_STILL, WENT_BACK)
-        code[late & own & timed.restarted] = RESTARTED
-        code[late & ~own] = NOT_AFTER_SEND
-        bad = np.flatnonzero(code)
-        errors = errors_of(bad, code[bad])
-        high = isin(code[bad], (WRONG_COUNT, AHEAD)) & (self.logical[bad] >= 0)
+        code = self._error_codes()
+        wrong = np.flatnonzero(code)
+        errors = errors_of(wrong, code[wrong])
+        previous = self.timed.before[wrong]
+
         # An unrecorded event may have raised c or brought l. A receive that does not tick would
         # leave no trace.
-        unseen = ~self.convention.must[Kind.RECEIVE] & ~self.declared_whole(bad)
-        errors.doubtful[high & (unseen | (self.missing_between(timed.before[bad], bad) > 0))] = True
-        return self._link_causes(link_to_falls(errors, timed.before[bad], self.cause[bad]))
+        too_large = isin(code[wrong], (WRONG_COUNT, AHEAD)) & (self.logical[wrong] >= 0)
+        may_lack_receive = ~self.convention.must[Kind.RECEIVE] & ~self.declared_whole(wrong)
+        may_lack_tick = self.missing_between(previous, wrong) > 0
+        errors.doubtful[too_large & (may_lack_receive | may_lack_tick)] = True
+        return self._link_causes(link_to_falls(errors, previous, self.cause[wrong]))
+
+    def _error_codes(self) -> Int64:
+        """Shape (n,): each event's key in `ANOMALIES`; 0 if its timestamp may be right."""
+        error = self._compare(self.by_reading)
+        must_tick = self.convention.must[self.trace.kind]
+        must_tick[self.copies] = False
+
+        code = np.zeros(len(self.trace), np.int64)
+        count_is_judged = (self.bound & self.counts) | (self.logical < 0)
+        code[(error == HybridError.WRONG_COUNT) & count_is_judged] = WRONG_COUNT
+        code[(error == HybridError.AHEAD) & self.bound] = AHEAD
+        code[(error == HybridError.BEHIND_CLOCK) & must_tick] = BEHIND
+
+        too_small = (error == HybridError.NOT_LATER) & (~self.equal | must_tick)
+        cause_is_local = self.cause == self.timed.before
+        code[too_small] = np.where(self.equal[too_small], STOOD_STILL, WENT_BACK)
+        code[too_small & cause_is_local & self.timed.restarted] = RESTARTED
+        code[too_small & ~cause_is_local] = NOT_AFTER_SEND
+        return code
 
     def _link_causes(self, errors: Errors) -> Errors:
         """Links each error that only appears next to an opposite one (too small against too large)
@@ -203,43 +224,55 @@ class HybridClocks(LogicalClocks):
         """Describes one error."""
         # Use Python integers, because a recorded value may be the largest int64.
         cause = int(self.cause[row])
-        reading = int(self.reading[row])
-        stamp = self.stamp(row)
-        before, count = (
-            (0, 0) if cause < 0 else (int(self.physical[cause]), int(self.logical[cause]))
-        )
-        if code not in (WRONG_COUNT, BEHIND, AHEAD):
-            smallest = f"({before}, {count + int(self.convention.may[self.trace.kind[row]])})"
-            return self.not_greater(row, cause, "hybrid", self.stamp, smallest)
+        cause_l = int(self.physical[cause]) if cause >= 0 else 0
+        cause_c = int(self.logical[cause]) if cause >= 0 else 0
         if code == WRONG_COUNT:
-            free = cause < 0 or not self.bound[row] or not self.counts
-            if free:
-                expected = "at least 0"
-            else:
-                expected = str(count + 1 if int(self.physical[row]) == before else 0)
-            right = f"({self.physical[row]}, {expected})"
-            why = (
-                f" It follows {self.event(cause)}, which has {self.stamp(cause)}."
-                if cause >= 0
-                else ""
-            )
+            return self._describe_count(row, cause, cause_l, cause_c)
+        if code in (BEHIND, AHEAD):
+            return self._describe_time(row, code, cause, cause_l)
+        tick = int(self.convention.may[self.trace.kind[row]])
+        return self.not_greater(row, cause, "hybrid", self.stamp, f"({cause_l}, {cause_c + tick})")
+
+    def _describe_count(self, row: int, cause: int, cause_l: int, cause_c: int) -> Account:
+        """Describes a wrong c."""
+        if cause < 0 or not self.bound[row] or not self.counts:
+            expected = "at least 0"
+        elif int(self.physical[row]) == cause_l:
+            expected = str(cause_c + 1)
         else:
-            expected = (
-                f"at least {reading}" if code == BEHIND else f"at most {max(reading, before)}"
+            expected = "0"
+        correct_stamp = f"({self.physical[row]}, {expected})"
+
+        sentence = self.should_be(row, "hybrid time", self.stamp(row), correct_stamp)
+        if cause >= 0:
+            sentence += f" It follows {self.event(cause)}, which has {self.stamp(cause)}."
+        facts = {"recorded": self.stamp(row), "expected": expected}
+        return Account(sentence, [cause], facts, self._picture(row, cause, correct_stamp))
+
+    def _describe_time(self, row: int, code: int, cause: int, cause_l: int) -> Account:
+        """Describes an l that is `BEHIND` the process's clock, or `AHEAD` of all that it knew."""
+        reading = int(self.reading[row])
+        evidence = f"The clock of {self.process(row)} showed {reading}"
+        if code == BEHIND:
+            expected = f"at least {reading}"
+            pictured_cause = -1
+        else:
+            expected = f"at most {max(reading, cause_l)}"
+            evidence += (
+                f", and the largest time that it had seen was {cause_l} ({self.event(cause)})"
             )
-            heard = (
-                f", and the largest time that it had seen was {before} ({self.event(cause)})"
-                if code == AHEAD
-                else ""
-            )
-            right = f"({expected}, …)"
-            why = f" The clock of {self.process(row)} showed {reading}{heard}."
-        sentence = self.should_be(row, "hybrid time", stamp, right) + why
-        stamps = {
-            at: [self.stamp(at)] for at in (cause, row) if at >= 0 and (at == row or code != BEHIND)
-        }
-        picture = comparison(self.execution, "hybrid", row, stamps, [right], ["hybrid time"])
-        return Account(sentence, [cause], {"recorded": stamp, "expected": expected}, picture)
+            pictured_cause = cause
+        correct_stamp = f"({expected}, …)"
+
+        claim = self.should_be(row, "hybrid time", self.stamp(row), correct_stamp)
+        facts = {"recorded": self.stamp(row), "expected": expected}
+        picture = self._picture(row, pictured_cause, correct_stamp)
+        return Account(f"{claim} {evidence}.", [cause], facts, picture)
+
+    def _picture(self, row: int, cause: int, correct_stamp: str) -> dict[str, Any] | None:
+        """An event's timestamp below that of its cause, unless that is -1."""
+        stamps = {at: [self.stamp(at)] for at in (cause, row) if at >= 0}
+        return comparison(self.execution, "hybrid", row, stamps, [correct_stamp], ["hybrid time"])
 
 
 @rule(
@@ -326,49 +359,49 @@ def follows_readings(
     """
     if not readable.any():
         return readable, []
-    count = int(process.max()) + 1
+    processes = int(process.max()) + 1
     judged = bound & readable
-    new = judged & (physical > before)
+    advances = judged & (physical > before)
 
-    def tally(unit: int) -> tuple[Int64, Int64]:
-        """Shape (processes,): how many events have an l that follows the reading in this unit, and
-        how many do not.
-        """
-        whole = reading // unit * unit
-        follow = new & (physical == whole)
-        broke = (new & ~follow) | (judged & ~new & (physical < whole))
-        return np.bincount(process[follow], minlength=count), np.bincount(
-            process[broke], minlength=count
-        )
+    def per_process(events: Bool) -> Int64:
+        return np.bincount(process[events], minlength=processes)
+
+    def tally(unit: int) -> _Fit:
+        truncated = reading // unit * unit
+        matches = advances & (physical == truncated)
+        lags = judged & ~advances & (physical < truncated)
+        return _Fit(unit, per_process(matches), per_process((advances & ~matches) | lags))
 
     # Readings in whole milliseconds fit finer units too. A tie goes to the coarsest, which demands
     # least.
-    best = 0
-    follow = np.zeros(count, np.int64)
-    broke = np.full(count, len(new) + 1)
-    for unit in UNITS:
-        follows, breaks = tally(unit)
-        if is_convention(follows, breaks).any() and breaks.sum() <= broke.sum():
-            best = unit
-            follow = follows
-            broke = breaks
-    if not best:
-        return np.zeros_like(readable), [
-            "l is not compared with time_ns, because it comes from a different clock reading"
-        ]
-    fine = np.bincount(process[readable & (reading % COARSE != 0)], minlength=count) > 0
-    exact = is_convention(follow, broke) & fine & (best == 1)
-    remarks = [f"l is time_ns in whole {UNITS[best]} (inferred)"]
-    excused = int(broke[~exact].sum())
+    fits = [fit for fit in map(tally, UNITS) if is_convention(fit.matches, fit.mismatches).any()]
+    if not fits:
+        remark = "l is not compared with time_ns, because it comes from a different clock reading"
+        return np.zeros_like(readable), [remark]
+    best = min(fits, key=lambda fit: (int(fit.mismatches.sum()), -fit.unit))
+
+    has_fine_clock = per_process(readable & (reading % COARSE != 0)) > 0
+    is_exact = is_convention(best.matches, best.mismatches) & has_fine_clock & (best.unit == 1)
+    excused = int(best.mismatches[~is_exact].sum())
+    return readable & is_exact[process], _describe_readings(best.unit, excused)
+
+
+class _Fit(NamedTuple):
+    """For each process, how many events have an l that fits its reading in some unit, or does not."""
+
+    unit: int
+    matches: Int64
+    mismatches: Int64
+
+
+def _describe_readings(unit: int, excused: int) -> list[str]:
+    remarks = [f"l is time_ns in whole {UNITS[unit]} (inferred)"]
     if excused:
         events = "1 event" if excused == 1 else f"{excused:,} events"
         words = (
             f"l differs from time_ns at {events}, where it is not compared, "
             "because the clock may have been read at a different moment"
         )
-        remarks.append(
-            Statement(
-                Assumed.CONVENTION, words, choice="l is not always time_ns" if best == 1 else ""
-            )
-        )
-    return readable & exact[process], remarks
+        choice = "l is not always time_ns" if unit == 1 else ""
+        remarks.append(Statement(Assumed.CONVENTION, words, choice=choice))
+    return remarks

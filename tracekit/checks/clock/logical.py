@@ -378,55 +378,63 @@ class LogicalClocks(RowView):
                 "their order"
             )
             return Finding(0, reasons=(Statement(Why.OTHER_PART, sentence),))
-        missing = {
-            "gaps in seq": len(self._gaps(False)),
-            "zeros taken as no timestamp": self.timed.absent,
-        }
-        not_events = {
-            "further sends of a multicast": len(self._repeats[0]),
-            "lines that only print the clock": len(self.printed),
-        }
-        facts = {
-            **self.errors.facts,
-            **{name: n for name, n in {**missing, **not_events, **(facts or {})}.items() if n},
-        }
-        causes = self.errors.causes(self.execution).tolist()
-        count = self.timed.count
+
+        all_facts = self._facts(facts or {})
+        for other in others:
+            all_facts |= other.facts
+
+        events = self.timed.count
+        root_causes = self.errors.causes(self.execution).tolist()
         why = Statement(
             Why.EVENTS_MISSING, f"its clock is correct only if earlier events are missing{DECLARE}"
         )
-        own = Finding(
-            count - len(self.unrecorded), causes, self.describe, undecided=self.unrecorded, why=why
+        timestamps = Finding(
+            examined=events - len(self.unrecorded),
+            broken=root_causes,
+            describe=self.describe,
+            undecided=self.unrecorded,
+            why=why,
         )
-        unaddressed = Finding(
-            count - len(self._repeats[1]), undecided=self._repeats[1], why=NO_ADDRESSEE
-        )
-        compared = self.compared or causes or any(other.examined for other in others)
-        for other in others:
-            facts |= other.facts
-        ticks = Statement(Assumed.CONVENTION, self.convention.words, choice=self.convention.choice)
-        assumed = self.inferences if self.convention.textbook else (ticks, *self.inferences)
+        unaddressed = self._repeats[1]
+        multicasts = Finding(events - len(unaddressed), undecided=unaddressed, why=NO_ADDRESSEE)
+
+        compared_any = self.compared or root_causes or any(other.examined for other in others)
+        method = "each event against its predecessor and its send"
         return together(
             self,
             "event",
-            own,
-            unaddressed,
+            timestamps,
+            multicasts,
             *others,
-            examined=count if compared else 0,
-            facts=facts,
-            method="; ".join(
-                [
-                    ("each event against its predecessor and its send"),
-                    self.convention.words,
-                    *self.inferences,
-                ]
-            ),
+            examined=events if compared_any else 0,
+            facts=all_facts,
+            method="; ".join([method, self.convention.words, *self.inferences]),
             reasons=(*self.convention.doubts, *reasons),
             remark="".join(other.remark for other in others),
-            rests_on=tuple(
-                Statement(Assumed.CONVENTION, f"clocks: {words}", **facts_of(words))
-                for words in assumed
-            ),
+            rests_on=self._assumptions(),
+        )
+
+    def _facts(self, more_counts: Mapping[str, int]) -> dict[str, Any]:
+        """The facts about the errors, and the counts that are not zero."""
+        counts = {
+            "gaps in seq": len(self._gaps(False)),
+            "zeros taken as no timestamp": self.timed.absent,
+            "further sends of a multicast": len(self._repeats[0]),
+            "lines that only print the clock": len(self.printed),
+            **more_counts,
+        }
+        return {**self.errors.facts, **{name: n for name, n in counts.items() if n}}
+
+    def _assumptions(self) -> tuple[Statement, ...]:
+        """What was inferred about the recorder, including which events tick if that is unusual."""
+        convention = self.convention
+        inferences = self.inferences
+        if not convention.textbook:
+            ticks = Statement(Assumed.CONVENTION, convention.words, choice=convention.choice)
+            inferences = (ticks, *inferences)
+        return tuple(
+            Statement(Assumed.CONVENTION, f"clocks: {inference}", **facts_of(inference))
+            for inference in inferences
         )
 
     def describe(self, number: int) -> Violation:

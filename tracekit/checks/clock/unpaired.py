@@ -28,6 +28,9 @@ from tracekit.trace.schema import Kind
 Known = Callable[[Int64, int], Int64]
 """For some receives and a sender, the largest own clock that a send before each of them can
 have."""
+WITHOUT_IDS = (
+    "The messages have no ids, so a duplicate delivery or an unlogged send would explain it."
+)
 
 
 def count_sends(clocks: CountingClocks, known: Known, code: int) -> Finding:
@@ -49,57 +52,73 @@ def find_shortfalls(
     trace = clocks.trace
     peer = np.asarray(clocks.peer, np.int64)
     rows = clocks.execution.program_order.rows
-    sends, receives = (rows[trace.kind[rows] == kind] for kind in (Kind.SEND, Kind.RECEIVE))
+    sends = rows[trace.kind[rows] == Kind.SEND]
+    receives = rows[trace.kind[rows] == Kind.RECEIVE]
     receiver = trace.process[receives].astype(np.int64)
-    ends = Ends(len(trace.processes), trace.process[sends], peer[sends], stamp[sends])
-    fitting, early = counts = np.zeros((2, len(receives)), np.int64)
-    for sender in unique(trace.process[sends]).tolist():
-        mine = np.flatnonzero((peer[receives] == sender) | (peer[receives] == NOBODY))
-        for to in (receiver[mine], np.full(len(mine), NOBODY)):
-            counts[:, mine] += ends.counts(
-                np.full(len(mine), sender), to, known(receives[mine], sender) + 1
-            )[:2]
-    channel = factorize(combine_codes(receiver, peer[receives]))[1]
-    needed = file_order(channel.astype(np.int32), len(channel)) + 1
-    if (needed > fitting).any():  # sends are missing, or messages arrive twice
-        return Finding(0)
-    short = np.flatnonzero(early < needed)
-    short = np.sort(short[np.unique(channel[short], return_index=True)[1]])
+    source = peer[receives]
 
-    def describe(i: int) -> Violation:
-        row, got, sent = (int(column[short[i]]) for column in (receives, needed, early))
-        source = f" from {trace.processes[peer[row]]}" if peer[row] >= 0 else ""
-        sentence = (
-            f"By {clocks.event(row)}, {clocks.process(row)} has received "
-            f"{count(got, 'message')}{source}, but its clock is ahead of "
-            f"{f'only {sent:,}' if sent else 'none'} of the sends. "
-            "A receive must merge the clock of its message."
-        )
-        own = sends[
-            (trace.process[sends] == peer[row]) & isin(peer[sends], [trace.process[row], NOBODY])
-        ]
-        account = Account(
-            sentence, own[got - 1 : got].tolist(), {"recorded": sent, "expected": got}
-        )
-        unless = (
-            "The messages have no ids, so a duplicate delivery or an unlogged send would explain "
-            "it."
-        )
-        return replace(clocks.report(code, account, row, 0), unless=unless)
+    # For each receive, count the sends that it could match, and those of them that are early enough.
+    ends = Ends(len(trace.processes), trace.process[sends], peer[sends], stamp[sends])
+    possible_sends = np.zeros(len(receives), np.int64)
+    early_sends = np.zeros(len(receives), np.int64)
+    for sender in unique(trace.process[sends]).tolist():
+        from_sender = np.flatnonzero((source == sender) | (source == NOBODY))
+        senders = np.full(len(from_sender), sender)
+        limit = known(receives[from_sender], sender) + 1
+        for addressee in (receiver[from_sender], np.full(len(from_sender), NOBODY)):
+            possible, early, _ = ends.counts(senders, addressee, limit)
+            possible_sends[from_sender] += possible
+            early_sends[from_sender] += early
+
+    # The k-th receive on a channel needs k sends.
+    channel = factorize(combine_codes(receiver, source))[1]
+    needed = file_order(channel.astype(np.int32), len(channel)) + 1
+    if (needed > possible_sends).any():  # Sends are missing, or messages arrive twice.
+        return Finding(0)
+    short = np.flatnonzero(early_sends < needed)
+    _, first_of_channel = np.unique(channel[short], return_index=True)
+    cases = np.sort(short[first_of_channel])
+
+    def describe(case: int) -> Violation:
+        receive = cases[case]
+        row = int(receives[receive])
+        account = _describe(clocks, sends, row, int(needed[receive]), int(early_sends[receive]))
+        return replace(clocks.report(code, account, row, 0), unless=WITHOUT_IDS)
 
     why = Statement(
         Why.EVENTS_MISSING, f"its clock is correct only if a send was not recorded{DECLARE}"
     )
-    explained = (peer[receives[short]] == NOBODY) & (not clocks.whole)
+    explained = (source[cases] == NOBODY) & (not clocks.whole)
     if may_lack_sends:
         explained[:] = True
     elif not trace.run.channels.get("reliable") and trace.run.channels.get("duplicates", True):
-        explained |= early[short] > 0
+        explained |= early_sends[cases] > 0
         advice = "if that is impossible, set assume.channels.duplicates = false in tracekit.toml"
         why = Statement(
             Why.EVENTS_MISSING, f"its clock is correct only if a message arrived twice; {advice}"
         )
-    return never(Facts(receives[short]), describe, explained, why, examined=len(receives))
+    return never(Facts(receives[cases]), describe, explained, why, examined=len(receives))
+
+
+def _describe(
+    clocks: LogicalClocks, sends: Int64, row: int, received: int, early_sends: int
+) -> Account:
+    """Describes a receive whose clock is ahead of fewer sends than its channel has delivered."""
+    trace = clocks.trace
+    peer = np.asarray(clocks.peer, np.int64)
+    sender = peer[row]
+    from_sender = f" from {trace.processes[sender]}" if sender >= 0 else ""
+    how_many = f"only {early_sends:,}" if early_sends else "none"
+    sentence = (
+        f"By {clocks.event(row)}, {clocks.process(row)} has received "
+        f"{count(received, 'message')}{from_sender}, but its clock is ahead of {how_many} of the "
+        "sends. A receive must merge the clock of its message."
+    )
+
+    to_receiver = isin(peer[sends], [trace.process[row], NOBODY])
+    on_channel = sends[(trace.process[sends] == sender) & to_receiver]
+    last_needed_send = on_channel[received - 1 : received].tolist()
+    return Account(sentence, last_needed_send, {"recorded": early_sends, "expected": received})
 
 
 def can_count(clocks: LogicalClocks) -> bool:

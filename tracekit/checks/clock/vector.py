@@ -413,53 +413,64 @@ class VectorClocks(CountingClocks):
     def account(self, row: int, code: int, component: int) -> Account:
         """Describes one error."""
         trace = self.trace
-        process = self.process(row)
         if trace.process[row] >= trace.components:
-            known = listed(trace.processes[: trace.components])
-            sentence = (
-                f"{self.event(row)} records a vector clock that has components for {known}, "
-                f"not for {process}."
-            )
-            return Account(sentence, [], {"recorded": process, "expected": known})
-        earlier = int(self.timed.before[row])
+            return self._describe_missing_component(row)
+
+        # The component should be the larger of what the process knew and what the message brought.
+        previous = int(self.timed.before[row])
         send = int(self.sends(np.array([row]))[0])
-        here, known = self.entries(np.array([row, earlier]), np.full(2, component)).tolist()
+        causes = [cause for cause in (previous, send) if cause >= 0]
+        recorded, known = self.entries(np.array([row, previous]), np.full(2, component)).tolist()
         brought = int(self.brought(np.array([row]), np.array([component]))[0])
-        own = component == trace.process[row]
+        expected = max(known, brought)
+        is_own = component == trace.process[row]
+        if is_own:
+            expected += int(self.convention.may[trace.kind[row]])
+
         name = trace.processes[component]
-        wanted = max(known, brought) + int(own) * int(self.convention.may[trace.kind[row]])
-        words = SUMMARIES[FROM_THE_FUTURE if code == UNKNOWN_PROCESS else code]
-        if code == FROM_THE_FUTURE and own:
-            here = brought
-            wanted = known
-            words = (
-                "{event} received a message that counts {here} of {name}, "
-                "but there had been only {wanted}."
+        if code == FROM_THE_FUTURE and is_own:  # The message is wrong, not this clock.
+            sentence = (
+                f"{self.event(row)} received a message that counts {count(brought, 'event')} of "
+                f"{name}, but there had been only {known}."
             )
-        sentence = words.format(
+            message_facts = {"component": name, "recorded": brought, "expected": known}
+            return Account(sentence, causes, message_facts)
+
+        template = SUMMARIES[FROM_THE_FUTURE if code == UNKNOWN_PROCESS else code]
+        sentence = template.format(
             event=self.event(row),
-            here=count(here, "event"),
+            here=count(recorded, "event"),
             name=name,
-            process=process,
+            process=self.process(row),
             known=known,
             brought=brought,
-            wanted=wanted,
-            earlier=self.event(earlier),
+            wanted=expected,
+            earlier=self.event(previous),
         )
-        facts: dict[str, object] = {"component": name, "recorded": here, "expected": wanted}
-        causes = [r for r in (earlier, send) if r >= 0]
-        picture = None
-        if not (code == FROM_THE_FUTURE and own) and trace.components <= MAX_SHOWN:
-            clock, right, is_exact = self._corrected(row, component, wanted)
-            if right != clock:
-                expected = right if is_exact else f"at least {right}"
-                sentence = (
-                    f"{self.should_be(row, 'vector clock', clock, expected)} "
-                    f"It{sentence[len(self.event(row)) :]}"
-                )
-                facts |= {"recorded clock": clock, "expected clock": right}
-                picture = self._picture(row, causes, right, is_exact)
-        return Account(sentence, causes, facts, picture)
+        facts = {"component": name, "recorded": recorded, "expected": expected}
+        if trace.components > MAX_SHOWN:
+            return Account(sentence, causes, facts)
+
+        # A short vector is also shown whole, next to the correct one.
+        clock, correct, is_exact = self._corrected(row, component, expected)
+        if correct == clock:
+            return Account(sentence, causes, facts)
+        should_be = correct if is_exact else f"at least {correct}"
+        claim = self.should_be(row, "vector clock", clock, should_be)
+        predicate = sentence[len(self.event(row)) :]
+        facts |= {"recorded clock": clock, "expected clock": correct}
+        picture = self._picture(row, causes, correct, is_exact)
+        return Account(f"{claim} It{predicate}", causes, facts, picture)
+
+    def _describe_missing_component(self, row: int) -> Account:
+        """Describes a vector that has no component for its own process."""
+        process = self.process(row)
+        components = listed(self.trace.processes[: self.trace.components])
+        sentence = (
+            f"{self.event(row)} records a vector clock that has components for {components}, "
+            f"not for {process}."
+        )
+        return Account(sentence, [], {"recorded": process, "expected": components})
 
     def _picture(
         self, row: int, causes: list[int], right: list[int], is_exact: bool
@@ -608,32 +619,34 @@ def _violation(clocks: VectorClocks, group: Contradicted) -> Violation:
     """Describes the first contradiction between one process and another."""
     trace = clocks.trace
     row = int(group.at[0])
-    other = int(group.other[0])
-    known = int(group.component[0])
-    every = range(trace.components)
-    mine, theirs = (
-        clocks.entries(np.full(len(every), r), np.array(every)).tolist() for r in (row, other)
-    )
-    name = trace.processes
-    here = clocks.event(row)
-    there = clocks.event(other)
-    lacks = [c for c in every if theirs[c] > mine[c]]
-    if lacks:
+    other_row = int(group.other[0])
+    event = clocks.event(row)
+    other_event = clocks.event(other_row)
+    components = np.arange(trace.components)
+    vector = clocks.entries(np.full(len(components), row), components).tolist()
+    other_vector = clocks.entries(np.full(len(components), other_row), components).tolist()
+
+    not_merged = [c for c in range(trace.components) if other_vector[c] > vector[c]]
+    if not_merged:
         code = MISSING_MERGE
-        c = lacks[0]
-        facts = {"recorded": mine[lacks[0]], "expected": theirs[lacks[0]]}
+        other_process = int(group.component[0])
+        component = not_merged[0]
+        name = trace.processes[component]
+        recorded = vector[component]
+        expected = other_vector[component]
+        facts = {"component": name, "recorded": recorded, "expected": expected}
         sentence = (
-            f"{here} counts {count(mine[known], 'event')} of {name[known]}, so it follows {there}. "
-            f"But {there} counts {count(theirs[c], 'event')} of {name[c]}, "
-            f"and {here} counts only {mine[c]}."
+            f"{event} counts {count(vector[other_process], 'event')} of "
+            f"{trace.processes[other_process]}, so it follows {other_event}. "
+            f"But {other_event} counts {count(expected, 'event')} of {name}, "
+            f"and {event} counts only {recorded}."
         )
     else:
         code = FROM_THE_FUTURE
-        c = int(trace.process[row])
-        facts = {"recorded": theirs[trace.process[row]]}
+        component = int(trace.process[row])
+        facts = {"component": trace.processes[component], "recorded": other_vector[component]}
         sentence = (
-            f"The clocks of {here} and {there} each include the other event, "
+            f"The clocks of {event} and {other_event} each include the other event, "
             "so neither can have happened first."
         )
-    account = Account(sentence, [other], {"component": name[c], **facts})
-    return clocks.report(code, account, row, len(group) - 1)
+    return clocks.report(code, Account(sentence, [other_row], facts), row, len(group) - 1)

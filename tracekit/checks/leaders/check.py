@@ -124,15 +124,16 @@ class Leadership:
         for attempts in self.elections:
             first = self._earliest_first(attempts.at)[0]
             last = self._earliest_first(attempts.until)[-1]
+            first_name = None if names is None else names.at(self.rows[attempts.at[0]])
             yield {
                 "term": int(attempts.term[0]) if attempts.term[0] >= 0 else None,
                 "candidates": [self.name(code) for code in unique(attempts.candidate).tolist()],
                 "attempts": len(attempts),
-                "pre-vote": names is not None
-                and names.at(self.rows[attempts.at[0]]) == "raft.become_pre_candidate",
+                "pre-vote": first_name == "raft.become_pre_candidate",
                 "reason": REASONS[attempts.reason[0]],
                 "reason code": REASON_CODES[attempts.reason[0]],
-            } | self._period(first, last)
+                **self._period(first, last),
+            }
 
     def _earliest_first(self, at: Int64) -> list[int]:
         return sorted(at.tolist(), key=lambda one: (self._time(one) or 0, self.rows[one]))

@@ -89,9 +89,8 @@ def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
     repeated = roles.stands[until] & (roles.tentative[until] == roles.tentative[at])
     term = roles.term[at]
     tentative = roles.tentative[at]
-    was_led = _terms(view, at, term).among(
-        _terms(view, reigns.at, reigns.term), "section", "term"
-    ) & (term >= 0)
+    led_terms = _terms(view, reigns.at, reigns.term)
+    was_led = (term >= 0) & _terms(view, at, term).among(led_terms, "section", "term")
     lost = ended & np.where(tentative, repeated, ~roles.leads[until] & ~was_led)
     at = at[lost]
     until = until[lost]

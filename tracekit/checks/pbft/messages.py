@@ -146,11 +146,14 @@ class Pbft(Timeline):
 
     def _has_fields(self, name: str, at: Int64) -> Bool:
         """Which of these events have all the fields that such a message needs."""
-        needs = {
-            "pbft.checkpoint": (self.signer, self.sequence, self.state),
-            "pbft.request": (self.signer, self.digest),
-            **dict.fromkeys(OF_VIEWS, (self.signer, self.view)),
-        }.get(name, (self.signer, self.view, self.sequence, self.digest))
+        if name in OF_VIEWS:
+            needs = [self.signer, self.view]
+        elif name == "pbft.checkpoint":
+            needs = [self.signer, self.sequence, self.state]
+        elif name == "pbft.request":
+            needs = [self.signer, self.digest]
+        else:
+            needs = [self.signer, self.view, self.sequence, self.digest]
         whole: Bool = np.logical_and.reduce([column[at] >= 0 for column in needs])
         return whole
 
@@ -223,9 +226,9 @@ class Pbft(Timeline):
         if len(lists) < len(names) or missing_fields(self.execution, *names):
             return Entries(nothing, nothing, nothing, nothing), np.full(len(at), False)
         lengths = np.stack([column.offsets[rows + 1] - column.offsets[rows] for column in lists])
-        recorded = np.logical_and.reduce([column.present[rows] for column in lists]) & (
-            lengths == lengths[0]
-        ).all(axis=0)
+        has_all_lists = np.logical_and.reduce([column.present[rows] for column in lists])
+        same_length = (lengths == lengths[0]).all(axis=0)
+        recorded = has_all_lists & same_length
         which, within = expand_ranges(np.zeros_like(at), np.where(recorded, lengths[0], 0))
         sequence, digest, *view = (
             self._items(column)[column.offsets[rows[which]] + within] for column in lists

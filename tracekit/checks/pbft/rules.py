@@ -165,9 +165,8 @@ def _request_would_show(p: Pbft, executed: Messages, client: Int64) -> Bool:
     incoming requests.
     """
     proposers = p.proposals.first("signer", "digest")
-    known: Bool = (client >= 0) & p.records_in_run(
-        lambda run: run.named("pbft.request") & run.kind(Kind.SEND)
-    )[client]
+    records_sends = p.records_in_run(lambda run: run.named("pbft.request") & run.kind(Kind.SEND))
+    known: Bool = (client >= 0) & records_sends[client]
     known &= executed.among(proposers, "digest")
     # If the client's log may be cut, the primary's log must include the proposal.
     proposed = p.messages("pbft.pre_prepare")

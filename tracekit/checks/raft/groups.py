@@ -241,11 +241,9 @@ def event_without_group(execution: Execution) -> Statement | None:
     trace = execution.trace
     if not has_several(trace, GROUP):
         return None
-    of_raft = having(trace, *STATE) | trace.named(
-        *(name for name in trace.names if name.startswith("raft."))
-    )
-    for row in np.flatnonzero(of_raft & ~trace.columns[GROUP].present & ~_concerns_server(trace))[
-        :1
-    ].tolist():
-        return Statement(Why.FIELD_MISSING, f"{GROUP} is missing at {trace.event(row)}")
-    return None
+    raft_names = [name for name in trace.names if name.startswith("raft.")]
+    of_raft = having(trace, *STATE) | trace.named(*raft_names)
+    rows = np.flatnonzero(of_raft & ~trace.columns[GROUP].present & ~_concerns_server(trace))
+    if not len(rows):
+        return None
+    return Statement(Why.FIELD_MISSING, f"{GROUP} is missing at {trace.event(int(rows[0]))}")

@@ -45,13 +45,9 @@ def may_have_clusters(trace: Trace, groups: Sequence[Int64], *, weakly: bool) ->
         fields = {name: column for name, column in trace.columns.items() if name in FIELDS}
         trace = replace(trace, columns=fields).select(np.concatenate(groups))
     group = np.repeat(np.arange(len(groups)), [len(rows) for rows in groups])
-    hinted[
-        [
-            number
-            for number, ids in strings_by_owner(trace, group, (CLUSTER,)).items()
-            if len(ids) > 1
-        ]
-    ] = True
+    for number, cluster_ids in strings_by_owner(trace, group, (CLUSTER,)).items():
+        if len(cluster_ids) > 1:
+            hinted[number] = True
     hinted[_lack_common_member(trace, group)] = True
     if weakly or BOOTSTRAP in trace.names:
         hinted[group[_fresh_starts(trace, group, weakly=weakly)]] = True

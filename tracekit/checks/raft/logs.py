@@ -374,9 +374,8 @@ class Logs:
         """By position, whether the log also stayed as rebuilt until the process's next event, or
         its end.
         """
-        may_go_on = (
-            self._receipts_unrecorded_from <= len(self.log)
-        ) | self.raft.assumed_whole.may_end_early
+        may_omit_receipts = self._receipts_unrecorded_from <= len(self.log)
+        may_go_on = may_omit_receipts | self.raft.assumed_whole.may_end_early
         is_last = np.append(self.raft.first[1:], True)
         stale = np.where(is_last, may_go_on[self.raft.process], np.append(self.stale[1:], True))
         settled: Bool = (self._next_confirmation > 0) | (
@@ -533,9 +532,8 @@ class Logs:
         known = self.committed
         room = np.maximum(self.nodes[known.entry, DEPTH] - known.since + 1, 0)
         pairs = np.empty((int(room.sum()), 2), np.int64)
-        which, entry = pairs[
-            : self.loops.newest_entries(self.nodes, known.entry, known.since, pairs)
-        ].T
+        filled = self.loops.newest_entries(self.nodes, known.entry, known.since, pairs)
+        which, entry = pairs[:filled].T
         index = self.nodes[entry, DEPTH]
         command = self.nodes[entry, DIGEST]
         facts = Applied(

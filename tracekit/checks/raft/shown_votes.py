@@ -89,9 +89,8 @@ def _is_in_time(raft: ServerStates, vote: Int64, election: Int64) -> Answers:
     is_late = _follows(raft, vote, election)
     # Unless the line is the vote itself, that was cast at some time since the last line that showed
     # the server's vote.
-    previous = raft.before(
-        raft.carry_forward(np.arange(len(raft.rows)), raft.present("raft.vote"))
-    )[vote]
+    last_shown = raft.carry_forward(np.arange(len(raft.rows)), raft.present("raft.vote"))
+    previous = raft.before(last_shown)[vote]
     was_late_before = (previous >= 0) & _follows(raft, previous, election)
     is_surely_late = is_late & (_is_cast_there(raft, vote, election) | was_late_before)
     if not len(raft.time_rank):

@@ -135,15 +135,16 @@ def progress_beyond(raft: ServerStates, snapshots: Snapshots) -> Progress:
         np.zeros(len(snapshots), np.int64),
         np.full(len(snapshots), applies),
     )
-    for i in np.flatnonzero(
-        ~snapshots.taken & ~raft.restart[snapshots.at] & (commit > snapshots.index)
-    ).tolist():
-        at = snapshots.at[i]
-        begin = raft.begin[snapshots.at[i]]
-        since = max([begin, *(begin + np.flatnonzero(raft.restart[begin:at]))[-1:]])
-        reached = (applied if applies else raft.commit)[since:at]
-        beyond = np.flatnonzero(reached > snapshots.index[i])
+    installed_while_running = ~snapshots.taken & ~raft.restart[snapshots.at]
+    for case in np.flatnonzero(installed_while_running & (commit > snapshots.index)).tolist():
+        at = snapshots.at[case]
+        begin = raft.begin[at]
+        restarts = begin + np.flatnonzero(raft.restart[begin:at])
+        last_start = restarts[-1] if len(restarts) else begin
+
+        reached = (applied if applies else raft.commit)[last_start:at]
+        beyond = np.flatnonzero(reached > snapshots.index[case])
         if len(beyond):
-            progress.at[i] = since + beyond[-1 if applies else 0]
-            progress.reached[i] = reached.max()
+            progress.at[case] = last_start + beyond[-1 if applies else 0]
+            progress.reached[case] = reached.max()
     return progress

@@ -4,7 +4,7 @@ its own.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 
@@ -28,69 +28,89 @@ numbers."""
 def waterfall(r: Requests, root: int) -> Violation:
     """Describes a request, with the picture ``waterfall``."""
     spans, children = _tree(r, root)
-    last = max(spans, key=lambda span: (spans[span].end, -span))
-    after = spans[last].end - spans[root].end
+
     # Follow work that is mostly asynchronous to its end. For a failure, only what led to it
     # matters.
-    chain = _chain(r, root, last) if after > r.took[root] and not r.failed[root] else [root]
+    last_span = max(spans, key=lambda span: (spans[span].end, -span))
+    is_mostly_async = spans[last_span].end - spans[root].end > r.took[root]
+    chain = _chain(r, root, last_span) if is_mostly_async and not r.failed[root] else [root]
     shares = critical_path(spans, children, chain)
-    order = []
-    depth = {root: 0}
-    waiting = [root]
-    while waiting:  # Callers before callees, in time order.
-        span = waiting.pop()
-        order.append(span)
-        below = sorted(
-            (c for c in children.get(span, ()) if c in shares), key=lambda c: (-shares[c].start, c)
-        )
-        depth |= dict.fromkeys(below, depth[span] + 1)
-        waiting += below
-    # The spans that took longest are always shown, and their callers if there is room.
-    longest = sorted(order, key=lambda s: (-shares[s].own, s))[:MAX_BARS]
-    chosen = {root, *longest[: MAX_BARS // 2]}
-    for span in longest:
-        path = chosen.union(_chain(r, root, span))
-        if len(path) <= MAX_BARS:
-            chosen = path
-    shown = [span for span in order if span in chosen]
-    bars = [
-        {
+    start = shares[root].start
+    took = max(share.end for share in shares.values()) - start
+
+    depths = _depths(root, children, shares)
+    shown = _choose_spans(r, root, list(depths), shares)
+    bars = []
+    for span in shown:
+        share = shares[span]
+        callees = [shares[child] for child in children.get(span, ()) if child in shares]
+        bar = {
             "event": r.event(span),
             "process": r.process(span),
             "name": _label(r, span, root),
-            "depth": depth[span],
-            "start": shares[span].start - shares[root].start,
-            "end": shares[span].end - shares[root].start,
-            "own": shares[span].own,
+            "depth": depths[span],
+            "start": share.start - start,
+            "end": share.end - start,
+            "own": share.own,
             "failed": bool(r.failed[span]),
-            "working": _working(
-                shares[span],
-                [shares[c] for c in children.get(span, ()) if c in shares],
-                shares[root],
-            ),
+            "working": _working(share, callees, shares[root]),
         }
-        for span in shown
-    ]
-    took = max(share.end for share in shares.values()) - shares[root].start
-    outcome = f"{'failed after' if r.failed[root] else 'took'} {duration(int(r.took[root]))}"
-    outcome += (
-        f"; the work that it started finished after {duration(took)}" if len(chain) > 1 else ""
-    )
-    trace = r.text("span.trace", root)
-    searchable = f" Trace id: {trace}" if len(trace) >= MIN_ID_LENGTH else ""
+        bars.append(bar)
+
     return Violation(
         "slow-request",
-        f"{r.name(root)} ({count(len(spans), 'span')}) {outcome}.{searchable}",
+        _summarize(r, root, len(spans), async_end=took if len(chain) > 1 else None),
         r.execution.witness(r.begin[shown]),
-        facts={"trace": trace},
+        facts={"trace": r.text("span.trace", root)},
         moment={
             "picture": "waterfall",
             "title": f"{r.name(root)}: {duration(took)}",
             "took": took,
             "spans": bars,
-            "others": len(order) - len(shown),
+            "others": len(depths) - len(shown),
         },
     )
+
+
+def _depths(
+    root: int, children: Mapping[int, Sequence[int]], shares: Mapping[int, Share]
+) -> dict[int, int]:
+    """The depth of each span on the critical path. Callers come before callees, in time order."""
+    depths = {}
+    stack = [(root, 0)]
+    while stack:
+        span, depth = stack.pop()
+        depths[span] = depth
+        callees = [child for child in children.get(span, ()) if child in shares]
+        callees.sort(key=lambda child: (-shares[child].start, child))
+        stack += [(child, depth + 1) for child in callees]
+    return depths
+
+
+def _choose_spans(
+    r: Requests, root: int, spans: Sequence[int], shares: Mapping[int, Share]
+) -> list[int]:
+    """Keeps the spans that took longest, and their callers if there is room."""
+    longest = sorted(spans, key=lambda span: (-shares[span].own, span))[:MAX_BARS]
+    chosen = {root, *longest[: MAX_BARS // 2]}
+    for span in longest:
+        with_callers = chosen.union(_chain(r, root, span))
+        if len(with_callers) <= MAX_BARS:
+            chosen = with_callers
+    return [span for span in spans if span in chosen]
+
+
+def _summarize(r: Requests, root: int, spans: int, async_end: int | None) -> str:
+    """Says how long a request took, and when its asynchronous work ended if that was followed."""
+    verb = "failed after" if r.failed[root] else "took"
+    summary = f"{r.name(root)} ({count(spans, 'span')}) {verb} {duration(int(r.took[root]))}"
+    if async_end is not None:
+        summary += f"; the work that it started finished after {duration(async_end)}"
+    summary += "."
+    trace_id = r.text("span.trace", root)
+    if len(trace_id) >= MIN_ID_LENGTH:
+        summary += f" Trace id: {trace_id}"
+    return summary
 
 
 def _working(span: Share, children: Sequence[Share], root: Share) -> list[list[int]]:

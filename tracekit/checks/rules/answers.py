@@ -38,13 +38,12 @@ def unless(doubt: Any, answers: Answers) -> Answers:
 
 def quorum(votes: Answers, needed: int) -> Answers:
     """Whether at least `needed` voters say yes. `votes` has shape (cases, voters)."""
-    if needed > votes.shape[1]:
-        return np.full(len(votes), NO)
-    return (
-        np.sort(votes, axis=1)[:, votes.shape[1] - needed]
-        if needed > 0
-        else np.full(len(votes), YES)
-    )
+    cases, voters = votes.shape
+    if needed > voters:
+        return np.full(cases, NO)
+    if needed <= 0:
+        return np.full(cases, YES)
+    return np.sort(votes, axis=1)[:, voters - needed]
 
 
 def majority(votes: Answers, unnamed: int = 0) -> Answers:

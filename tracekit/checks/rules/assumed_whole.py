@@ -268,13 +268,13 @@ class AssumedWhole:
         unclear = np.concatenate([unclear_sends, unclear_receives, open_ends])
         if not self.sections.any(send_at) or self.sections.any(unclear):
             return np.where(unrecorded, 0, positions)
-        for receiver in receivers[
-            unrecorded[receivers] & (receivers < len(self.execution.trace.processes))
-        ]:
+
+        # Otherwise a receipt cannot precede what the first sends knew about the receiver.
+        has_log = receivers < len(self.execution.trace.processes)
+        for receiver in receivers[unrecorded[receivers] & has_log]:
             to_receiver = np.flatnonzero(sent & (peer == receiver))
             first_sends = to_receiver[np.unique(process[to_receiver], return_index=True)[1]]
-            earlier = self.execution.happens_before.frontiers(timeline.rows[first_sends])[
-                :, receiver
-            ].min()
+            frontiers = self.execution.happens_before.frontiers(timeline.rows[first_sends])
+            earlier = frontiers[:, receiver].min()
             positions[receiver] = self.execution.program_order.starts[receiver] + earlier
         return positions

@@ -334,33 +334,38 @@ class Gaps:
         if trace.outline and trace.outline.lost_send:
             return trace.outline.lost_send
         peer = trace.get("peer")
-        names = trace.get("name")
         if peer is None or not len(messages.orphans):
             return None
         sender = trace.process_codes(peer).astype(np.int64)
-        position = self.execution.program_order.index
-        channel = pair_codes(sender, trace.process.astype(np.int64))
         matched = np.flatnonzero(messages.send_of >= 0)
+
+        # Keep the receives without a send whose sender does record other sends of that name.
+        names = trace.get("name")
         name = np.zeros(len(trace), np.int64) if names is None else names.values.astype(np.int64)
-        orphans = messages.orphans[
-            ~isin(sender[messages.orphans], [*map(trace.process_code, self.declared_whole)])
-        ]
-        orphans = orphans[
-            isin(pair_codes(sender, name)[orphans], pair_codes(sender, name)[matched])
-        ]
-        channels, of = np.unique(channel[np.append(orphans, matched)], return_inverse=True)
-        first = np.full(len(channels), len(trace))
-        last = np.full(len(channels), -1)
-        np.minimum.at(first, of[len(orphans) :], position[matched])
-        np.maximum.at(last, of[len(orphans) :], position[matched])
-        own = of[: len(orphans)]
-        lost = orphans[(first[own] < position[orphans]) & (position[orphans] < last[own])]
+        sender_and_name = pair_codes(sender, name)
+        whole_logs = [trace.process_code(process) for process in self.declared_whole]
+        orphans = messages.orphans[~isin(sender[messages.orphans], whole_logs)]
+        orphans = orphans[isin(sender_and_name[orphans], sender_and_name[matched])]
+
+        # Find the first and the last matched receive on each channel.
+        position = self.execution.program_order.index
+        channel_code = pair_codes(sender, trace.process.astype(np.int64))
+        channels, numbers = np.unique(
+            channel_code[np.append(orphans, matched)], return_inverse=True
+        )
+        orphan_channel, matched_channel = np.split(numbers, [len(orphans)])
+        first_matched = np.full(len(channels), len(trace))
+        last_matched = np.full(len(channels), -1)
+        np.minimum.at(first_matched, matched_channel, position[matched])
+        np.maximum.at(last_matched, matched_channel, position[matched])
+
+        after_first = position[orphans] > first_matched[orphan_channel]
+        before_last = position[orphans] < last_matched[orphan_channel]
+        lost = orphans[after_first & before_last]
         if not len(lost):
             return None
-        return _missing(
-            "lines are missing, such as the send of the message received at "
-            f"{trace.event(int(lost[0]))}"
-        )
+        receive = trace.event(int(lost[0]))
+        return _missing(f"lines are missing, such as the send of the message received at {receive}")
 
     @property
     def could_hide_a_line(self) -> bool:
@@ -477,13 +482,10 @@ class DeclaredWhole:
         if ((trace.process == process) & (trace.kind == kind) & (names.values == name)).any():
             return None
         whole = trace.whole
-        if (
-            whole is not trace
-            and (whole.named(names.text(name)) & whole.is_kind(kind))[
-                whole.process == process
-            ].any()
-        ):
-            return None
+        if whole is not trace:
+            such_events = whole.named(names.text(name)) & whole.is_kind(kind)
+            if such_events[whole.process == process].any():
+                return None
         return _missing(f"{who} records no {kind.label} of {names.text(name)}")
 
 

@@ -180,9 +180,11 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """
     if not s.logs_each_channel:
         return
-    marker = c.marker_received
-    # A collector logs it last.
-    state = np.where(s.is_reported(c.channel_recorded), UNRECORDED - 1, c.channel_recorded)
+
+    # The channel is recorded, and not before its marker. What a collector logs counts as last.
+    recorded_at = np.where(s.is_reported(c.channel_recorded), UNRECORDED - 1, c.channel_recorded)
+    is_recorded = recorded_at < UNRECORDED
+    is_due = (c.receiver_recorded < UNRECORDED) & (c.marker_received < recorded_at)
     yield forbid(
         s,
         c,
@@ -190,7 +192,7 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         "{q} received the marker of snapshot {s} from {p} but never recorded the state of that "
         "channel.",
         "marker_received",
-        (c.receiver_recorded < UNRECORDED) & (marker < state) & (state == UNRECORDED) & s.ended,
+        is_due & ~is_recorded & s.ended,
         absent="channel_recorded",
     )
     yield forbid(
@@ -200,30 +202,39 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         "{q} recorded the channel from {p} for snapshot {s} before its marker arrived. "
         "Every message that arrives before the marker belongs to the channel's state.",
         "marker_received channel_recorded",
-        state < marker,
+        recorded_at < c.marker_received,
         absent="marker_received",
     )
-    c = c[(marker < state) & (state < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
+    yield from _channel_contents(s, c[is_due & is_recorded])
+
+
+def _channel_contents(s: Snapshots, c: Channels) -> Iterator[Finding]:
+    """Judges what was recorded for channels that were recorded at the right time."""
     # The application's messages were left out on purpose.
     if s.trace.run.is_described and not len(s.computation):
         c = c[c.marker_received < c.receiver_recorded]
-    yield from compare_channel_sums(s, c[s.sizes(c.channel_recorded) < 0])
-    c = with_listed_messages(s, c)
+
+    gives_only_amount = s.sizes(c.channel_recorded) < 0
+    yield from compare_channel_sums(s, c[gives_only_amount])
+
+    listed = with_listed_messages(s, c)
+    brought_first_marker = listed.marker_received < listed.receiver_recorded
     yield forbid(
         s,
-        c,
+        listed,
         "first-channel-not-empty",
         "{q} recorded {messages} in the channel from {p} for snapshot {s}. "
         "This channel must be empty, because {q} recorded its own state on the marker from {p}.",
         "marker_received receiver_recorded channel_recorded",
-        (c.marker_received < c.receiver_recorded) & (s.sizes(c.channel_recorded) > 0),
-        names=s.names_in(c),
+        brought_first_marker & (s.sizes(listed.channel_recorded) > 0),
+        names=s.names_in(listed),
     )
-    c = c[c.marker_received > c.receiver_recorded]
+
+    later = listed[listed.marker_received > listed.receiver_recorded]
     yield from compare_channel_states(
         s,
-        c,
-        s.received_between(c, c.receiver_recorded, c.marker_received),
+        later,
+        s.received_between(later, later.receiver_recorded, later.marker_received),
         "The channel's state consists of the messages that arrive after {q} records its state and "
         "before the marker.",
         "{q} recorded the messages of the channel from {p} for snapshot {s} in a different order "

@@ -8,7 +8,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, factorize, isin
+from tracekit.base.arrays import Bool, Int64, factorize, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.rule import Finding
 from tracekit.checks.snapshot.amounts import Amounts
@@ -54,49 +54,56 @@ def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
 
 
 def compare_channel_states(
-    s: Snapshots, c: Channels, there: Pairs, which: str, reordered: str = ""
+    s: Snapshots, c: Channels, in_transit: Pairs, definition: str, reordered: str = ""
 ) -> Iterator[Finding]:
     """The recorded state of each channel has exactly the messages that were in it.
 
-    there: the messages that were in the channels.
-    which: a sentence that says which messages those are.
+    in_transit: the messages that were in the channels.
+    definition: a sentence that says which messages those are.
     reordered: the summary of a wrong order, if order matters.
     """
-    channel, message = there
-    present = s.names_of(s.computation[message])
-    listed = s.listed_names(c.channel_recorded)
-    # The messages that were there come first, then those that are listed.
-    names = pa.concat_arrays([present, listed])
-    was_there = np.arange(len(present) + len(listed)) < len(present)
-    of = np.append(channel, np.repeat(np.arange(len(c)), s.sizes(c.channel_recorded)))
-    code = pc.fill_null(names.dictionary_encode().indices, -1).to_numpy().astype(np.int64)
-    alike = factorize(of * (len(code) + 1) + code)[1]
-    missed = np.bincount(alike[was_there], minlength=len(code)) - np.bincount(
-        alike[~was_there], minlength=len(code)
-    )
-    lacking = was_there & (missed[alike] > 0)
-    added = ~was_there & (missed[alike] < 0)
+    # One row for each message that was in transit, then one for each that a channel's state lists.
+    actual_channel, message = in_transit
+    actual_names = s.names_of(s.computation[message])
+    listed_channel = np.repeat(np.arange(len(c)), s.sizes(c.channel_recorded))
+    listed_names = s.listed_names(c.channel_recorded)
+    channel = np.append(actual_channel, listed_channel)
+    names = pa.concat_arrays([actual_names, listed_names])
+    name_code = pc.fill_null(names.dictionary_encode().indices, -1).to_numpy().astype(np.int64)
+    is_actual = np.arange(len(names)) < len(actual_names)
 
-    def some(chosen: Bool) -> Bool:
-        """Which channels have any of these messages."""
-        return isin(np.arange(len(c)), of[chosen])
+    # Names may repeat, so compare how often each occurs in a channel.
+    key = factorize(channel * (len(names) + 1) + name_code)[1]
+    times_actual = np.bincount(key[is_actual], minlength=len(names))
+    times_listed = np.bincount(key[~is_actual], minlength=len(names))
+    shortfall = (times_actual - times_listed)[key]
+    is_omitted = is_actual & (shortfall > 0)
+    is_phantom = ~is_actual & (shortfall < 0)
+
+    def channels_with(rows: Bool | Int64) -> Bool:
+        return isin(np.arange(len(c)), channel[rows])
+
+    def phantom_names(number: int) -> list[str]:
+        phantoms = names.filter(pa.array(is_phantom & (channel == number)))
+        return list(phantoms.unique().to_pylist())
 
     # A process that lists messages under unknown names may mean recorded ones.
-    unknown = added.copy()
-    nameless = np.append(~s.has_name(s.computation[message]), np.full(len(listed), False))
-    unknown[added] = ~s.is_known_name(names.filter(pa.array(added)))
-    unclear = some(lacking & nameless)
-    if unknown.any():
-        unclear |= some(unknown) & ~s.lists_names[c.receiver]
-    shown = "sent receiver_recorded received marker_received channel_recorded"
+    is_nameless = np.append(~s.has_name(s.computation[message]), np.full(len(listed_names), False))
+    has_unknown_name = is_phantom.copy()
+    has_unknown_name[is_phantom] = ~s.is_known_name(names.filter(pa.array(is_phantom)))
+    may_use_other_names = channels_with(is_omitted & is_nameless)
+    if has_unknown_name.any():
+        may_use_other_names |= channels_with(has_unknown_name) & ~s.lists_names[c.receiver]
+
+    witness = "sent receiver_recorded received marker_received channel_recorded"
     yield forbid(
         s,
         c,
         "message-missing-in-channel",
-        f"{{q}} left {{messages}} out of the channel from {{p}} for snapshot {{s}}. {which}",
-        shown,
-        (of[lacking], message[lacking[: len(message)]]),
-        doubt=unclear,
+        "{q} left {messages} out of the channel from {p} for snapshot {s}. " + definition,
+        witness,
+        (channel[is_omitted], message[is_omitted[: len(message)]]),
+        doubt=may_use_other_names,
         by_loss=True,
         why=Statement(
             Why.AMBIGUOUS, "the channel's state may list messages by other names (snapshot.item)"
@@ -107,17 +114,19 @@ def compare_channel_states(
         c,
         "phantom-message-in-channel",
         "{q} recorded {messages} in the channel from {p} for snapshot {s}, "
-        f"but {{they_were}} not in that channel. {which}",
-        shown,
-        some(added),
+        "but {they_were} not in that channel. " + definition,
+        witness,
+        channels_with(is_phantom),
         certain=False,
-        names=lambda i: names.filter(pa.array(added & (of == i))).unique().to_pylist(),
-        doubt=unclear | ~s.whole(c),
+        names=phantom_names,
+        doubt=may_use_other_names | ~s.whole(c),
         why=Statement(Why.EVENTS_MISSING, "a message that was not recorded may explain it"),
     )
+
     if reordered:
-        compared = ~(some(lacking) | some(added))[of]
-        here = np.flatnonzero(compared & was_there)
-        there_too = np.flatnonzero(compared & ~was_there)
-        moved = isin(np.arange(len(c)), of[here[code[here] != code[there_too]]])
-        yield forbid(s, c, "channel-out-of-order", reordered, shown, moved, names=s.names_in(c))
+        # Where both sides have the same messages, their rows pair up one by one.
+        same_messages = ~channels_with(is_omitted | is_phantom)[channel]
+        actual = np.flatnonzero(same_messages & is_actual)
+        listed = np.flatnonzero(same_messages & ~is_actual)
+        broken = channels_with(actual[name_code[actual] != name_code[listed]])
+        yield forbid(s, c, "channel-out-of-order", reordered, witness, broken, names=s.names_in(c))

@@ -84,58 +84,89 @@ def colors(s: Snapshots) -> Iterator[Finding]:
     """A message has the color of its sender, and a process turns red before it takes a red
     message.
     """
-    states = s.notes["sender_recorded"]
-    sent = s.computation
     color = s.colors
-    turned = np.zeros(len(s.rows), np.int64)
-    np.maximum.at(turned, s.end_of_state(states.at), states.snapshot)
-    process = s.running_max(turned)
-    arrived = sent.received < UNRECORDED
-    sender = np.where(sent.stray, color, process[sent.at])
-    receiver = np.where(arrived, process[np.where(arrived, sent.received, 0)], color)
-    deferred = s.execution.deferred
-    if deferred is not None:  # A state may be recorded in an earlier or a later window.
-        earlier = color < (states.snapshot.min() if len(states) else 0)
-        sender = np.where(earlier & (sender == 0), color, sender)
-        receiver = np.where(earlier | deferred[s.rows[sent.end]], color, receiver)
-
-    def rule(
-        anomaly: str, broken: Bool, snapshot: Int64, sentence: str, shown: str, absent: str = ""
-    ) -> Finding:
-        number = np.flatnonzero(broken & (color >= 0) & (sent.sender >= 0) & (sent.receiver >= 0))
-        notes = Notes(sent.at[number], snapshot[number], sent.sender[number], sent.receiver[number])
-        recorded = (
-            s.first_position(notes, end) for end in ("sender_recorded", "receiver_recorded")
-        )
-        c = Colored(notes.at, notes.snapshot, notes.sender, notes.receiver, *recorded)
-        return forbid(s, c, anomaly, sentence, shown, (np.arange(len(c)), number), absent=absent)
-
-    yield rule(
+    sender_color, receiver_color = _colors_at_ends(s)
+    yield _forbid_messages(
+        s,
         "white-after-recording",
-        color < sender,
-        sender,
         "{p} sent {messages} to {q} as white, although it had recorded its state for snapshot "
         "{s}. After that it must send only red messages.",
         "sender_recorded sent",
+        broken=color < sender_color,
+        snapshot=sender_color,
     )
-    yield rule(
+    yield _forbid_messages(
+        s,
         "red-before-recording",
-        color > sender,
-        color,
         "{p} sent {messages} to {q} as red before it recorded its state for snapshot {s}. "
         "Until then it must send only white messages.",
         "sender_recorded sent",
+        broken=color > sender_color,
+        snapshot=color,
         absent="sender_recorded",
     )
-    yield rule(
+    yield _forbid_messages(
+        s,
         "red-message-taken-white",
-        color > receiver,
-        color,
         "{q} processed the red {messages} from {p} before it recorded its state for snapshot {s}. "
         "A process must record its state before it processes a red message.",
         "sent receiver_recorded received",
+        broken=color > receiver_color,
+        snapshot=color,
         absent="receiver_recorded",
     )
+
+
+def _colors_at_ends(s: Snapshots) -> tuple[Int64, Int64]:
+    """For each message, the color of its sender at the send and of its receiver at the receipt.
+
+    An end that cannot be judged gets the color of the message, so that it breaks no rule.
+    """
+    states = s.notes["sender_recorded"]
+    turns_to = np.zeros(len(s.rows), np.int64)
+    np.maximum.at(turns_to, s.end_of_state(states.at), states.snapshot)
+    process_color = s.running_max(turns_to)
+
+    messages = s.computation
+    color = s.colors
+    arrived = messages.received < UNRECORDED
+    received_at = np.where(arrived, messages.received, 0)
+    sender_color = np.where(messages.stray, color, process_color[messages.at])
+    receiver_color = np.where(arrived, process_color[received_at], color)
+
+    deferred = s.execution.deferred
+    if deferred is not None:  # A state may be recorded in an earlier or a later window.
+        first_snapshot = states.snapshot.min() if len(states) else 0
+        is_earlier = color < first_snapshot
+        is_deferred = deferred[s.rows[messages.end]]
+        sender_color = np.where(is_earlier & (sender_color == 0), color, sender_color)
+        receiver_color = np.where(is_earlier | is_deferred, color, receiver_color)
+    return sender_color, receiver_color
+
+
+def _forbid_messages(
+    s: Snapshots,
+    anomaly: str,
+    sentence: str,
+    shown: str,
+    *,
+    broken: Bool,
+    snapshot: Int64,
+    absent: str = "",
+) -> Finding:
+    """Like `forbid`, but `broken` and `snapshot` have one entry for each message."""
+    messages = s.computation
+    is_complete = (s.colors >= 0) & (messages.sender >= 0) & (messages.receiver >= 0)
+    wrong = np.flatnonzero(broken & is_complete)
+    notes = Notes(
+        messages.at[wrong], snapshot[wrong], messages.sender[wrong], messages.receiver[wrong]
+    )
+    cases = Colored(
+        **notes.columns,
+        sender_recorded=s.first_position(notes, "sender_recorded"),
+        receiver_recorded=s.first_position(notes, "receiver_recorded"),
+    )
+    return forbid(s, cases, anomaly, sentence, shown, (np.arange(len(cases)), wrong), absent=absent)
 
 
 def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:

@@ -141,9 +141,8 @@ def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
     wrong = np.flatnonzero(is_wrong).tolist()
     # Lines that are skipped or still to come may name another process or channel, unless all are
     # declared.
-    survives_gaps = (exceeds & (model is None)) | s.shows(s.present("snapshot.outgoing"))[
-        r.members
-    ].all()
+    all_declared = s.shows(s.present("snapshot.outgoing"))[r.members].all()
+    survives_gaps = (exceeds & (model is None)) | all_declared
     is_established = examined and (model is None or not wrong)
     return Finding(
         examined,

@@ -87,28 +87,31 @@ class Traffic:
     def __init__(self, messages: Messages, processes: int, events: int) -> None:
         self._processes = processes
         self._width = events + 2
-        known = np.flatnonzero(~messages.stray)
-        keys = self._keys(messages, messages.at)[known]
-        order = order_by(keys)
-        self._numbers = known[order]
-        self._sent = keys[order]
+
+        # Sort the messages that have a send by channel, and then by the position of the send.
+        with_send = np.flatnonzero(~messages.stray)
+        send_keys = self._keys(messages, messages.at)[with_send]
+        order = order_by(send_keys)
+        self._numbers = with_send[order]
+        self._sent = send_keys[order]
         self._received = messages.received[self._numbers]
-        channel = self._sent - self._sent % self._width
-        # The latest receipt so far on each channel, and the earliest from here on. Both are
-        # non-decreasing.
+
+        # Receipts may be in any order. The latest so far on each channel, and the earliest from
+        # here on, never decrease, so they can be searched.
+        channel_key = self._sent - self._sent % self._width
+        channel_bounds = np.flatnonzero(np.diff(channel_key, prepend=-1, append=-1))
         latest = np.where(self._received < UNRECORDED, self._received, 0)
         earliest = np.minimum(self._received, events)
-        for a, b in pairwise(np.flatnonzero(np.diff(channel, prepend=-1, append=-1)).tolist()):
-            latest[a:b] = np.maximum.accumulate(latest[a:b])
-            earliest[a:b] = np.minimum.accumulate(earliest[a:b][::-1])[::-1]
-        self._latest = channel + latest
-        self._earliest = channel + earliest
+        for start, stop in pairwise(channel_bounds.tolist()):
+            latest[start:stop] = np.maximum.accumulate(latest[start:stop])
+            earliest[start:stop] = np.minimum.accumulate(earliest[start:stop][::-1])[::-1]
+        self._latest = channel_key + latest
+        self._earliest = channel_key + earliest
 
     def _keys(self, of: Messages | Notes, position: Int64 | int) -> Int64:
         """One key for a channel and a position, which sorts by both."""
-        return (of.sender * self._processes + of.receiver) * self._width + np.minimum(
-            position, self._width - 1
-        )
+        channel = of.sender * self._processes + of.receiver
+        return channel * self._width + np.minimum(position, self._width - 1)
 
     def next_sent(self, on: Notes, since: Int64) -> Int64:
         """Each channel's first send at or after `since`; `UNRECORDED` if there is none."""

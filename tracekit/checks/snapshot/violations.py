@@ -164,5 +164,6 @@ def snapshot_name(s: Snapshots, snapshot: int) -> int | str:
 def name_messages(names: Sequence[str]) -> str:
     """Names a few messages: ``message 7``, or ``messages 7, 8, 9 and 3 more``."""
     if len(names) < 4:
-        return f"message{'s' * (len(names) != 1)} {listed(names)}"
+        noun = "message" if len(names) == 1 else "messages"
+        return f"{noun} {listed(names)}"
     return f"messages {', '.join(names[:3])} and {len(names) - 3} more"
