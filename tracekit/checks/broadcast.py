@@ -196,36 +196,44 @@ def _describe_unjustified(b: Broadcasts, at: int, later_broadcast: Int64) -> Vio
 )
 def total_order(b: Broadcasts) -> Finding:
     """Two processes deliver the messages that both deliver in the same order."""
-    events = b.delivered[b.delivered.message >= 0].first("incarnation", "message").by("at")
-    one, other = events.join(events, "message")
-    both = SharedDeliveries(
-        events.at[one], events.at[other], events.incarnation[one], events.incarnation[other]
+    deliveries = b.delivered[b.delivered.message >= 0].first("incarnation", "message").by("at")
+
+    # For each pair of incarnations, list the common messages in the order of the first.
+    left, right = deliveries.join(deliveries, "message")
+    shared = SharedDeliveries(
+        at=deliveries.at[left],
+        there=deliveries.at[right],
+        incarnation=deliveries.incarnation[left],
+        other=deliveries.incarnation[right],
     )
-    pairs = both[both.incarnation < both.other].per("incarnation", "other")
-    both = pairs.facts
-    same = np.diff(pairs.of) == 0
-    reordered = np.flatnonzero(same & (np.diff(both.there) < 0))
-    # One for each pair.
-    reordered = reordered[np.unique(pairs.of[reordered], return_index=True)[1]]
+    pairs = shared[shared.incarnation < shared.other].per("incarnation", "other")
+    shared = pairs.facts
 
-    def describe(i: int) -> Violation:
-        (first, second), (last, before) = (
-            positions[reordered[i] :][:2] for positions in (both.at, both.there)
-        )
-        names = [b.name(first), b.name(before)]
-        messages = [b.message(first), b.message(second)]
-        who = names[1] if names[0] != names[1] else "after a restart it"
-        return b.violation(
-            "delivered-in-another-order",
-            f"{names[0]} delivered {messages[0]} before {messages[1]}, "
-            f"but {who} delivered {messages[1]} before {messages[0]}. "
-            "All processes must deliver messages in the same order.",
-            [
-                (at, b.text(at))
-                for at in b.in_file_order(Facts(np.array([first, second, before, last]))).at
-            ],
-            facts={"processes": names, "messages": messages},
-            rivals=(second, last),
-        )
+    # The second must have delivered them in that order too. Report one inversion for each pair.
+    same_pair = np.diff(pairs.of) == 0
+    inversions = np.flatnonzero(same_pair & (np.diff(shared.there) < 0))
+    _, first_of_pair = np.unique(pairs.of[inversions], return_index=True)
+    cases = inversions[first_of_pair]
 
-    return every(both[reordered], np.full(len(reordered), NO), describe, examined=len(pairs))
+    def describe(case: int) -> Violation:
+        return _describe_inversion(b, shared[cases[case] : cases[case] + 2])
+
+    return every(shared[cases], np.full(len(cases), NO), describe, examined=len(pairs))
+
+
+def _describe_inversion(b: Broadcasts, two_messages: SharedDeliveries) -> Violation:
+    first, second = two_messages.at
+    first_there, second_there = two_messages.there
+    names = [b.name(first), b.name(second_there)]
+    messages = [b.message(first), b.message(second)]
+    other = names[1] if names[0] != names[1] else "after a restart it"
+    events = b.in_file_order(Facts(np.array([first, second, second_there, first_there])))
+    return b.violation(
+        "delivered-in-another-order",
+        f"{names[0]} delivered {messages[0]} before {messages[1]}, "
+        f"but {other} delivered {messages[1]} before {messages[0]}. "
+        "All processes must deliver messages in the same order.",
+        [(at, b.text(at)) for at in events.at],
+        facts={"processes": names, "messages": messages},
+        rivals=(second, first_there),
+    )

@@ -143,10 +143,8 @@ def agreement(g: Generals) -> Finding:
 
     def describe(alike: Orders) -> Violation:
         first, second = first_difference(alike, "order")[1].at.tolist()
-        names, orders = (
-            [f(at) for at in (first, second)]
-            for f in (g.name, lambda at: g.value("generals.order", at))
-        )
+        names = [g.name(first), g.name(second)]
+        orders = [g.value("generals.order", first), g.value("generals.order", second)]
         return g.violation(
             "different-orders-obeyed",
             f"{both(names)} obeyed different orders{g.battle(first)}: "

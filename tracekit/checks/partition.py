@@ -111,25 +111,30 @@ class Partitions(Timeline):
     @cached_property
     def delivered(self) -> Deliveries:
         """See `Deliveries`."""
-        got = self.named("partition.deliver")
-        taken = self.named("partition.assign")
-        of = self.records_at(got | taken | self.named("partition.revoke"))
+        delivers = self.named("partition.deliver")
+        assigns = self.named("partition.assign")
+        records = self.records_at(delivers | assigns | self.named("partition.revoke"))
         consumer: Int64 = np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART))
-        group = self.values("partition.group")[of.at]
         steps = Deliveries(
-            **of.columns, consumer=consumer[of.at], group=group, since=of.at, held=taken[of.at]
+            **records.columns,
+            consumer=consumer[records.at],
+            group=self.values("partition.group")[records.at],
+            since=records.at,
+            held=assigns[records.at],
         )
-        groups = steps.per("consumer", "group", "partition")
-        steps = groups.facts
-        turn = np.maximum.accumulate(np.where(got[steps.at], -1, np.arange(len(steps))))
+        streams = steps.per("consumer", "group", "partition")
+        steps = streams.facts
+
+        # Find the last assignment or revocation up to each step.
+        last_change = np.maximum.accumulate(np.where(delivers[steps.at], -1, np.arange(len(steps))))
+        in_same_stream = last_change >= streams.bounds[streams.of]
         # An event that names no partition or offset may be about any.
-        known = (turn >= groups.bounds[groups.of]) & ~isin(
-            self.process[steps.at], self.process[self.nameless]
-        )
-        steps = replace(
-            steps, since=np.where(known, steps.at[turn], -1), held=known & steps.held[turn]
-        )
-        return steps[(got & self.has_offset)[steps.at]]
+        has_vague_events = isin(self.process[steps.at], self.process[self.nameless])
+        is_known = in_same_stream & ~has_vague_events
+
+        since = np.where(is_known, steps.at[last_change], -1)
+        steps = replace(steps, since=since, held=is_known & steps.held[last_change])
+        return steps[(delivers & self.has_offset)[steps.at]]
 
     @cached_property
     def follows(self) -> Bool:
@@ -315,21 +320,24 @@ def _describe_lost_record(p: Partitions, at: int, before: int, after: int) -> Vi
     )
 
 
-def _overtaken(p: Partitions, back: Int64) -> Bool:
+def _overtaken(p: Partitions, backward: Int64) -> Bool:
     """Which backward steps fetch a record that the consumer had skipped and that its group receives
     only there.
 
     No rebalance explains that, because a group resumes after what it has received.
     """
-    got = p.delivered
-    if not len(back) or len(p.nameless):
-        return np.zeros(len(back), np.bool_)
-    _, same, times = np.unique(
-        got.codes("group", "partition", "offset"), return_inverse=True, return_counts=True
-    )
-    first = np.maximum.accumulate(np.where(np.append(False, p.follows), 0, np.arange(len(got))))
-    refetched: Bool = (times[same] == 1) & (got.offset[first] < got.offset) & (got.since < 0)
-    return refetched[back]
+    delivered = p.delivered
+    if not len(backward) or len(p.nameless):
+        return np.zeros(len(backward), np.bool_)
+    codes = delivered.codes("group", "partition", "offset")
+    _, record, deliveries = np.unique(codes, return_inverse=True, return_counts=True)
+    is_only_delivery = deliveries[record] == 1
+
+    continues = np.append(False, p.follows)
+    first_row = np.maximum.accumulate(np.where(continues, 0, np.arange(len(delivered))))
+    started_before_it = delivered.offset[first_row] < delivered.offset
+    was_overtaken: Bool = is_only_delivery & started_before_it & (delivered.since < 0)
+    return was_overtaken[backward]
 
 
 @rule(
@@ -342,36 +350,37 @@ def _overtaken(p: Partitions, back: Int64) -> Bool:
 )
 def order(p: Partitions) -> Finding:
     """Between assignments, a consumer receives the records of a partition in offset order."""
-    got = p.delivered
-    back = np.flatnonzero(p.follows & (np.diff(got.offset) < 0)) + 1
-    overtaken = _overtaken(p, back)
-    proven = overtaken & p.gaps.declared_whole.issuperset(p.trace.processes)
-    sure = got.held[back] | proven
+    delivered = p.delivered
+    backward = np.flatnonzero(p.follows & (np.diff(delivered.offset) < 0)) + 1
 
-    def describe(i: int) -> Violation:
-        before, at = got.at[back[i] - 1 : back[i] + 1].tolist()
-        return p.violation(
-            "went-back",
-            f"{p.name(at)} got {p.offset(at)} after offset {p.value('partition.offset', before)}, "
-            "without a new assignment in between. Records of a partition must be delivered in "
-            "offset order.",
-            [
-                (position, p.text(position))
-                for position in (int(got.since[back[i]]), before, at)
-                if position >= 0
-            ],
-            facts={"consumer": p.name(at)},
-        )
+    # Without a recorded assignment, a step back is wrong only if no rebalance explains it and the
+    # logs are complete.
+    overtaken = _overtaken(p, backward)
+    proven_by_coverage = overtaken & p.gaps.declared_whole.issuperset(p.trace.processes)
+    is_certain = delivered.held[backward] | proven_by_coverage
 
+    seeks_recorded = Statement(Assumed.COVERAGE, "consumers: every seek is recorded (assumed)")
     return every(
-        got[back],
-        answer(False, sure),
-        describe,
-        OVERTAKEN if overtaken[~sure][:1].any() else UNASSIGNED,
-        examined=len(got),
-        rests_on=(Statement(Assumed.COVERAGE, "consumers: every seek is recorded (assumed)"),)
-        if proven.any()
-        else (),
+        delivered[backward],
+        answer(False, known=is_certain),
+        lambda case: _describe_step_back(p, backward[case]),
+        OVERTAKEN if overtaken[~is_certain][:1].any() else UNASSIGNED,
+        examined=len(delivered),
+        rests_on=(seeks_recorded,) if proven_by_coverage.any() else (),
+    )
+
+
+def _describe_step_back(p: Partitions, delivery: int) -> Violation:
+    previous, at = p.delivered.at[delivery - 1 : delivery + 1].tolist()
+    assigned_at = int(p.delivered.since[delivery])
+    events = [assigned_at, previous, at] if assigned_at >= 0 else [previous, at]
+    return p.violation(
+        "went-back",
+        f"{p.name(at)} got {p.offset(at)} after offset {p.value('partition.offset', previous)}, "
+        "without a new assignment in between. Records of a partition must be delivered in "
+        "offset order.",
+        [(event, p.text(event)) for event in events],
+        facts={"consumer": p.name(at)},
     )
 
 

@@ -209,41 +209,50 @@ def log_order(zab: Zab) -> Finding:
 def same_history(zab: Zab) -> Finding:
     """Servers that replay a transaction replay the same one before it."""
     links = zab.links[zab.links.previous < zab.links.zxid]
+
     # A snapshot from the leader leaves holes and abandoned proposals in the log before it.
     snapshot = zab.snapshot[zab.process[links.at]]
-    consecutive = links.previous + 1 == links.zxid
-    replayed = consecutive | (links.previous >= snapshot)
-    groups = links[replayed].per("zxid")
-    sure = replayed & (consecutive | (snapshot >= 0))
-    disputed = groups.where(groups.differ("previous")).facts
-    unsure = disputed[isin(disputed.at, links.at[~sure])].first("zxid")
+    is_consecutive = links.previous + 1 == links.zxid
+    is_replayed = is_consecutive | (links.previous >= snapshot)
+    by_zxid = links[is_replayed].per("zxid")
 
-    def describe(alike: Links) -> Violation:
-        pair = first_difference(alike, "previous")[1].by("previous")
-        lacks, has = map(zab.name, pair.at)
-        earlier, extra = map(hex, pair.previous)
-        zxid = hex(pair.zxid[0])
-        return zab.violation(
-            "histories-diverge",
-            f"{has} has {extra} before {zxid}, but {lacks} goes from {earlier} straight to "
-            f"{zxid}, and no snapshot covers the difference. "
-            "All servers must apply the same transactions.",
-            [(at, zab.text(at)) for k in (1, 0) for at in (pair.before[k], pair.at[k])],
-            facts={"zxid": zxid, "extra": extra, "has": has, "lacks": lacks},
-            rivals=pair.before[1:],
-        )
+    # If a server has no recorded snapshot, an unrecorded one may explain a hole.
+    is_certain = is_replayed & (is_consecutive | (snapshot >= 0))
+    disputed = by_zxid.where(by_zxid.differ("previous")).facts
+    undecided = disputed[isin(disputed.at, links.at[~is_certain])].first("zxid")
 
+    compared_zxids = int((np.diff(by_zxid.bounds) > 1).sum())
+    doubts = why_incomplete(zab.execution, Scope("zab", ("zab.zxid",)))
+    why = Statement(
+        Why.EVENTS_MISSING,
+        "the logs differ before it, which a snapshot may explain (pass data folders that "
+        "include the snapshots)",
+    )
     return one(
         "previous",
         per=["zxid"],
-        of=links[sure],
-        describe=describe,
-        doubt=next(iter(why_incomplete(zab.execution, Scope("zab", ("zab.zxid",)))), None),
-        examined=int((np.diff(groups.bounds) > 1).sum()) - len(unsure),
-        undecided=unsure.at,
-        why=Statement(
-            Why.EVENTS_MISSING,
-            "the logs differ before it, which a snapshot may explain (pass data folders that "
-            "include the snapshots)",
-        ),
+        of=links[is_certain],
+        describe=partial(_describe_divergence, zab),
+        doubt=next(iter(doubts), None),
+        examined=compared_zxids - len(undecided),
+        undecided=undecided.at,
+        why=why,
+    )
+
+
+def _describe_divergence(zab: Zab, links: Links) -> Violation:
+    _, pair = first_difference(links, "previous")
+    pair = pair.by("previous")
+    lacks, has = map(zab.name, pair.at)
+    earlier, extra = map(hex, pair.previous)
+    zxid = hex(pair.zxid[0])
+    events = [pair.before[1], pair.at[1], pair.before[0], pair.at[0]]
+    return zab.violation(
+        "histories-diverge",
+        f"{has} has {extra} before {zxid}, but {lacks} goes from {earlier} straight to "
+        f"{zxid}, and no snapshot covers the difference. "
+        "All servers must apply the same transactions.",
+        [(at, zab.text(at)) for at in events],
+        facts={"zxid": zxid, "extra": extra, "has": has, "lacks": lacks},
+        rivals=pair.before[1:],
     )

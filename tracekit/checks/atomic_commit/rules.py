@@ -127,32 +127,35 @@ def _never_changed(
     transactions: Transactions, act: Act, anomaly: str, verb: str, rule: str
 ) -> Finding:
     """The rule that no process performs this act with two different values in one transaction."""
-    done = transactions.done[act]
-    words = {code: report for report, code in act.values.items()}
+    acts = transactions.done[act]
+    words = {code: word for word, code in act.values.items()}
 
     def describe(own: Acts) -> Violation:
+        first_value = own.value[0]
         first = own.at[0]
-        second = own.at[np.argmax(own.value != own.value[0])]
+        second = own.at[np.argmax(own.value != first_value)]
         process = transactions.name(first)
         name = transactions.txn_name(own.txn[0])
-        crash = first + np.flatnonzero(transactions.crashes[first:second])[:1]
-        failed = "".join(transactions.event(at) for at in crash)
-        forgot = f" It failed in between ({failed}) and lost its state." if failed else ""
-        return transactions.violation(
-            anomaly,
-            f"{process} {verb} {words[own.value[0]]} on {name} and later "
-            f"{words[1 - own.value[0]]}. {rule}{forgot}",
-            transactions.texts_of(first, *crash, second),
-            facts={"transaction": name, "process": process}
-            | ({"failed at": failed} if failed else {}),
+        summary = (
+            f"{process} {verb} {words[first_value]} on {name} and later {words[1 - first_value]}. "
+            f"{rule}"
         )
+        facts = {"transaction": name, "process": process}
+
+        crash = first + np.flatnonzero(transactions.crashes[first:second])[:1]
+        if len(crash):
+            failed_at = transactions.event(crash[0])
+            summary += f" It failed in between ({failed_at}) and lost its state."
+            facts["failed at"] = failed_at
+        events = transactions.texts_of(first, *crash, second)
+        return transactions.violation(anomaly, summary, events, facts=facts)
 
     return one(
         "value",
         per=["txn", "process"],
-        of=done,
+        of=acts,
         describe=describe,
-        certain=np.full(len(done), True),
+        certain=np.full(len(acts), True),
         reasons=transactions.doubts(act),
     )
 
@@ -323,66 +326,70 @@ def commit_when_possible(transactions: Transactions) -> Finding:
     """AC4: if there are no failures and all processes voted yes, the decision is commit."""
     decisions = transactions.done[DECISION]
     votes = transactions.done[VOTE]
-    decisions = decisions[~decisions.among(votes[votes.value == NO_VOTE], "txn")]
-    commits, aborts = (decisions[decisions.value == value] for value in (COMMIT, ABORT))
-    made = aborts[~repeats(transactions, aborts)]
-    passed_on = aborts[~aborts.among(made, "txn")]  # The original decider does not record it.
-    voters = transactions.members(made)
-    had_vote = had_yes_vote(transactions, made, voters)
+    unrefused = decisions[~decisions.among(votes[votes.value == NO_VOTE], "txn")]
+    commits = unrefused[unrefused.value == COMMIT]
+    all_aborts = unrefused[unrefused.value == ABORT]
+
+    # Judge the process that decided to abort, and not those that only repeat its decision.
+    aborts = all_aborts[~repeats(transactions, all_aborts)]
+    without_decider = all_aborts[~all_aborts.among(aborts, "txn")]
+    voters = transactions.members(aborts)
+
+    # A missing vote excuses the abort. A process that had all the votes may have heard of an abort
+    # by one that did not, so take the minimum over the transaction.
+    had_vote = had_yes_vote(transactions, aborts, voters)
+    by_transaction = np.full(len(transactions.coordinator), YES)
+    np.minimum.at(by_transaction, aborts.txn, _all(aborts, voters, had_vote))
+    had_all_votes = by_transaction[aborts.txn]
+
+    # So does a failure.
     failed = failed_before(transactions, voters, transactions.assumed_whole.intact[voters.process])
-    knew = _all(made, voters, had_vote)
-    no_failure = _all(made, voters, YES - failed)
-    no_failure[transactions.lost_message(made)] = NO
-    # A process that had all the votes may have heard of an abort by one that did not.
-    all_knew = np.full(len(transactions.coordinator), YES)
-    np.minimum.at(all_knew, made.txn, knew)
-    all_knew = all_knew[made.txn]
-    decisions = made + passed_on + commits
+    no_failure = _all(aborts, voters, YES - failed)
+    no_failure[transactions.lost_message(aborts)] = NO
+
+    is_excused = YES - np.minimum(had_all_votes, no_failure)
     answers = np.concatenate(
-        [
-            YES - np.minimum(all_knew, no_failure),
-            np.full(len(passed_on), MAYBE),
-            np.full(len(commits), YES),
-        ]
+        [is_excused, np.full(len(without_decider), MAYBE), np.full(len(commits), YES)]
     )
 
-    def describe(decision: int) -> Violation:
-        at = decisions.at[decision]
-        txn = decisions.txn[decision]
-        process = transactions.name(at)
-        name = transactions.txn_name(txn)
-        cast = votes[votes.txn == txn].first("process")[:MAX_NAMED]
-        names = transactions.who(cast)
-        return transactions.violation(
-            "aborted-without-reason",
-            f"{process} aborted {name}, although it knew that {listed(names)} had voted yes, "
-            "and nothing had failed.",
-            transactions.texts_of(*cast.at, at),
-            facts={"transaction": name, "process": process, "participants": names},
-        )
-
-    def why(decision: int) -> Statement:
-        if decision >= len(made):
+    def why(case: int) -> Statement:
+        if case >= len(aborts):
             return Statement(
                 Why.EVENTS_MISSING, "the process that made this decision is not recorded"
             )
-        open_ = (voters.decision == decision) & ((had_vote == MAYBE) | (failed == MAYBE))
-        return _why_unclear(transactions, voters[open_], VOTE)
+        is_unclear = (voters.decision == case) & ((had_vote == MAYBE) | (failed == MAYBE))
+        return _why_unclear(transactions, voters[is_unclear], VOTE)
 
+    before_all_votes = had_all_votes == NO
+    after_failure = ~before_all_votes & (no_failure == NO)
+    no_other_failures = Statement(Assumed.FAULTS, "failures: only those that are recorded")
     return _each_transaction(
         transactions,
-        decisions,
+        aborts + without_decider + commits,
         answers,
-        describe,
+        lambda case: _describe_needless_abort(transactions, aborts.at[case], aborts.txn[case]),
         why,
         reasons=(*transactions.doubts(VOTE, DECISION), *_split_messages(transactions)),
-        rests_on=(Statement(Assumed.FAULTS, "failures: only those that are recorded"),)
-        if (answers == NO).any()
-        else (),
+        rests_on=(no_other_failures,) if (answers == NO).any() else (),
         facts={
-            "aborted before all votes had come": len(unique(made.txn[all_knew == NO])),
-            "aborted after a failure": len(unique(made.txn[(all_knew != NO) & (no_failure == NO)])),
+            "aborted before all votes had come": len(unique(aborts.txn[before_all_votes])),
+            "aborted after a failure": len(unique(aborts.txn[after_failure])),
         },
+    )
+
+
+def _describe_needless_abort(transactions: Transactions, at: int, txn: int) -> Violation:
+    process = transactions.name(at)
+    name = transactions.txn_name(txn)
+    all_votes = transactions.done[VOTE]
+    votes = all_votes[all_votes.txn == txn].first("process")[:MAX_NAMED]
+    voters = transactions.who(votes)
+    return transactions.violation(
+        "aborted-without-reason",
+        f"{process} aborted {name}, although it knew that {listed(voters)} had voted yes, "
+        "and nothing had failed.",
+        transactions.texts_of(*votes.at, at),
+        facts={"transaction": name, "process": process, "participants": voters},
     )
 
 
@@ -399,49 +406,56 @@ def termination(transactions: Transactions) -> Finding:
     """AC5: if all failures are repaired and no new ones occur, all processes reach a decision."""
     decisions = transactions.done[DECISION]
     votes = transactions.done[VOTE]
-    voted = votes[votes.value == YES_VOTE].first("txn", "process")
-    waiting = voted[~voted.among(decisions, "txn", "process")]
-    excuse = _why_unsettled(transactions)
-    sure = waiting[:0]
-    if len(waiting) and not excuse:
-        own = decisions[decisions.among(voted, "txn", "process") & ~isin(decisions.at, votes.at)]
-        sure = waiting[would_record(transactions, waiting, DECISION, own)]
+    yes_votes = votes[votes.value == YES_VOTE].first("txn", "process")
+    undecided = yes_votes[~yes_votes.among(decisions, "txn", "process")]
 
-    def describe(late: Acts) -> Violation:
-        names = transactions.who(late)[:MAX_NAMED]
-        name = transactions.txn_name(late.txn[0])
-        in_transaction = transactions.txn == late.txn[0]
-        last = np.flatnonzero(in_transaction & (transactions.process == late.process[0]))[-1]
-        others = decisions.at[decisions.txn == late.txn[0]][:1]
-        return transactions.violation(
-            "never-decided",
-            f"{listed(names)} voted yes on {name} and never decided, although all failures were "
-            "repaired and the run was quiescent. "
-            f"{transactions.name(others[0]) if len(others) else 'No other process'} "
-            f"{'did decide' if len(others) else 'recorded a decision either'}.",
-            transactions.texts_of(late.at[0], *others, last),
-            facts={"transaction": name, "undecided": names},
-        )
+    # A process is stuck only if the run is over and it would have recorded its decision.
+    unsettled = _why_unsettled(transactions)
+    stuck = undecided[:0]
+    rests_on: tuple[Statement, ...] = ()
+    if len(undecided) and not unsettled:
+        follows_yes_vote = decisions.among(yes_votes, "txn", "process")
+        comparable = decisions[follows_yes_vote & ~isin(decisions.at, votes.at)]
+        stuck = undecided[would_record(transactions, undecided, DECISION, comparable)]
+        assumption = "quiescence: the system was idle at the end (declared)"
+        rests_on = (Statement(Assumed.COVERAGE, assumption),)
 
     reasons = transactions.doubts(VOTE, DECISION)
-    if len(waiting) > len(sure):
-        what = (
-            f"no decision has followed {count(len(waiting), 'yes vote')} (first: "
-            f"{transactions.event(waiting.at[0])})"
-        )
-        why = excuse or Statement(Why.EVENTS_MISSING, "not all decisions are recorded there")
+    if len(undecided) > len(stuck):
+        first = transactions.event(undecided.at[0])
+        what = f"no decision has followed {count(len(undecided), 'yes vote')} (first: {first})"
+        why = unsettled or Statement(Why.EVENTS_MISSING, "not all decisions are recorded there")
         reasons += (why.reworded(f"{what}, but {why}"),)
     return Finding(
-        len(voted),
-        sure.per("txn"),
-        describe,
+        examined=len(yes_votes),
+        broken=stuck.per("txn"),
+        describe=partial(_describe_stuck, transactions),
         reasons=reasons,
-        facts={"undecided": len(waiting)},
-        rests_on=(
-            Statement(Assumed.COVERAGE, "quiescence: the system was idle at the end (declared)"),
-        )
-        if len(waiting) and not excuse
-        else (),
+        facts={"undecided": len(undecided)},
+        rests_on=rests_on,
+    )
+
+
+def _describe_stuck(transactions: Transactions, votes: Acts) -> Violation:
+    """Describes the yes votes in one transaction that no decision followed."""
+    txn = votes.txn[0]
+    name = transactions.txn_name(txn)
+    voters = transactions.who(votes)[:MAX_NAMED]
+    of_first_voter = (transactions.txn == txn) & (transactions.process == votes.process[0])
+    last_event = np.flatnonzero(of_first_voter)[-1]
+
+    decisions = transactions.done[DECISION]
+    other_decision = decisions.at[decisions.txn == txn][:1]
+    if len(other_decision):
+        others = f"{transactions.name(other_decision[0])} did decide."
+    else:
+        others = "No other process recorded a decision either."
+    return transactions.violation(
+        "never-decided",
+        f"{listed(voters)} voted yes on {name} and never decided, although all failures were "
+        f"repaired and the run was quiescent. {others}",
+        transactions.texts_of(votes.at[0], *other_decision, last_event),
+        facts={"transaction": name, "undecided": voters},
     )
 
 
@@ -477,52 +491,65 @@ def blocking(transactions: Transactions) -> Finding:
     failure).
     """
     votes = transactions.done[VOTE]
-    voted = votes[votes.value == YES_VOTE].first("txn", "process")
-    end = transactions.next_of(voted, transactions.done[PRE_COMMIT] + transactions.done[DECISION])
-    asked = transactions.next_of(
-        voted, transactions.parties(transactions.named("commit.terminate"))
-    )
-    asked[(end >= 0) & (asked > end)] = -1
+    yes_votes = votes[votes.value == YES_VOTE].first("txn", "process")
+
+    # A participant is uncertain until its pre-commit or decision, and blocked once it has to ask.
+    outcomes = transactions.done[PRE_COMMIT] + transactions.done[DECISION]
+    ended_at = transactions.next_of(yes_votes, outcomes)
+    requests = transactions.parties(transactions.named("commit.terminate"))
+    blocked_at = transactions.next_of(yes_votes, requests)
+    blocked_at[(ended_at >= 0) & (blocked_at > ended_at)] = -1
     facts: dict[str, Any] = {
-        "uncertain": len(voted),
-        "blocked": int((asked >= 0).sum()),
-        "never ended": int((end < 0).sum()),
+        "uncertain": len(yes_votes),
+        "blocked": int((blocked_at >= 0).sum()),
+        "never ended": int((ended_at < 0).sum()),
     }
-    clock = next(
-        (name for name in ("true_time_ns", "time_ns") if transactions.present(name).any()), ""
-    )
-    if clock:
-        uncertain, blocked = (
-            _durations(transactions, clock, start, end) for start in (voted.at, asked)
-        )
-        for name, lasted in (("uncertain_ns", uncertain), ("blocked_ns", blocked)):
-            facts[name] = {
-                "longest": int(lasted.max(initial=0)),
-                "all": sum(lasted[lasted > 0].tolist()),
-            }
-        longest = order_by(-blocked, -uncertain)[:MAX_LISTED]
-        facts["longest"] = [
-            {
-                "process": transactions.name(voted.at[i]),
-                "transaction": transactions.txn_name(voted.txn[i]),
-                "from": transactions.event(voted.at[i]),
-                "to": transactions.event(end[i]) if end[i] >= 0 else None,
-                "uncertain_ns": int(uncertain[i]),
-                "blocked_ns": max(int(blocked[i]), 0),
-                "held": transactions.value("commit.held", voted.at[i]) or []
-                if "commit.held" in transactions.trace
-                else [],
-            }
-            for i in longest[uncertain[longest] >= 0]
-        ]
+
+    method = "from yes vote to pre-commit or decision"
+    clocks = (name for name in ("true_time_ns", "time_ns") if transactions.present(name).any())
+    if clock := next(clocks, ""):
+        method += f", by {clock}"
+        facts |= _measure_waits(transactions, clock, yes_votes, blocked_at, ended_at)
     return Finding(
-        len(voted),
+        len(yes_votes),
         reasons=transactions.doubts(VOTE),
-        facts=facts if len(voted) else {},
-        remark=_remark(facts) if len(voted) else "",
+        facts=facts if len(yes_votes) else {},
+        remark=_remark(facts) if len(yes_votes) else "",
         remarkable=bool(facts["blocked"] or facts["never ended"]),
-        method=f"from yes vote to pre-commit or decision{f', by {clock}' if clock else ''}",
+        method=method,
     )
+
+
+def _measure_waits(
+    transactions: Transactions, clock: str, votes: Acts, blocked_at: Int64, ended_at: Int64
+) -> dict[str, Any]:
+    """The facts about how long participants were uncertain and blocked after these votes."""
+    uncertain_ns = _durations(transactions, clock, votes.at, ended_at)
+    blocked_ns = _durations(transactions, clock, blocked_at, ended_at)
+
+    def totals(durations: Int64) -> dict[str, int]:
+        longest = int(durations.max(initial=0))
+        return {"longest": longest, "all": sum(durations[durations > 0].tolist())}
+
+    def describe(vote: int) -> dict[str, Any]:
+        at = votes.at[vote]
+        held = transactions.value("commit.held", at) if "commit.held" in transactions.trace else []
+        return {
+            "process": transactions.name(at),
+            "transaction": transactions.txn_name(votes.txn[vote]),
+            "from": transactions.event(at),
+            "to": transactions.event(ended_at[vote]) if ended_at[vote] >= 0 else None,
+            "uncertain_ns": int(uncertain_ns[vote]),
+            "blocked_ns": max(int(blocked_ns[vote]), 0),
+            "held": held or [],
+        }
+
+    longest = order_by(-blocked_ns, -uncertain_ns)[:MAX_LISTED]
+    return {
+        "uncertain_ns": totals(uncertain_ns),
+        "blocked_ns": totals(blocked_ns),
+        "longest": [describe(vote) for vote in longest[uncertain_ns[longest] >= 0]],
+    }
 
 
 def _durations(transactions: Transactions, clock: str, start: Int64, end: Int64) -> Int64:
@@ -568,13 +595,14 @@ def _remark(facts: dict[str, Any]) -> str:
 
 def _three_phases(execution: Execution) -> bool:
     """Whether any process was committable, or any pre-commit was sent."""
-    state = execution.trace.get("commit.committable")
-    ever = state is not None and bool(
-        (state.present & (state.values.astype(np.bool_) | (state.texts is not None))).any()
-    )
-    return ever or not execution.trace.names.isdisjoint(
-        ("commit.pre_commit", "commit.pre_commit_ack")
-    )
+    trace = execution.trace
+    if not trace.names.isdisjoint(("commit.pre_commit", "commit.pre_commit_ack")):
+        return True
+    committable = trace.get("commit.committable")
+    if committable is None:
+        return False
+    may_be_true = committable.values.astype(np.bool_) | (committable.texts is not None)
+    return bool((committable.present & may_be_true).any())
 
 
 @commit_rule(
@@ -589,46 +617,53 @@ def pre_commit(transactions: Transactions) -> Finding:
     commits = decisions[decisions.value == COMMIT].first("txn", "process")
     members = transactions.members(commits)
     ready = did_before(transactions, commits, members, PRE_COMMIT, 1)
+
+    # A participant that had failed need not be committable.
     unready = np.flatnonzero(ready != YES)
-    others = members[unready]
-    up = others.process == transactions.process[others.at]
-    up |= others.among(transactions.reports(PRE_COMMIT, others.txn), "txn", "process")
-    up |= transactions.assumed_whole.records(transactions.crashes)[others.process]
-    failed = failed_before(transactions, others, up)
+    laggards = members[unready]
+    is_decider = laggards.process == transactions.process[laggards.at]
+    reports = transactions.reports(PRE_COMMIT, laggards.txn)
+    has_reported = laggards.among(reports, "txn", "process")
+    records_crashes = transactions.assumed_whole.records(transactions.crashes)[laggards.process]
+    failed = failed_before(transactions, laggards, is_decider | has_reported | records_crashes)
     ready[unready] = np.maximum(ready[unready], failed)
 
-    def describe(decision: int) -> Violation:
-        at = commits.at[decision]
-        lacking = members[(members.decision == decision) & (ready == NO)]
-        process = transactions.name(at)
-        name = transactions.txn_name(commits.txn[decision])
-        names = transactions.who(lacking)[:MAX_NAMED]
-        known = [transactions.done[act].first("txn", "process") for act in (VOTE, PRE_COMMIT)]
-        shown = [
-            other
-            for acts in known
-            for other in acts.at[acts.among(lacking, "txn", "process")][:MAX_NAMED]
-        ]
-        return transactions.violation(
-            "committed-before-pre-commit",
-            f"{process} committed {name} {_describe_uncertainty(process, names)}. "
-            f"If {process} fails now, nobody can tell what it decided.",
-            transactions.texts_of(*shown, at),
-            facts={"transaction": name, "process": process, "not committable": names},
-        )
+    def describe(commit: int) -> Violation:
+        lacking = members[(members.decision == commit) & (ready == NO)]
+        return _describe_early_commit(transactions, commits[[commit]], lacking)
+
+    def why(commit: int) -> Statement:
+        unclear = members[(members.decision == commit) & (ready == MAYBE)]
+        return _why_unclear(transactions, unclear, PRE_COMMIT)
 
     return _each_transaction(
         transactions,
         commits,
         _all(commits, members, ready),
         describe,
-        lambda commit: _why_unclear(
-            transactions, members[(members.decision == commit) & (ready == MAYBE)], PRE_COMMIT
-        ),
+        why,
         reasons=transactions.doubts(DECISION, PRE_COMMIT),
         rests_on=transactions.past.rests_on,
         method="pre-commits of all operational participants",
         facts={"failed participants excused": int((failed == YES).sum())},
+    )
+
+
+def _describe_early_commit(transactions: Transactions, commit: Acts, lacking: Members) -> Violation:
+    at = commit.at[0]
+    process = transactions.name(at)
+    name = transactions.txn_name(commit.txn[0])
+    participants = transactions.who(lacking)[:MAX_NAMED]
+    evidence: list[int] = []
+    for act in (VOTE, PRE_COMMIT):
+        acts = transactions.done[act].first("txn", "process")
+        evidence.extend(acts.at[acts.among(lacking, "txn", "process")][:MAX_NAMED])
+    return transactions.violation(
+        "committed-before-pre-commit",
+        f"{process} committed {name} {_describe_uncertainty(process, participants)}. "
+        f"If {process} fails now, nobody can tell what it decided.",
+        transactions.texts_of(*evidence, at),
+        facts={"transaction": name, "process": process, "not committable": participants},
     )
 
 

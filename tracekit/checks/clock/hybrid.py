@@ -387,7 +387,7 @@ def follows_readings(
 
 
 class _Fit(NamedTuple):
-    """For each process, how many events have an l that fits its reading in some unit, or does not."""
+    """For each process, how often l does and does not fit the reading in this unit."""
 
     unit: int
     matches: Int64

@@ -57,7 +57,7 @@ def find_shortfalls(
     receiver = trace.process[receives].astype(np.int64)
     source = peer[receives]
 
-    # For each receive, count the sends that it could match, and those of them that are early enough.
+    # For each receive, count the sends that it could match, and how many are early enough.
     ends = Ends(len(trace.processes), trace.process[sends], peer[sends], stamp[sends])
     possible_sends = np.zeros(len(receives), np.int64)
     early_sends = np.zeros(len(receives), np.int64)

@@ -105,7 +105,7 @@ def leases(locks: Locks, time: RealTime, events: Events) -> Ends:
 
 
 def _lease_lengths(locks: Locks, at: Int64) -> Int64:
-    """The length of the lease that each event states, or implies by its expiry; negative if none."""
+    """The lease length that each event states, or implies by its expiry; negative if none."""
     stated = np.minimum(locks.numbers("lock.lease_ns")[at], MAX_READING)
     now = np.clip(locks.numbers("time_ns")[at], -MAX_READING, MAX_READING)
     expires = np.clip(locks.numbers("lock.expires_ns")[at], -MAX_READING, MAX_READING)

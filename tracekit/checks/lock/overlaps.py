@@ -166,35 +166,42 @@ def overlaps(holdings: Holdings) -> Overlaps:
 
 
 def _apart(
-    holdings: Holdings, first: Int64, second: Int64, over: Answers
+    holdings: Holdings, first: Int64, second: Int64, ended_before: Answers
 ) -> tuple[Answers, Int64, Bool]:
     """Whether each pair of holdings is disjoint, why that is undecided, and whether `first` needs
     more comparisons.
     """
-    all = holdings.all
     at = holdings.all.at
-    apart = over.copy()
+    sure = holdings.all.sure
     why = np.full(len(first), UNORDERED)
-    why[holdings.repeated[second] & ~holdings.start_known[second] & (over == MAYBE)] = BEGINS_LATE
-    open_ = np.flatnonzero(over != YES)
-    apart[open_] = np.maximum(apart[open_], _over_before(holdings, second[open_], first[open_]))
-    unsure = ~(all.sure[first] & all.sure[second])
+    starts_unseen = holdings.repeated[second] & ~holdings.start_known[second]
+    why[starts_unseen & (ended_before == MAYBE)] = BEGINS_LATE
+
+    # Two holdings are disjoint if either ended before the other began.
+    apart = ended_before.copy()
+    unproven = np.flatnonzero(ended_before != YES)
+    in_reverse = _over_before(holdings, second[unproven], first[unproven])
+    apart[unproven] = np.maximum(apart[unproven], in_reverse)
+    unsure = ~(sure[first] & sure[second])
     apart[unsure] = MAYBE
     why[unsure] = UNSURE
     apart[holdings.void[first] | holdings.void[second]] = YES
-    settled = ~all.sure[first]
-    # These explain later overlaps too.
+
+    # Try the excuses for an overlap in the order of `WHY`. Some explain later overlaps too.
     lasting = (granted_again, _ended_unrecorded, _recorded_twice, _log_ends_first)
+    settled = ~sure[first]
     for reason, may_explain in enumerate((*lasting, _mode_unclear, _downgraded), 1):
         cases = np.flatnonzero(apart == NO)
         if not len(cases):
             break
-        one = first[cases]
-        other = second[cases]
-        explained = may_explain(holdings, one, at[other], other)
+        earlier = first[cases]
+        later = second[cases]
+        explained = may_explain(holdings, earlier, at[later], later)
         settled[cases[explained]] = may_explain in lasting
-        either = np.flatnonzero(~explained & ~holdings.time.before(at[one], at[other]))
-        explained[either] = may_explain(holdings, other[either], at[one[either]], one[either])
+
+        # If their order is not certain, the excuse may apply the other way around.
+        swap = np.flatnonzero(~explained & ~holdings.time.before(at[earlier], at[later]))
+        explained[swap] = may_explain(holdings, later[swap], at[earlier[swap]], earlier[swap])
         apart[cases[explained]] = MAYBE
         why[cases[explained]] = reason
     return apart, why, ~settled & (apart != NO)

@@ -108,7 +108,8 @@ class Paxos(Timeline):
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
         self._codes: dict[str, int] = {}
-        self.proposed, self.ballot = self._values("value"), self.numbers("paxos.ballot")
+        self.proposed = self._values("value")
+        self.ballot = self.numbers("paxos.ballot")
 
     def _values(self, name: str) -> Int64:
         """A column of values, in codes that all such columns share."""
@@ -189,9 +190,8 @@ class Paxos(Timeline):
         promised = self.promised
         ballot = np.where(promised >= 0, promised, self.ballot)
         for_all = (codes < 0) & (ballot >= 0) & ~self.named(*OF_ONE_INSTANCE)
-        names_some = self.in_run(lambda paxos: paxos.shows(paxos.values("paxos.instance") >= 0))[
-            self.process
-        ]
+        names_instances = self.in_run(lambda run: run.shows(run.values("paxos.instance") >= 0))
+        names_some = names_instances[self.process]
         for_all &= names_some | isin(ballot, ballot[for_all & names_some])
         return np.where(codes >= 0, codes, np.where(for_all, ALL, MISSING))
 
@@ -358,18 +358,12 @@ class Paxos(Timeline):
     @cached_property
     def missing_values(self) -> tuple[Statement, ...]:
         """A reason if some acceptance has no known value."""
-        lacking = self.acceptances[self.acceptances.value < 0]
-        at = isin(np.arange(len(self.rows)), lacking.at)
-        return (
-            (
-                Statement(
-                    Why.FIELD_MISSING,
-                    f"the accepted value is missing at {self._name_events(at)} (paxos.value)",
-                ),
-            )
-            if len(lacking)
-            else ()
-        )
+        lacking = self.acceptances.at[self.acceptances.value < 0]
+        if not len(lacking):
+            return ()
+        events = self._name_events(isin(np.arange(len(self.rows)), lacking))
+        missing = f"the accepted value is missing at {events} (paxos.value)"
+        return (Statement(Why.FIELD_MISSING, missing),)
 
     # Descriptions
 
@@ -412,22 +406,17 @@ class Paxos(Timeline):
         lists = [] if self._unreadable else self.groups("paxos.acceptors")[1]
         if lists:
             members = np.array(lists[0][0], np.int64)
+            reason = None
             if len(lists) > 1:
-                return Acceptors(
-                    members,
-                    0,
-                    True,
-                    Statement(Why.CONTRADICTORY, "paxos.acceptors is not the same everywhere"),
-                )
-            return Acceptors(
-                members,
-                0,
-                True,
-                None if len(members) else Statement(Why.UNDECLARED, "paxos.acceptors is empty"),
-            )
+                reason = Statement(Why.CONTRADICTORY, "paxos.acceptors is not the same everywhere")
+            elif not len(members):
+                reason = Statement(Why.UNDECLARED, "paxos.acceptors is empty")
+            return Acceptors(members, unnamed=0, declared=True, reason=reason)
+
         members = np.flatnonzero(self.in_run(Paxos._acting))
-        declared = self.trace.run.n
-        return Acceptors(members, max((declared or 0) - len(members), 0), declared is not None)
+        declared_count = self.trace.run.n
+        unnamed = max((declared_count or 0) - len(members), 0)
+        return Acceptors(members, unnamed, declared=declared_count is not None)
 
     def _acting(self) -> Bool:
         asked = (

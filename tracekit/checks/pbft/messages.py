@@ -89,11 +89,10 @@ class Pbft(Timeline):
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
         self._codes: dict[str, int] = {}
-        self.view, self.sequence = self.numbers("pbft.view"), self.numbers("pbft.sequence")
-        self.digest, self.state = (
-            self.values("pbft.digest", self._code),
-            self.values("pbft.state", self._code),
-        )
+        self.view = self.numbers("pbft.view")
+        self.sequence = self.numbers("pbft.sequence")
+        self.digest = self.values("pbft.digest", self._code)
+        self.state = self.values("pbft.state", self._code)
 
     def _code(self, text: str) -> int:
         return self._codes.setdefault(text, len(self._codes))
@@ -297,9 +296,9 @@ class Pbft(Timeline):
         If f is not declared, a smaller one may do.
         """
         least = self.n // 2 + 1 if self.trace.run.f is None else self.quorum
-        return np.where(
-            count + others >= self.quorum, YES, np.where(count + others >= least, MAYBE, NO)
-        )
+        replicas = count + others
+        answers = np.where(replicas >= least, MAYBE, NO)
+        return np.where(replicas >= self.quorum, YES, answers)
 
     def quorum_proof(self, at: Int64) -> Answers:
         """Whether a quorum signed each event's claim; MAYBE if the event does not list its

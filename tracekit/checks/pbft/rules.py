@@ -12,7 +12,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import both, count, listed
-from tracekit.checks.pbft.messages import VOTES, Messages, Pbft
+from tracekit.checks.pbft.messages import VOTES, Contradictions, Messages, Pbft
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, unless
 from tracekit.checks.rules.facts import NOT_KNOWN, first_difference
 from tracekit.checks.rules.rule import Finding, every, never, one, rule, together
@@ -21,6 +21,7 @@ from tracekit.trace.schema import Kind
 
 pbft_rule = partial(rule, Pbft)
 MATCH = ("view", "sequence", "digest")
+CRASHED = "crashed for good"
 UNRECORDED_RECEIPTS = Statement(
     Why.EVENTS_MISSING,
     "its process may have received messages that are not recorded (it records no pbft.init, "
@@ -34,39 +35,45 @@ UNRECORDED_RECEIPTS = Statement(
 @pbft_rule("pbft.resilience", "replica", measured=True, reads=())
 def resilience(p: Pbft) -> Finding:
     """At most f of n replicas are faulty, and n is at least 3f + 1."""
-    last = np.append(p.first[1:], True)[: len(p.rows)] & p.kind(Kind.CRASH)
-    last &= isin(p.process, p.process[p.named("pbft.init", "pbft.prepare", "pbft.commit")])
-    wrong = dict.fromkeys(p.byzantine, "Byzantine")
-    for why, codes in (
-        ("contradicted itself", p.contradictions.signer),
-        ("crashed for good", p.process[last]),
-    ):
-        wrong |= {p.names[code]: why for code in unique(codes) if p.names[code] not in wrong}
-    faults = ", ".join(f"{name} {why}" for name, why in wrong.items())
-    verb = "is" if len(wrong) == 1 else "are"
-    remark = (
-        f"{len(wrong)} of {count(p.n, 'replica')} {verb} faulty{f' ({faults})' if wrong else ''}; "
-        f"PBFT tolerates {p.f}"
-    )
-    what = "Byzantine" if "crashed for good" not in wrong.values() else f"faulty ({faults})"
-    too_many = f"{len(wrong)} of {count(p.n, 'replica')} {verb} {what}, but PBFT tolerates {p.f}."
-    broken = [Statement(Assumed.FAULTS, too_many)] if len(wrong) > p.f else []
-    if p.n < 3 * p.f + 1:
+    faults = _faulty_replicas(p)
+    verb = "is" if len(faults) == 1 else "are"
+    how_many = f"{len(faults)} of {count(p.n, 'replica')} {verb}"
+    faulty = "faulty"
+    if faults:
+        details = ", ".join(f"{replica} {fault}" for replica, fault in faults.items())
+        faulty = f"faulty ({details})"
+
+    broken = []
+    if len(faults) > p.f:
+        what = faulty if CRASHED in faults.values() else "Byzantine"
+        broken.append(f"{how_many} {what}, but PBFT tolerates {p.f}.")
+    needed = 3 * p.f + 1
+    if p.n < needed:
         broken.append(
-            Statement(
-                Assumed.FAULTS,
-                f"There are {p.n} replicas, but PBFT needs {3 * p.f + 1} to tolerate "
-                f"{count(p.f, 'fault')}.",
-            )
+            f"There are {p.n} replicas, but PBFT needs {needed} to tolerate {count(p.f, 'fault')}."
         )
     return Finding(
         0 if broken else p.n,
-        remark=remark,
-        facts={"replicas": p.n, "f": p.f, "faulty": sorted(wrong)},
+        remark=f"{how_many} {faulty}; PBFT tolerates {p.f}",
+        facts={"replicas": p.n, "f": p.f, "faulty": sorted(faults)},
         remarkable=False,
         rests_on=p.rests_on,
-        broken_assumptions=tuple(broken),
+        broken_assumptions=tuple(Statement(Assumed.FAULTS, sentence) for sentence in broken),
     )
+
+
+def _faulty_replicas(p: Pbft) -> dict[str, str]:
+    """The name of each faulty replica, with its fault in words."""
+    is_last_event = np.append(p.first[1:], True)[: len(p.rows)]
+    of_replica = isin(p.process, p.process[p.named("pbft.init", "pbft.prepare", "pbft.commit")])
+    crashed = p.process[is_last_event & p.kind(Kind.CRASH) & of_replica]
+
+    faults = dict.fromkeys(p.byzantine, "Byzantine")
+    for replica in unique(p.contradictions.signer):
+        faults.setdefault(p.names[replica], "contradicted itself")
+    for replica in unique(crashed):
+        faults.setdefault(p.names[replica], CRASHED)
+    return faults
 
 
 @pbft_rule(
@@ -77,39 +84,45 @@ def resilience(p: Pbft) -> Finding:
 )
 def agreement(p: Pbft) -> Finding:
     """Honest replicas execute the same request at a sequence number."""
-    groups = p.executed.per("process", "view", "sequence")
-    several = groups.where(groups.differ("digest")).facts
-    executed = p.in_file_order(p.executed[~p.executed.among(several, "sequence")])
-    why = (
-        "executed several requests at one sequence number in one view; "
-        "for a batch, pbft.digest must be its digest"
-    )
+    # Several requests at one replica may be a batch, so their sequence number cannot be compared.
+    slots = p.executed.per("process", "view", "sequence")
+    batched = slots.where(slots.differ("digest")).facts
+    executed = p.in_file_order(p.executed[~p.executed.among(batched, "sequence")])
 
-    def describe(alike: Messages) -> Violation:
-        _, pair = first_difference(alike, "digest")
-        names = [p.name(at) for at in pair.at]
-        requests = [p.text_of(digest) for digest in pair.digest]
-        return p.violation(
-            "different-requests-executed",
-            f"{both(names)} executed different requests at sequence number {pair.sequence[0]}: "
-            f"{requests[0]} and {requests[1]}. All honest replicas must execute the same one.",
-            [(at, p.text(at)) for at in pair.at],
-            facts={"sequence": pair.sequence[0], "replicas": names, "requests": requests},
-            rivals=pair.at,
+    reasons: tuple[Statement, ...]
+    if len(batched):
+        at = batched.at[0]
+        sentence = (
+            f"{p.name(at)} executed several requests at one sequence number in one view; "
+            f"for a batch, pbft.digest must be its digest ({p.event(at)})"
         )
-
+        reasons = (Statement(Why.AMBIGUOUS, sentence),)
+    else:
+        reasons = p.incomplete("pbft.execute")
     return one(
         "digest",
         per=["sequence"],
         of=executed,
         among=(executed.process, "sequence number"),
-        describe=describe,
+        describe=partial(_describe_different_requests, p),
         certain=np.full(len(executed), True),
         examined=len(executed),
-        reasons=tuple(
-            Statement(Why.AMBIGUOUS, f"{p.name(at)} {why} ({p.event(at)})") for at in several.at[:1]
-        )
-        or p.incomplete("pbft.execute"),
+        reasons=reasons,
+    )
+
+
+def _describe_different_requests(p: Pbft, executed: Messages) -> Violation:
+    _, pair = first_difference(executed, "digest")
+    sequence = pair.sequence[0]
+    replicas = [p.name(at) for at in pair.at]
+    requests = [p.text_of(digest) for digest in pair.digest]
+    return p.violation(
+        "different-requests-executed",
+        f"{both(replicas)} executed different requests at sequence number {sequence}: "
+        f"{requests[0]} and {requests[1]}. All honest replicas must execute the same one.",
+        [(at, p.text(at)) for at in pair.at],
+        facts={"sequence": sequence, "replicas": replicas, "requests": requests},
+        rivals=pair.at,
     )
 
 
@@ -124,57 +137,66 @@ def agreement(p: Pbft) -> Finding:
 )
 def validity(p: Pbft) -> Finding:
     """Honest replicas execute only requests that a client has sent."""
+    client_at = p.client
     executed = p.executed.first("process", "sequence", "digest")
-    client = p.client
-    asked = p.messages("pbft.request")
-    names_clients = p.in_run(lambda run: run.shows(run.named("pbft.execute") & (run.client >= 0)))
     # The null request has no client.
-    executed = executed[(client[executed.at] >= 0) | ~names_clients[executed.process]]
-    signed = np.where(client[asked.at] >= 0, client[asked.at], asked.signer)
-    claimed = client[executed.at]
-    known = np.full(len(executed), False)
-    which, of = executed.join(asked, "digest")
-    known[which[(claimed[which] == signed[of]) | (claimed[which] < 0)]] = True
+    names_clients = p.in_run(lambda run: run.shows(run.named("pbft.execute") & (run.client >= 0)))
+    executed = executed[(client_at[executed.at] >= 0) | ~names_clients[executed.process]]
+    client = client_at[executed.at]
 
-    def describe(i: int) -> Violation:
-        at = int(executed.at[i])
-        request = p.text_of(executed.digest[i])
-        proposed = p.proposals[p.proposals.digest == executed.digest[i]].at[:1]
-        name = p.names[claimed[i]]
-        return p.violation(
-            "request-never-sent",
-            f"{p.name(at)} executed {request} for {name}, which never sent this request. "
-            "Replicas must execute only what clients have signed.",
-            [(position, p.text(position)) for position in (*proposed, at)],
-            facts={"replica": p.name(at), "client": name, "request": request},
-        )
+    # Some request must have the same digest, and come from the same client if that is named.
+    requests = p.messages("pbft.request")
+    sender = np.where(client_at[requests.at] >= 0, client_at[requests.at], requests.signer)
+    case, request = executed.join(requests, "digest")
+    from_client = (client[case] == sender[request]) | (client[case] < 0)
+    was_sent = np.full(len(executed), False)
+    was_sent[case[from_client]] = True
+
+    def describe(row: int) -> Violation:
+        return _describe_forged_request(p, executed[[row]], p.names[client[row]])
 
     why = Statement(
         Why.EVENTS_MISSING,
         "no client is recorded as sending the request, but some requests may be missing from the "
         "log",
     )
-    answers = answer(known, known | _request_would_show(p, executed, claimed))
+    answers = answer(was_sent, known=was_sent | _request_would_show(p, executed, client))
     return every(executed, answers, describe, why, reasons=p.incomplete("pbft.execute"))
 
 
-def _request_would_show(p: Pbft, executed: Messages, client: Int64) -> Bool:
-    """For which executed requests the client's message would have been recorded.
-
-    The client must record what it sends. At least one proposer must exist, and all of them must log
-    incoming requests.
-    """
-    proposers = p.proposals.first("signer", "digest")
-    records_sends = p.records_in_run(lambda run: run.named("pbft.request") & run.kind(Kind.SEND))
-    known: Bool = (client >= 0) & records_sends[client]
-    known &= executed.among(proposers, "digest")
-    # If the client's log may be cut, the primary's log must include the proposal.
-    proposed = p.messages("pbft.pre_prepare")
-    whole = p.among(p.gaps.declared_whole) & p.assumed_whole.processes
-    known &= whole[client] | executed.among(proposed[proposed.process == proposed.signer], "digest")
-    return known & ~executed.among(
-        proposers[~p.records_receipts_of("pbft.request")[proposers.signer]], "digest"
+def _describe_forged_request(p: Pbft, executed: Messages, client: str) -> Violation:
+    at = int(executed.at[0])
+    digest = executed.digest[0]
+    replica = p.name(at)
+    request = p.text_of(digest)
+    proposal = p.proposals.at[p.proposals.digest == digest][:1]
+    return p.violation(
+        "request-never-sent",
+        f"{replica} executed {request} for {client}, which never sent this request. "
+        "Replicas must execute only what clients have signed.",
+        [(event, p.text(event)) for event in (*proposal, at)],
+        facts={"replica": replica, "client": client, "request": request},
     )
+
+
+def _request_would_show(p: Pbft, executed: Messages, client: Int64) -> Bool:
+    """For which executed requests the client's message would have been recorded."""
+    # The client must record what it sends.
+    records_sends = p.records_in_run(lambda run: run.named("pbft.request") & run.kind(Kind.SEND))
+    client_records: Bool = (client >= 0) & records_sends[client]
+
+    # At least one proposer must exist, and all of them must log incoming requests.
+    proposers = p.proposals.first("signer", "digest")
+    silent_proposers = proposers[~p.records_receipts_of("pbft.request")[proposers.signer]]
+    proposers_record = executed.among(proposers, "digest")
+    proposers_record &= ~executed.among(silent_proposers, "digest")
+
+    # If the client's log may be cut, the primary's log must include the proposal.
+    has_whole_log = p.among(p.gaps.declared_whole) & p.assumed_whole.processes
+    pre_prepares = p.messages("pbft.pre_prepare")
+    at_primary = pre_prepares[pre_prepares.process == pre_prepares.signer]
+    is_covered: Bool = has_whole_log[client] | executed.among(at_primary, "digest")
+    return client_records & proposers_record & is_covered
 
 
 # 4.2 The three phases
@@ -191,38 +213,32 @@ def equivocation(p: Pbft) -> Finding:
     """An honest replica never signs two different messages for one phase, view and sequence
     number.
     """
-    pairs = p.contradictions
-    honest = p.honest[pairs.signer]
-    mine = pairs[honest]
-
-    def describe(i: int) -> Violation:
-        pair = mine[[i]]
-        name = p.names[mine.signer[i]]
-        phase = str(p.value("name", pair.at[0])).partition(".")[2].replace("_", "-")
-        requests = [p.text_of(digest) for digest in (pair.before[0], pair.digest[0])]
-        return p.violation(
-            "contradicted-itself",
-            f"{name} signed two {phase} messages for sequence number {pair.sequence[0]} in view "
-            f"{pair.view[0]}: one for {requests[0]}, one for {requests[1]}. It may sign only one.",
-            [(at, p.text(at)) for at in (pair.first_at[0], pair.at[0])],
-            facts={
-                "replica": name,
-                "view": pair.view[0],
-                "sequence": pair.sequence[0],
-                "requests": requests,
-            },
-        )
-
-    equivocators = [p.names[code] for code in unique(pairs.signer[~honest])]
-    remark = f"{listed(equivocators)} equivocated (declared Byzantine)"
+    by_honest = p.honest[p.contradictions.signer]
+    cases = p.contradictions[by_honest]
+    byzantine = [p.names[signer] for signer in unique(p.contradictions.signer[~by_honest])]
     return never(
-        mine,
-        describe,
+        cases,
+        lambda case: _describe_contradiction(p, cases[[case]]),
         examined=len(p.proposals) + len(p.prepares) + len(p.commits),
-        certain=np.full(len(mine), True),
+        certain=np.full(len(cases), True),
         reasons=p.incomplete(*VOTES),
-        remark=remark if equivocators else "",
-        facts={"byzantine": equivocators} if equivocators else {},
+        remark=f"{listed(byzantine)} equivocated (declared Byzantine)" if byzantine else "",
+        facts={"byzantine": byzantine} if byzantine else {},
+    )
+
+
+def _describe_contradiction(p: Pbft, pair: Contradictions) -> Violation:
+    replica = p.names[pair.signer[0]]
+    view = pair.view[0]
+    sequence = pair.sequence[0]
+    phase = str(p.value("name", pair.at[0])).partition(".")[2].replace("_", "-")
+    requests = [p.text_of(pair.before[0]), p.text_of(pair.digest[0])]
+    return p.violation(
+        "contradicted-itself",
+        f"{replica} signed two {phase} messages for sequence number {sequence} in view {view}: "
+        f"one for {requests[0]}, one for {requests[1]}. It may sign only one.",
+        [(at, p.text(at)) for at in (pair.first_at[0], pair.at[0])],
+        facts={"replica": replica, "view": view, "sequence": sequence, "requests": requests},
     )
 
 
@@ -236,65 +252,73 @@ def prepared_certificate(p: Pbft) -> Finding:
     """An honest replica sends a commit only with a pre-prepare and matching prepares of a
     quorum.
     """
-    claims = p.commits[(p.commits.process == p.commits.signer) & p.honest[p.commits.signer]]
-    claims = claims.first("process", *MATCH)
-    proposed, primary = _had_pre_prepare(p, claims)
-    prepared = _quorum_signed(p, claims, p.prepares, "pbft.prepare", 1, primary)
+    is_own = p.commits.process == p.commits.signer
+    commits = p.commits[is_own & p.honest[p.commits.signer]].first("process", *MATCH)
+    had_pre_prepare, primary = _had_pre_prepare(p, commits)
+    # The primary counts toward the quorum through its pre-prepare, and not through a prepare.
+    had_prepares = _quorum_signed(
+        p, commits, p.prepares, "pbft.prepare", others=1, excluded=primary
+    )
 
-    def describe(i: int) -> Violation:
-        claim = claims[[i]]
-        name = p.name(claim.at[0])
-        at = claim.at[0]
-        if proposed[i] == NO:
-            return p.violation(
-                "commit-without-pre-prepare",
-                f"{name} sent a commit for {p.request(claim)}, although the primary had not "
-                "proposed it.",
-                [(at, p.text(at))],
-                facts={"replica": name},
-            )
-        own = p.proposals[p.proposals.among(claim, "process", *MATCH)].at[:1]
-        signers, events = _witness(p, claim, p.prepares, int(primary[i]))
-        return p.violation(
-            "commit-without-quorum",
-            f"{name} sent a commit for {p.request(claim)} "
-            f"{_describe_signers(signers, 'prepare')}. It must have them from "
-            f"{count(p.quorum - 1, 'different backup')}.",
-            [(position, p.text(position)) for position in (*own, *events, at)],
-            facts={"replica": name, "prepares": signers, "needed": p.quorum - 1},
-        )
+    def describe(case: int) -> Violation:
+        if had_pre_prepare[case] == NO:
+            return _describe_unproposed_commit(p, commits[[case]])
+        return _describe_early_commit(p, commits[[case]], int(primary[case]))
 
-    answers = np.minimum(proposed, prepared)
+    answers = np.minimum(had_pre_prepare, had_prepares)
     reasons = p.incomplete("pbft.commit")
     return every(
-        claims, answers, describe, UNRECORDED_RECEIPTS, reasons=reasons, rests_on=p.rests_on
+        commits, answers, describe, UNRECORDED_RECEIPTS, reasons=reasons, rests_on=p.rests_on
     )
 
 
-def _had_pre_prepare(p: Pbft, claims: Messages) -> tuple[Answers, Int64]:
-    """Whether each replica had a pre-prepare by then, and who the primary was (-1 if unknown).
+def _describe_unproposed_commit(p: Pbft, commit: Messages) -> Violation:
+    at = commit.at[0]
+    replica = p.name(at)
+    return p.violation(
+        "commit-without-pre-prepare",
+        f"{replica} sent a commit for {p.request(commit)}, "
+        "although the primary had not proposed it.",
+        [(at, p.text(at))],
+        facts={"replica": replica},
+    )
 
-    A missing pre-prepare counts only if the replica records those of others, another replica led
-    the view, and either this is the first view or the replica records how it began.
-    """
+
+def _describe_early_commit(p: Pbft, commit: Messages, primary: int) -> Violation:
+    at = commit.at[0]
+    replica = p.name(at)
+    needed = p.quorum - 1
+    pre_prepare = p.proposals.at[p.proposals.among(commit, "process", *MATCH)][:1]
+    signers, prepares = _witness(p, commit, p.prepares, excluded=primary)
+    return p.violation(
+        "commit-without-quorum",
+        f"{replica} sent a commit for {p.request(commit)} {_describe_signers(signers, 'prepare')}. "
+        f"It must have them from {count(needed, 'different backup')}.",
+        [(event, p.text(event)) for event in (*pre_prepare, *prepares, at)],
+        facts={"replica": replica, "prepares": signers, "needed": needed},
+    )
+
+
+def _had_pre_prepare(p: Pbft, commits: Messages) -> tuple[Answers, Int64]:
+    """Whether each replica had a pre-prepare by then, and who the primary was (-1 if unknown)."""
     proposals = p.proposals.first("process", *MATCH)
-    claim, of = claims.join(proposals, "process", *MATCH)
-    early = proposals.at[of] < claims.at[claim]
-    leads = claims.among(p.proposals, "view", process="signer")
-    primary = np.where(leads, claims.process, NOT_KNOWN)
-    primary[claim[early]] = proposals.signer[of[early]]
-    first = claims.view == min(
-        run.view[run.view >= 0].min(initial=np.iinfo(np.int64).max) for run in (p, p.of_run)
-    )
-    begun = first | claims.among(p.messages("pbft.new_view"), "process", "view")
-    recorded = (
-        begun
-        & ~leads
-        & claims.among(p.proposals, "view")
-        & p.records_receipts_of("pbft.pre_prepare")[claims.process]
-    )
-    answers = np.where(recorded, NO, MAYBE)
-    answers[claim[early]] = YES
+    commit, proposal = commits.join(proposals, "process", *MATCH)
+    in_time = proposals.at[proposal] < commits.at[commit]
+    is_primary = commits.among(p.proposals, "view", process="signer")
+    primary = np.where(is_primary, commits.process, NOT_KNOWN)
+    primary[commit[in_time]] = proposals.signer[proposal[in_time]]
+
+    # A missing pre-prepare counts only if the replica records those of others, another replica led
+    # the view, and either this is the first view or the replica records how it began.
+    records_pre_prepares = p.records_receipts_of("pbft.pre_prepare")[commits.process]
+    led_by_another = ~is_primary & commits.among(p.proposals, "view")
+    no_view = np.iinfo(np.int64).max
+    first_view = min(run.view[run.view >= 0].min(initial=no_view) for run in (p, p.of_run))
+    has_new_view = commits.among(p.messages("pbft.new_view"), "process", "view")
+    saw_view_begin = (commits.view == first_view) | has_new_view
+
+    answers = np.where(records_pre_prepares & led_by_another & saw_view_begin, NO, MAYBE)
+    answers[commit[in_time]] = YES
     return answers, primary
 
 
@@ -309,37 +333,38 @@ def _quorum_signed(
     """Whether each claim's process held matching messages from a quorum of different replicas at
     that time.
 
+    votes, name: the messages that count, and the name of their events.
     others: how many replicas count without a message.
     excluded: for each claim, the replica whose message does not count.
     """
-    excluded = np.full(len(claims), NOT_KNOWN) if excluded is None else excluded
+    if excluded is None:
+        excluded = np.full(len(claims), NOT_KNOWN)
     votes = votes.first("process", "signer", *MATCH)
     claim, vote = claims.join(votes, "process", *MATCH)
-    counted = (votes.at[vote] < claims.at[claim]) & (votes.signer[vote] != excluded[claim])
-    claim = claim[counted]
-    vote = vote[counted]
+    is_counted = (votes.at[vote] < claims.at[claim]) & (votes.signer[vote] != excluded[claim])
+    claim = claim[is_counted]
+    vote = vote[is_counted]
     signers = np.bincount(claim, minlength=len(claims))
-    # Its own message may not be recorded.
-    own = isin(np.arange(len(claims)), claim[votes.signer[vote] == claims.process[claim]]) | (
-        excluded == claims.process
-    )
-    own |= p.records_in_run(lambda run: run.named(name) & ~run.kind(Kind.RECEIVE))[claims.process]
+
+    # A replica's own message may not be recorded, so it may have had one more.
+    is_own = votes.signer[vote] == claims.process[claim]
+    counts_own = isin(np.arange(len(claims)), claim[is_own])
+    records_own = p.records_in_run(lambda run: run.named(name) & ~run.kind(Kind.RECEIVE))
+    may_lack_own = ~counts_own & (excluded != claims.process) & ~records_own[claims.process]
+    too_few = p.enough(signers + may_lack_own, others) == NO
+
     # If no message ever matches, one digest may be of a batch and the other of a request.
-    comparable = isin(claims.process, claims.process[claim])
-    sure = (
-        comparable
-        & p.records_receipts_of(name)[claims.process]
-        & (p.enough(signers + ~own, others) == NO)
-    )
-    return np.where(p.enough(signers, others) == YES, YES, np.where(sure, NO, MAYBE))
+    is_comparable = isin(claims.process, claims.process[claim])
+    records_receipts = p.records_receipts_of(name)[claims.process]
+    answers = np.where(too_few & is_comparable & records_receipts, NO, MAYBE)
+    answers[p.enough(signers, others) == YES] = YES
+    return answers
 
 
 def _describe_signers(signers: list[str], what: str) -> str:
-    return (
-        f"with matching {what}s only from {listed(signers)}"
-        if signers
-        else f"without any matching {what}"
-    )
+    if not signers:
+        return f"without any matching {what}"
+    return f"with matching {what}s only from {listed(signers)}"
 
 
 def _witness(
@@ -349,13 +374,12 @@ def _witness(
 
     Only one of the replica's own is shown.
     """
-    mine = votes[
-        votes.among(claim, "process", *MATCH)
-        & (votes.at < claim.at[0])
-        & (votes.signer != excluded)
-    ]
-    again = (mine.signer == claim.process[0]) & ~isin(mine.at, mine.first("signer").at)
-    return [p.names[code] for code in dict.fromkeys(mine.signer.tolist())], mine.at[~again][:8]
+    matches = votes.among(claim, "process", *MATCH)
+    counted = votes[matches & (votes.at < claim.at[0]) & (votes.signer != excluded)]
+    signers = [p.names[signer] for signer in dict.fromkeys(counted.signer.tolist())]
+    is_first_of_signer = isin(counted.at, counted.first("signer").at)
+    is_shown = (counted.signer != claim.process[0]) | is_first_of_signer
+    return signers, counted.at[is_shown][:8]
 
 
 @pbft_rule(
@@ -366,29 +390,35 @@ def _witness(
 )
 def committed_certificate(p: Pbft) -> Finding:
     """An honest replica executes a request only with matching commits of a quorum."""
-    claims = p.executed.first("process", *MATCH)
-
-    def describe(i: int) -> Violation:
-        claim = claims[[i]]
-        name = p.name(claim.at[0])
-        signers, events = _witness(p, claim, p.commits)
-        return p.violation(
-            "executed-without-quorum",
-            f"{name} executed {p.request(claim)} {_describe_signers(signers, 'commit')}. "
-            f"It must have them from {count(p.quorum, 'different replica')}.",
-            [(position, p.text(position)) for position in (*events, claim.at[0])],
-            facts={"replica": name, "commits": signers, "needed": p.quorum},
-        )
+    executed = p.executed.first("process", *MATCH)
+    had_commits = _quorum_signed(p, executed, p.commits, "pbft.commit")
 
     # A replica that was away fetches requests from others, with a proof that is not a commit
     # message.
-    fetched = ~claims.among(p.commits, "process", *MATCH)
-    answers = unless(fetched, _quorum_signed(p, claims, p.commits, "pbft.commit"))
+    may_have_fetched = ~executed.among(p.commits, "process", *MATCH)
     why = Statement(
         Why.EVENTS_MISSING, f"it may have fetched the request from others, or {UNRECORDED_RECEIPTS}"
     )
     return every(
-        claims, answers, describe, why, reasons=p.incomplete("pbft.execute"), rests_on=p.rests_on
+        executed,
+        unless(may_have_fetched, had_commits),
+        lambda case: _describe_early_execution(p, executed[[case]]),
+        why,
+        reasons=p.incomplete("pbft.execute"),
+        rests_on=p.rests_on,
+    )
+
+
+def _describe_early_execution(p: Pbft, executed: Messages) -> Violation:
+    at = executed.at[0]
+    replica = p.name(at)
+    signers, commits = _witness(p, executed, p.commits)
+    return p.violation(
+        "executed-without-quorum",
+        f"{replica} executed {p.request(executed)} {_describe_signers(signers, 'commit')}. "
+        f"It must have them from {count(p.quorum, 'different replica')}.",
+        [(event, p.text(event)) for event in (*commits, at)],
+        facts={"replica": replica, "commits": signers, "needed": p.quorum},
     )
 
 

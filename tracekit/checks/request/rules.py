@@ -128,28 +128,21 @@ def failures(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
 @measure("request.parents")
 def parents(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     """Spans whose parent is named but not recorded, by service and caller."""
-    missing = np.flatnonzero((r.family.parent != -1) & (r.family.caused_by < 0))
-    if not len(missing):
+    orphans = np.flatnonzero((r.family.parent != -1) & (r.family.caused_by < 0))
+    if not len(orphans):
         return "", {"missing": 0}, ()
-    columns = [column for name in CALLER_FIELDS if (column := r.trace.get(name)) is not None]
+    caller_columns = [column for name in CALLER_FIELDS if (column := r.trace.get(name)) is not None]
 
-    def ends(span: int) -> str:
-        caller = next(
-            (str(v) for column in columns if (v := column.at(int(r.begin[span]))) is not None),
-            "unknown",
-        )
+    def service_and_caller(span: int) -> str:
+        callers = (column.at(int(r.begin[span])) for column in caller_columns)
+        caller = next((str(name) for name in callers if name is not None), "unknown")
         return f"{r.service(span)} (caller: {caller})"
 
-    by = _count_by(r, missing, ends)
-    remark = (
-        f"{count(len(missing), 'span')} {'names' if len(missing) == 1 else 'name'} a parent that "
-        "is not recorded"
-    )
-    return (
-        f"{remark}: {_summarize(by)}",
-        {"missing": len(missing), "by": dict(by), "first": r.event(missing[0])},
-        (),
-    )
+    counts = _count_by(r, orphans, service_and_caller)
+    verb = "names" if len(orphans) == 1 else "name"
+    remark = f"{count(len(orphans), 'span')} {verb} a parent that is not recorded"
+    facts = {"missing": len(orphans), "by": dict(counts), "first": r.event(orphans[0])}
+    return f"{remark}: {_summarize(counts)}", facts, ()
 
 
 @measure("request.clocks")
