@@ -8,7 +8,7 @@ chapters 3 and 6.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import cached_property
+from functools import cached_property, partial
 from typing import Any
 
 import numpy as np
@@ -124,52 +124,65 @@ class Broadcasts(Timeline):
 )
 def integrity(b: Broadcasts) -> Finding:
     """A process delivers a message at most once, and only if it was broadcast before."""
-    delivered, sent = (events[events.message >= 0] for events in (b.delivered, b.broadcast))
-    case, source = delivered.join(sent, "message")
-    early = Past(b, unique(b.process), {}).precedes(delivered.at[case], sent.at[source])
-    answers = np.full(len(delivered), MAYBE if b.unrecorded else NO)
-    answers[case[early]] = NO
-    answers[case[~early]] = YES
-
-    def again(alike: MessageEvents) -> Violation:
-        first, second = alike.at[:2]
-        message = b.message(alike.at[0])
-        return b.violation(
-            "delivered-again",
-            f"{b.name(second)} delivered {message} again, without a restart in between. "
-            "Every message must be delivered at most once.",
-            [(at, b.text(at)) for at in (first, second)],
-            facts={"process": b.name(second), "message": message},
-        )
-
-    def unsent(i: int) -> Violation:
-        at = delivered.at[i]
-        later = sent.at[sent.message == delivered.message[i]][:1]
-        name = b.name(at)
-        message = b.message(at)
-        what = (
-            f"before {b.name(later[0])} broadcast it"
-            if len(later)
-            else "which nobody had broadcast"
-        )
-        return b.violation(
-            "delivered-before-broadcast" if len(later) else "never-broadcast",
-            f"{name} delivered {message}, {what}. Only messages that were broadcast may be "
-            "delivered.",
-            [(position, b.text(position)) for position in (at, *later)],
-            facts={"process": name, "message": message},
-        )
-
-    why = b.unrecorded and b.unrecorded.reworded(
-        f"no broadcast of its message is recorded, but {b.unrecorded}"
+    deliveries = b.delivered[b.delivered.message >= 0]
+    broadcasts = b.broadcast[b.broadcast.message >= 0]
+    at_most_once = one(
+        "at",
+        per=["incarnation", "message"],
+        of=deliveries,
+        describe=partial(_describe_duplicate, b),
+        examined=0,
     )
-    return together(
-        b,
-        "delivery",
-        one("at", per=["incarnation", "message"], of=delivered, describe=again, examined=0),
-        every(
-            delivered, answers, unsent, why, certain=isin(np.arange(len(delivered)), case[early])
-        ),
+
+    # Any broadcast of its message justifies a delivery, unless the delivery happened before it.
+    delivery, broadcast = deliveries.join(broadcasts, "message")
+    past = Past(b, unique(b.process), {})
+    too_early = past.precedes(deliveries.at[delivery], broadcasts.at[broadcast])
+    answers = np.full(len(deliveries), MAYBE if b.unrecorded else NO)
+    answers[delivery[too_early]] = NO
+    answers[delivery[~too_early]] = YES
+
+    def describe(case: int) -> Violation:
+        later_broadcasts = broadcasts.at[broadcasts.message == deliveries.message[case]]
+        return _describe_unjustified(b, deliveries.at[case], later_broadcasts[:1])
+
+    why = None
+    if b.unrecorded:
+        why = b.unrecorded.reworded(f"no broadcast of its message is recorded, but {b.unrecorded}")
+    certain = isin(np.arange(len(deliveries)), delivery[too_early])
+    only_if_broadcast = every(deliveries, answers, describe, why, certain=certain)
+    return together(b, "delivery", at_most_once, only_if_broadcast)
+
+
+def _describe_duplicate(b: Broadcasts, deliveries: MessageEvents) -> Violation:
+    first, second = deliveries.at[:2]
+    process = b.name(second)
+    message = b.message(first)
+    return b.violation(
+        "delivered-again",
+        f"{process} delivered {message} again, without a restart in between. "
+        "Every message must be delivered at most once.",
+        [(first, b.text(first)), (second, b.text(second))],
+        facts={"process": process, "message": message},
+    )
+
+
+def _describe_unjustified(b: Broadcasts, at: int, later_broadcast: Int64) -> Violation:
+    """Describes a delivery whose message was broadcast only later, or never if that is empty."""
+    process = b.name(at)
+    message = b.message(at)
+    if len(later_broadcast):
+        anomaly = "delivered-before-broadcast"
+        objection = f"before {b.name(later_broadcast[0])} broadcast it"
+    else:
+        anomaly = "never-broadcast"
+        objection = "which nobody had broadcast"
+    return b.violation(
+        anomaly,
+        f"{process} delivered {message}, {objection}. "
+        "Only messages that were broadcast may be delivered.",
+        [(event, b.text(event)) for event in (at, *later_broadcast)],
+        facts={"process": process, "message": message},
     )
 
 
@@ -183,36 +196,44 @@ def integrity(b: Broadcasts) -> Finding:
 )
 def total_order(b: Broadcasts) -> Finding:
     """Two processes deliver the messages that both deliver in the same order."""
-    events = b.delivered[b.delivered.message >= 0].first("incarnation", "message").by("at")
-    one, other = events.join(events, "message")
-    both = SharedDeliveries(
-        events.at[one], events.at[other], events.incarnation[one], events.incarnation[other]
+    deliveries = b.delivered[b.delivered.message >= 0].first("incarnation", "message").by("at")
+
+    # For each pair of incarnations, list the common messages in the order of the first.
+    left, right = deliveries.join(deliveries, "message")
+    shared = SharedDeliveries(
+        at=deliveries.at[left],
+        there=deliveries.at[right],
+        incarnation=deliveries.incarnation[left],
+        other=deliveries.incarnation[right],
     )
-    pairs = both[both.incarnation < both.other].per("incarnation", "other")
-    both = pairs.facts
-    same = np.diff(pairs.of) == 0
-    reordered = np.flatnonzero(same & (np.diff(both.there) < 0))
-    # One for each pair.
-    reordered = reordered[np.unique(pairs.of[reordered], return_index=True)[1]]
+    pairs = shared[shared.incarnation < shared.other].per("incarnation", "other")
+    shared = pairs.facts
 
-    def describe(i: int) -> Violation:
-        (first, second), (last, before) = (
-            positions[reordered[i] :][:2] for positions in (both.at, both.there)
-        )
-        names = [b.name(first), b.name(before)]
-        messages = [b.message(first), b.message(second)]
-        who = names[1] if names[0] != names[1] else "after a restart it"
-        return b.violation(
-            "delivered-in-another-order",
-            f"{names[0]} delivered {messages[0]} before {messages[1]}, "
-            f"but {who} delivered {messages[1]} before {messages[0]}. "
-            "All processes must deliver messages in the same order.",
-            [
-                (at, b.text(at))
-                for at in b.in_file_order(Facts(np.array([first, second, before, last]))).at
-            ],
-            facts={"processes": names, "messages": messages},
-            rivals=(second, last),
-        )
+    # The second must have delivered them in that order too. Report one inversion for each pair.
+    same_pair = np.diff(pairs.of) == 0
+    inversions = np.flatnonzero(same_pair & (np.diff(shared.there) < 0))
+    _, first_of_pair = np.unique(pairs.of[inversions], return_index=True)
+    cases = inversions[first_of_pair]
 
-    return every(both[reordered], np.full(len(reordered), NO), describe, examined=len(pairs))
+    def describe(case: int) -> Violation:
+        return _describe_inversion(b, shared[cases[case] : cases[case] + 2])
+
+    return every(shared[cases], np.full(len(cases), NO), describe, examined=len(pairs))
+
+
+def _describe_inversion(b: Broadcasts, two_messages: SharedDeliveries) -> Violation:
+    first, second = two_messages.at
+    first_there, second_there = two_messages.there
+    names = [b.name(first), b.name(second_there)]
+    messages = [b.message(first), b.message(second)]
+    other = names[1] if names[0] != names[1] else "after a restart it"
+    events = b.in_file_order(Facts(np.array([first, second, second_there, first_there])))
+    return b.violation(
+        "delivered-in-another-order",
+        f"{names[0]} delivered {messages[0]} before {messages[1]}, "
+        f"but {other} delivered {messages[1]} before {messages[0]}. "
+        "All processes must deliver messages in the same order.",
+        [(at, b.text(at)) for at in events.at],
+        facts={"processes": names, "messages": messages},
+        rivals=(second, first_there),
+    )

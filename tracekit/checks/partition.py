@@ -80,6 +80,21 @@ class Assignments(Facts):
     group: Int64
 
 
+@immutable
+class Jumps(Facts):
+    """Pairs of consecutive deliveries that leave out some offsets. `at` is the second of each.
+
+    Attributes
+    ----------
+    before, after: their rows in `Partitions.delivered`.
+    by_one_consumer: whether they are consecutive for one consumer, rather than for its group.
+    """
+
+    before: Int64
+    after: Int64
+    by_one_consumer: Bool
+
+
 class Partitions(Timeline):
     """The partition events of a run."""
 
@@ -96,25 +111,30 @@ class Partitions(Timeline):
     @cached_property
     def delivered(self) -> Deliveries:
         """See `Deliveries`."""
-        got = self.named("partition.deliver")
-        taken = self.named("partition.assign")
-        of = self.records_at(got | taken | self.named("partition.revoke"))
+        delivers = self.named("partition.deliver")
+        assigns = self.named("partition.assign")
+        records = self.records_at(delivers | assigns | self.named("partition.revoke"))
         consumer: Int64 = np.cumsum(self.first | self.kind(Kind.CRASH, Kind.RESTART))
-        group = self.values("partition.group")[of.at]
         steps = Deliveries(
-            **of.columns, consumer=consumer[of.at], group=group, since=of.at, held=taken[of.at]
+            **records.columns,
+            consumer=consumer[records.at],
+            group=self.values("partition.group")[records.at],
+            since=records.at,
+            held=assigns[records.at],
         )
-        groups = steps.per("consumer", "group", "partition")
-        steps = groups.facts
-        turn = np.maximum.accumulate(np.where(got[steps.at], -1, np.arange(len(steps))))
+        streams = steps.per("consumer", "group", "partition")
+        steps = streams.facts
+
+        # Find the last assignment or revocation up to each step.
+        last_change = np.maximum.accumulate(np.where(delivers[steps.at], -1, np.arange(len(steps))))
+        in_same_stream = last_change >= streams.bounds[streams.of]
         # An event that names no partition or offset may be about any.
-        known = (turn >= groups.bounds[groups.of]) & ~isin(
-            self.process[steps.at], self.process[self.nameless]
-        )
-        steps = replace(
-            steps, since=np.where(known, steps.at[turn], -1), held=known & steps.held[turn]
-        )
-        return steps[(got & self.has_offset)[steps.at]]
+        has_vague_events = isin(self.process[steps.at], self.process[self.nameless])
+        is_known = in_same_stream & ~has_vague_events
+
+        since = np.where(is_known, steps.at[last_change], -1)
+        steps = replace(steps, since=since, held=is_known & steps.held[last_change])
+        return steps[(delivers & self.has_offset)[steps.at]]
 
     @cached_property
     def follows(self) -> Bool:
@@ -234,73 +254,90 @@ def one_record(p: Partitions) -> Finding:
 def durability(p: Partitions) -> Finding:
     """No consumer skips an acknowledged record that nobody ever receives."""
     appended = p.appended.first("partition", "offset")
-    got = p.delivered
-    received = appended.among(got, "partition", "offset")
-    missing = appended[~received]
-    steps = np.flatnonzero(p.follows & (np.diff(got.offset) > 1))
-    whose = got.codes("group", "partition")
-    by = order_by(whose, got.offset)  # What a group received, across its consumers.
-    gaps = np.flatnonzero((np.diff(whose[by]) == 0) & (np.diff(got.offset[by]) > 1))
-    low = np.append(steps, by[gaps])
-    high = np.append(steps + 1, by[gaps + 1])
-    # Find the missing records between two deliveries by coding all three in one order of partition
-    # and offset.
-    codes = (missing + got[low] + got[high]).codes("partition", "offset")
-    positions, before, after = np.split(codes, [len(missing), len(missing) + len(low)])
-    step, case = expand_ranges(
-        np.searchsorted(positions, before), np.searchsorted(positions, after)
+    is_delivered = appended.among(p.delivered, "partition", "offset")
+    undelivered = appended[~is_delivered]
+
+    # Find the undelivered records that lie within a jump, by coding them and both ends of each jump
+    # in one order of partition and offset.
+    jumps = _find_jumps(p)
+    ends = p.delivered[jumps.before] + p.delivered[jumps.after]
+    codes = (undelivered + ends).codes("partition", "offset")
+    records, low, high = np.split(codes, [len(undelivered), len(undelivered) + len(jumps)])
+    jump, record = expand_ranges(np.searchsorted(records, low), np.searchsorted(records, high))
+
+    # A jump proves a loss only within one recorded assignment. For each record, prefer such a jump.
+    is_proof = p.delivered.held[jumps.before[jump]] & jumps.by_one_consumer[jump]
+    by_preference = order_by(record, ~is_proof, jump)
+    skipped, first = np.unique(record[by_preference], return_index=True)
+    best_jumps = jumps[jump[by_preference[first]]]
+    is_lost = is_proof[by_preference[first]]
+
+    def describe(case: int) -> Violation:
+        before, after = p.delivered.at[[best_jumps.before[case], best_jumps.after[case]]].tolist()
+        return _describe_lost_record(p, int(undelivered.at[skipped[case]]), before, after)
+
+    lacks_assignment = ~is_lost & best_jumps.by_one_consumer
+    no_retention = Statement(
+        Assumed.CONVENTION, "records: none is removed by compaction or retention (assumed)"
     )
-    sure = got.held[low[step]] & (step < len(steps))
-    by = order_by(case, ~sure, step)
-    passed, which = np.unique(case[by], return_index=True)
-    step = step[by[which]]
-    sure = sure[by[which]]
-    why = UNASSIGNED if (~sure & (step < len(steps))).any() else HANDED_OVER
-
-    def describe(i: int) -> Violation:
-        at = int(missing.at[passed[i]])
-        before, after = got.at[[low[step[i]], high[step[i]]]].tolist()
-        offsets = [p.value("partition.offset", position) for position in (before, after)]
-        return p.violation(
-            "acknowledged-record-lost",
-            f"The record at {p.offset(at)} is lost. It was acknowledged at {p.name(at)}, "
-            f"but {p.name(after)} jumped from offset {offsets[0]} to {offsets[1]}, "
-            "and no consumer got it. Acknowledged records must be delivered.",
-            [(position, p.text(position)) for position in (at, before, after)],
-            facts={"passed by": p.name(after)},
-        )
-
     return every(
-        missing[passed],
-        answer(False, sure),
+        undelivered[skipped],
+        answer(False, known=is_lost),
         describe,
-        why,
-        examined=int(received.sum()) + len(passed),
-        rests_on=(
-            Statement(
-                Assumed.CONVENTION, "records: none is removed by compaction or retention (assumed)"
-            ),
-        )
-        if sure.any()
-        else (),
+        UNASSIGNED if lacks_assignment.any() else HANDED_OVER,
+        examined=int(is_delivered.sum()) + len(skipped),
+        rests_on=(no_retention,) if is_lost.any() else (),
     )
 
 
-def _overtaken(p: Partitions, back: Int64) -> Bool:
+def _find_jumps(p: Partitions) -> Jumps:
+    """The jumps of single consumers, followed by those of groups across their consumers."""
+    delivered = p.delivered
+    in_consumer = np.flatnonzero(p.follows & (np.diff(delivered.offset) > 1))
+
+    stream = delivered.codes("group", "partition")
+    by_offset = order_by(stream, delivered.offset)
+    same_stream = np.diff(stream[by_offset]) == 0
+    in_group = np.flatnonzero(same_stream & (np.diff(delivered.offset[by_offset]) > 1))
+
+    before = np.append(in_consumer, by_offset[in_group])
+    after = np.append(in_consumer + 1, by_offset[in_group + 1])
+    by_one_consumer = np.arange(len(before)) < len(in_consumer)
+    return Jumps(delivered.at[after], before, after, by_one_consumer)
+
+
+def _describe_lost_record(p: Partitions, at: int, before: int, after: int) -> Violation:
+    """Describes the record appended at `at`, which a consumer skipped between two deliveries."""
+    from_offset = p.value("partition.offset", before)
+    to_offset = p.value("partition.offset", after)
+    return p.violation(
+        "acknowledged-record-lost",
+        f"The record at {p.offset(at)} is lost. It was acknowledged at {p.name(at)}, "
+        f"but {p.name(after)} jumped from offset {from_offset} to {to_offset}, "
+        "and no consumer got it. Acknowledged records must be delivered.",
+        [(event, p.text(event)) for event in (at, before, after)],
+        facts={"passed by": p.name(after)},
+    )
+
+
+def _overtaken(p: Partitions, backward: Int64) -> Bool:
     """Which backward steps fetch a record that the consumer had skipped and that its group receives
     only there.
 
     No rebalance explains that, because a group resumes after what it has received.
     """
-    got = p.delivered
-    if not len(back) or len(p.nameless):
-        return np.zeros(len(back), np.bool_)
-    _, same, times = np.unique(
-        got.codes("group", "partition", "offset"), return_inverse=True, return_counts=True
-    )
-    first = np.maximum.accumulate(np.where(np.append(False, p.follows), 0, np.arange(len(got))))
-    refetched: Bool = (times[same] == 1) & (got.offset[first] < got.offset) & (got.since < 0)
-    return refetched[back]
+    delivered = p.delivered
+    if not len(backward) or len(p.nameless):
+        return np.zeros(len(backward), np.bool_)
+    codes = delivered.codes("group", "partition", "offset")
+    _, record, deliveries = np.unique(codes, return_inverse=True, return_counts=True)
+    is_only_delivery = deliveries[record] == 1
+
+    continues = np.append(False, p.follows)
+    first_row = np.maximum.accumulate(np.where(continues, 0, np.arange(len(delivered))))
+    started_before_it = delivered.offset[first_row] < delivered.offset
+    was_overtaken: Bool = is_only_delivery & started_before_it & (delivered.since < 0)
+    return was_overtaken[backward]
 
 
 @rule(
@@ -313,36 +350,37 @@ def _overtaken(p: Partitions, back: Int64) -> Bool:
 )
 def order(p: Partitions) -> Finding:
     """Between assignments, a consumer receives the records of a partition in offset order."""
-    got = p.delivered
-    back = np.flatnonzero(p.follows & (np.diff(got.offset) < 0)) + 1
-    overtaken = _overtaken(p, back)
-    proven = overtaken & p.gaps.declared_whole.issuperset(p.trace.processes)
-    sure = got.held[back] | proven
+    delivered = p.delivered
+    backward = np.flatnonzero(p.follows & (np.diff(delivered.offset) < 0)) + 1
 
-    def describe(i: int) -> Violation:
-        before, at = got.at[back[i] - 1 : back[i] + 1].tolist()
-        return p.violation(
-            "went-back",
-            f"{p.name(at)} got {p.offset(at)} after offset {p.value('partition.offset', before)}, "
-            "without a new assignment in between. Records of a partition must be delivered in "
-            "offset order.",
-            [
-                (position, p.text(position))
-                for position in (int(got.since[back[i]]), before, at)
-                if position >= 0
-            ],
-            facts={"consumer": p.name(at)},
-        )
+    # Without a recorded assignment, a step back is wrong only if no rebalance explains it and the
+    # logs are complete.
+    overtaken = _overtaken(p, backward)
+    proven_by_coverage = overtaken & p.gaps.declared_whole.issuperset(p.trace.processes)
+    is_certain = delivered.held[backward] | proven_by_coverage
 
+    seeks_recorded = Statement(Assumed.COVERAGE, "consumers: every seek is recorded (assumed)")
     return every(
-        got[back],
-        answer(False, sure),
-        describe,
-        OVERTAKEN if overtaken[~sure][:1].any() else UNASSIGNED,
-        examined=len(got),
-        rests_on=(Statement(Assumed.COVERAGE, "consumers: every seek is recorded (assumed)"),)
-        if proven.any()
-        else (),
+        delivered[backward],
+        answer(False, known=is_certain),
+        lambda case: _describe_step_back(p, backward[case]),
+        OVERTAKEN if overtaken[~is_certain][:1].any() else UNASSIGNED,
+        examined=len(delivered),
+        rests_on=(seeks_recorded,) if proven_by_coverage.any() else (),
+    )
+
+
+def _describe_step_back(p: Partitions, delivery: int) -> Violation:
+    previous, at = p.delivered.at[delivery - 1 : delivery + 1].tolist()
+    assigned_at = int(p.delivered.since[delivery])
+    events = [assigned_at, previous, at] if assigned_at >= 0 else [previous, at]
+    return p.violation(
+        "went-back",
+        f"{p.name(at)} got {p.offset(at)} after offset {p.value('partition.offset', previous)}, "
+        "without a new assignment in between. Records of a partition must be delivered in "
+        "offset order.",
+        [(event, p.text(event)) for event in events],
+        facts={"consumer": p.name(at)},
     )
 
 
@@ -358,34 +396,32 @@ def ownership(p: Partitions) -> Finding:
     """A consumer that gave up a partition receives nothing more from it once another of its group
     has it.
     """
-    assigned = p.named("partition.assign")
-    late = p.delivered[(p.delivered.since >= 0) & ~p.delivered.held]
-    late = late[::-1].first("since")  # The last one after each revocation is late if any is.
-    given = p.assignments(late.since)
-    taken = p.assignments(np.flatnonzero(assigned))
-    case, other = given.join(taken, "partition", "group")
-    time = RealTime(p, np.concatenate([late.at, given.at, taken.at]))
-    assigns = p.in_run(lambda run: run.shows(run.named("partition.assign")))
-    proven = assigns[p.process[late.at[case]]] & (
-        p.process[late.at[case]] != p.process[taken.at[other]]
-    )
-    proven &= time.before(given.at[case], taken.at[other]) & time.before(
-        taken.at[other], late.at[case]
-    )
-    answers = np.full(len(late), MAYBE)
-    answers[case[proven]] = NO
+    # If any delivery after a revocation is too late, then the last one is.
+    after_revocation = p.delivered[(p.delivered.since >= 0) & ~p.delivered.held]
+    deliveries = after_revocation[::-1].first("since")
+    revocations = p.assignments(deliveries.since)
+    assignments = p.assignments(np.flatnonzero(p.named("partition.assign")))
+    time = RealTime(p, np.concatenate([deliveries.at, revocations.at, assignments.at]))
 
-    def describe(i: int) -> Violation:
-        at = int(late.at[i])
-        revoked = int(given.at[i])
-        new = int(taken.at[other[proven & (case == i)][0]])
-        return p.violation(
-            "work-after-revocation",
-            f"{p.name(at)} got {p.offset(at)} after it had given up the partition and "
-            f"{p.name(new)} had been assigned it. Only the consumer that owns a partition may get "
-            "its records.",
-            [(position, p.text(position)) for position in (revoked, new, at)],
-            facts={"consumers": [p.name(at), p.name(new)]},
+    # Look for an assignment to another consumer between the revocation and the delivery.
+    case, assignment = revocations.join(assignments, "partition", "group")
+    revoked_at = revocations.at[case]
+    assigned_at = assignments.at[assignment]
+    delivered_at = deliveries.at[case]
+    consumer = p.process[delivered_at]
+    to_another = consumer != p.process[assigned_at]
+    in_between = time.before(revoked_at, assigned_at) & time.before(assigned_at, delivered_at)
+    # A consumer that records no assignments may have gotten the partition back.
+    records_assignments = p.in_run(lambda run: run.shows(run.named("partition.assign")))
+    is_proof = to_another & in_between & records_assignments[consumer]
+
+    answers = np.full(len(deliveries), MAYBE)
+    answers[case[is_proof]] = NO
+
+    def describe(row: int) -> Violation:
+        proof = np.flatnonzero(is_proof & (case == row))[0]
+        return _describe_late_delivery(
+            p, revoked_at[proof], assigned_at[proof], delivered_at[proof]
         )
 
     why = Statement(
@@ -393,13 +429,18 @@ def ownership(p: Partitions) -> Finding:
         "its consumer had given up the partition, but it is not known whether another owned it by "
         "then",
     )
-    return every(
-        late,
-        answers,
-        describe,
-        why,
-        examined=len(p.delivered),
-        rests_on=(Statement(Assumed.REAL_TIME, f"order between consumers: {time.text}"),)
-        if len(late)
-        else (),
+    order = Statement(Assumed.REAL_TIME, f"order between consumers: {time.text}")
+    rests_on = (order,) if len(deliveries) else ()
+    return every(deliveries, answers, describe, why, examined=len(p.delivered), rests_on=rests_on)
+
+
+def _describe_late_delivery(p: Partitions, revoked_at: int, assigned_at: int, at: int) -> Violation:
+    old_owner = p.name(at)
+    new_owner = p.name(assigned_at)
+    return p.violation(
+        "work-after-revocation",
+        f"{old_owner} got {p.offset(at)} after it had given up the partition and {new_owner} had "
+        "been assigned it. Only the consumer that owns a partition may get its records.",
+        [(event, p.text(event)) for event in (revoked_at, assigned_at, at)],
+        facts={"consumers": [old_owner, new_owner]},
     )

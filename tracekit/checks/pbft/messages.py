@@ -89,11 +89,10 @@ class Pbft(Timeline):
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
         self._codes: dict[str, int] = {}
-        self.view, self.sequence = self.numbers("pbft.view"), self.numbers("pbft.sequence")
-        self.digest, self.state = (
-            self.values("pbft.digest", self._code),
-            self.values("pbft.state", self._code),
-        )
+        self.view = self.numbers("pbft.view")
+        self.sequence = self.numbers("pbft.sequence")
+        self.digest = self.values("pbft.digest", self._code)
+        self.state = self.values("pbft.state", self._code)
 
     def _code(self, text: str) -> int:
         return self._codes.setdefault(text, len(self._codes))
@@ -146,11 +145,14 @@ class Pbft(Timeline):
 
     def _has_fields(self, name: str, at: Int64) -> Bool:
         """Which of these events have all the fields that such a message needs."""
-        needs = {
-            "pbft.checkpoint": (self.signer, self.sequence, self.state),
-            "pbft.request": (self.signer, self.digest),
-            **dict.fromkeys(OF_VIEWS, (self.signer, self.view)),
-        }.get(name, (self.signer, self.view, self.sequence, self.digest))
+        if name in OF_VIEWS:
+            needs = [self.signer, self.view]
+        elif name == "pbft.checkpoint":
+            needs = [self.signer, self.sequence, self.state]
+        elif name == "pbft.request":
+            needs = [self.signer, self.digest]
+        else:
+            needs = [self.signer, self.view, self.sequence, self.digest]
         whole: Bool = np.logical_and.reduce([column[at] >= 0 for column in needs])
         return whole
 
@@ -223,9 +225,9 @@ class Pbft(Timeline):
         if len(lists) < len(names) or missing_fields(self.execution, *names):
             return Entries(nothing, nothing, nothing, nothing), np.full(len(at), False)
         lengths = np.stack([column.offsets[rows + 1] - column.offsets[rows] for column in lists])
-        recorded = np.logical_and.reduce([column.present[rows] for column in lists]) & (
-            lengths == lengths[0]
-        ).all(axis=0)
+        has_all_lists = np.logical_and.reduce([column.present[rows] for column in lists])
+        same_length = (lengths == lengths[0]).all(axis=0)
+        recorded = has_all_lists & same_length
         which, within = expand_ranges(np.zeros_like(at), np.where(recorded, lengths[0], 0))
         sequence, digest, *view = (
             self._items(column)[column.offsets[rows[which]] + within] for column in lists
@@ -294,9 +296,9 @@ class Pbft(Timeline):
         If f is not declared, a smaller one may do.
         """
         least = self.n // 2 + 1 if self.trace.run.f is None else self.quorum
-        return np.where(
-            count + others >= self.quorum, YES, np.where(count + others >= least, MAYBE, NO)
-        )
+        replicas = count + others
+        answers = np.where(replicas >= least, MAYBE, NO)
+        return np.where(replicas >= self.quorum, YES, answers)
 
     def quorum_proof(self, at: Int64) -> Answers:
         """Whether a quorum signed each event's claim; MAYBE if the event does not list its
