@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from tests.analysis.parts.forcing import analyze, force_parts
+from tests.inputs.chunked import events
 from tests.inputs.consul import consul
-from tests.inputs.in_pieces import events
 from tests.mappings.system_logs import REAL, real
 from tracekit.inputs.chunked import kept_lines
 from tracekit.inputs.chunked.kept_lines import KeptLines, read_sifted

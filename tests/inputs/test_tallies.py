@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.inputs.in_pieces import every_line, feed, random_cuts
+from tests.inputs.chunked import every_line, feed, random_cuts
 from tracekit.base.statements import Assumed, code_of
 from tracekit.formats import tallies
 from tracekit.inputs.chunked import LogReader

@@ -14,7 +14,7 @@ from click.testing import CliRunner
 
 from tracekit.cli.main import tracekit_command
 from tracekit.inputs import unknown_logs
-from tracekit.inputs.unknown_logs import Survey
+from tracekit.inputs.unknown_logs import LogShapes
 from tracekit.mappings.descriptions.description import Description
 from tracekit.mappings.descriptions.language import parse_line
 from tracekit.mappings.drafts.line_shapes import find_shapes
@@ -146,11 +146,11 @@ def test_infer_lists_every_shape_for_editing(tmp_path):
 def test_only_the_start_of_a_large_log_is_surveyed(tmp_path, monkeypatch):
     monkeypatch.setattr(unknown_logs, "MAX_BYTES", len(LOG) + 20)
     (tmp_path / "a.log").write_text(LOG * 100)
-    assert Survey([tmp_path / "a.log"]).summary.startswith("2 shapes in the first 3 lines")
+    assert LogShapes([tmp_path / "a.log"]).summary.startswith("2 shapes in the first 3 lines")
 
 
 def test_a_skipped_file_is_not_surveyed(tmp_path, monkeypatch):
-    monkeypatch.delattr(unknown_logs, "Survey")
+    monkeypatch.delattr(unknown_logs, "LogShapes")
     (tmp_path / "a.log").write_text(LOG)
     (tmp_path / "run.jsonl").write_text('{"process": "a", "kind": "internal"}\n')
     assert "skipped" in run("analyze", tmp_path).output

@@ -18,12 +18,12 @@ from reference_impls.protocols.lock.messages import (
     Acquire,
     Answer,
     Extend,
+    LockTable,
     Prepare,
     Promise,
     Release,
     Store,
     Stored,
-    Table,
     Version,
     Write,
     held,
@@ -60,10 +60,10 @@ class Server:
     def tell(self, sender: str, message: Any) -> list[Effect]:
         return list(self.node.on_message(self.now, sender, message))
 
-    def lead(self, *promises: tuple[Version, Table]) -> list[Effect]:
+    def lead(self, *promises: tuple[Version, LockTable]) -> list[Effect]:
         """Takes over with the promise of n2, and its table is stored there."""
         self.node.on_timer(self.now, "silence")
-        version, table = promises[0] if promises else (Version(0, 0), Table({}))
+        version, table = promises[0] if promises else (Version(0, 0), LockTable({}))
         self.tell("n2", Promise(self.node.epoch, version, table))
         return self.stored()
 
@@ -163,7 +163,7 @@ def test_a_promise_keeps_servers_of_earlier_epochs_from_deciding() -> None:
     follower = Server("n2")
     follower.tell("n3", Prepare(5))
     (answer,) = [
-        e for e in follower.tell("n1", Store(Version(3, 1), Table({}))) if isinstance(e, Send)
+        e for e in follower.tell("n1", Store(Version(3, 1), LockTable({}))) if isinstance(e, Send)
     ]
     assert answer.message == Stored(5, Version(3, 1))
     assert follower.node.version == Version(0, 0)

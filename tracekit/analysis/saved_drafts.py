@@ -18,7 +18,7 @@ from tracekit.inputs.logs import draft_for
 from tracekit.inputs.paths import Files
 from tracekit.inputs.recognition import INFER
 from tracekit.inputs.runs import read_runs
-from tracekit.inputs.unknown_logs import Survey
+from tracekit.inputs.unknown_logs import LogShapes
 from tracekit.mappings.descriptions.language import parse_line
 from tracekit.mappings.drafts.infer import Draft
 from tracekit.mappings.drafts.log_columns import inline
@@ -67,8 +67,8 @@ def write_mapping(files: Files) -> tuple[str, str]:
 
 
 def _list_shapes(files: Files) -> str:
-    survey = Survey(list(files.paths.values()))
-    return survey.as_table() if survey.shapes else ""
+    log_shapes = LogShapes(list(files.paths.values()))
+    return log_shapes.as_table() if log_shapes.shapes else ""
 
 
 def _say_in_lines(draft: Draft, files: Files) -> str | None:

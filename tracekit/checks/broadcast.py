@@ -20,8 +20,8 @@ from tracekit.checks.rules.answers import MAYBE, NO, YES
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.gaps import ANY_PROCESS, DeclaredWhole
 from tracekit.checks.rules.past import Past
+from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.rule import Finding, every, one, rule, together
-from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
@@ -77,7 +77,7 @@ class Broadcasts(Timeline):
         self, positions: Sequence[int], facts: Mapping[str, Any]
     ) -> Mapping[str, Any] | None:
         """What each process delivered, in order, around the events in question."""
-        table = Table(self, positions)
+        table = PictureTable(self, positions)
         asked = self.delivered.message[isin(self.delivered.at, positions)]
         headings = {}
         for process in unique(self.process[self.delivered.at]):

@@ -19,8 +19,8 @@ from tracekit.base.words import both, count, listed
 from tracekit.checks.rules.answers import MAYBE, NO, YES
 from tracekit.checks.rules.facts import Facts, first_difference
 from tracekit.checks.rules.gaps import ANY_PROCESS, DeclaredWhole
+from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.rule import Finding, every, one, rule
-from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.results import Violation
@@ -81,7 +81,7 @@ class Consensus(Timeline):
         self, positions: Sequence[int], facts: Mapping[str, Any]
     ) -> Mapping[str, Any] | None:
         """What each process proposed and decided."""
-        table = Table(self, positions)
+        table = PictureTable(self, positions)
         instance = self.numbers("consensus.instance")[positions[-1]]
         for column, values in (("proposes", self.inputs), ("decides", self.decided)):
             for at in values[values.instance == instance].at[:MAX_PICTURED]:

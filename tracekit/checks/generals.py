@@ -14,8 +14,8 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import both, count
 from tracekit.checks.rules.answers import answer
 from tracekit.checks.rules.facts import Facts, first_difference
+from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.rule import Finding, every, one, rule
-from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
@@ -84,7 +84,7 @@ class Generals(Timeline):
         self, positions: Sequence[int], facts: Mapping[str, Any]
     ) -> Mapping[str, Any] | None:
         """What each general was told, by whom, and what the general did."""
-        table = Table(self, positions)
+        table = PictureTable(self, positions)
         battles = self.values("generals.battle")
         here = battles == battles[positions[-1]]
         names = [f"{name}, traitor" if name in self.byzantine else name for name in self.names]

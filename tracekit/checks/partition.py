@@ -19,9 +19,9 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.rules.answers import MAYBE, NO, answer
 from tracekit.checks.rules.facts import Facts, expand_ranges, first_difference
+from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.real_time import RealTime
 from tracekit.checks.rules.rule import Finding, every, one, rule
-from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
@@ -176,7 +176,7 @@ class Partitions(Timeline):
         self, positions: Sequence[int], facts: Mapping[str, Any]
     ) -> Mapping[str, Any] | None:
         """Who appended and who received each record, at and next to the offsets in question."""
-        table = Table(self, positions)
+        table = PictureTable(self, positions)
         offset = self.numbers("partition.offset")
         near = sorted(
             {

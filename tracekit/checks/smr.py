@@ -22,8 +22,8 @@ from tracekit.base.words import both, count
 from tracekit.checks.rules.answers import answer
 from tracekit.checks.rules.facts import Facts, first_difference
 from tracekit.checks.rules.fields import is_recorded, missing_fields
+from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.rule import Finding, every, one, rule
-from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.kernels.engine import kernels
 from tracekit.results import Violation
@@ -198,7 +198,7 @@ class Machines(Timeline):
     ) -> Mapping[str, Any] | None:
         """What each replica applied, at the indices around the one in question."""
         steps = self.steps
-        table = Table(self, positions)
+        table = PictureTable(self, positions)
         last = steps[steps.at == positions[-1]]
         own = self.applied & isin(steps.machine, last.machine)
         indices = unique(steps.index[own])

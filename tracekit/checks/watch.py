@@ -18,8 +18,8 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.rules.facts import Facts, Groups
 from tracekit.checks.rules.incomplete import Scope, why_incomplete
+from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.rule import Finding, never, one, rule
-from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.results import Violation
@@ -169,7 +169,7 @@ class Watches(Timeline):
         """
         if "missed" not in facts:
             return self._picture_reports(positions)
-        table = Table(self, positions)
+        table = PictureTable(self, positions)
         near = self.events[np.abs(self.events.revision - facts["revision"]) <= 3]
         for at, key, revision in zip(near.at, near.key, near.revision, strict=True):
             table.add(at, self.name(at), str(revision), self.keys[key], wrong=False)
@@ -180,7 +180,7 @@ class Watches(Timeline):
         )
 
     def _picture_reports(self, positions: Sequence[int]) -> Mapping[str, Any] | None:
-        table = Table(self, positions)
+        table = PictureTable(self, positions)
         events = self.events
         own = events[isin(events.watch, events.watch[events.at == positions[-1]])]
         shown = np.flatnonzero(isin(own.at, positions))

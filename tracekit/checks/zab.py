@@ -22,8 +22,8 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
 from tracekit.checks.rules.facts import Facts, first_difference
 from tracekit.checks.rules.incomplete import Scope, why_incomplete
+from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.rule import Finding, never, one, rule
-from tracekit.checks.rules.table import Table
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.results import Violation
 from tracekit.vocabulary.zab import describe_transaction
@@ -87,7 +87,7 @@ class Zab(Timeline):
         self, positions: Sequence[int], facts: Mapping[str, Any]
     ) -> Mapping[str, Any] | None:
         """What every server has at the zxids in question."""
-        table = Table(self, positions)
+        table = PictureTable(self, positions)
         log = self.logged
         shown = log[isin(log.zxid, log.zxid[isin(log.at, positions)])].by("zxid")
         if "previous" in facts:

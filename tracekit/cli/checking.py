@@ -150,15 +150,15 @@ def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> Non
         drafts = [account for account in run.result.trace.accounts if account.reader == DRAFTED]
         if run.result.verdict is not Verdict.UNKNOWN or not drafts:
             continue
-        from tracekit.inputs.unknown_logs import Survey
+        from tracekit.inputs.unknown_logs import LogShapes
 
         own = [files[path] for path in run.files if path in files]
         checked_nothing = all(
             check.verdict is Verdict.NOT_APPLICABLE for check in run.result.required
         )
         has_shown_lines = any(account.templates for account in drafts)
-        if checked_nothing or (not has_shown_lines and Survey(own[:1]).is_prose):
+        if checked_nothing or (not has_shown_lines and LogShapes(own[:1]).is_prose):
             logs += own
 
-    if logs and (survey := Survey(logs)).shapes:
-        warn(f"\nThe draft gives no verdict. Instead, {survey.as_options()}")
+    if logs and (log_shapes := LogShapes(logs)).shapes:
+        warn(f"\nThe draft gives no verdict. Instead, {log_shapes.as_options()}")

@@ -22,7 +22,7 @@ from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.arrow_functions import match_regex
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.formats.losses import LOSS, list_losses, may_report_loss, parse_loss
 from tracekit.formats.pieces import Text
 from tracekit.formats.text import Clues, Rejects, all_lines, count_of, offsets_of, slices
@@ -88,7 +88,7 @@ class Ledger(Rejects):
     reader: the name of the format or mapping.
     data: the decompressed text, or the part of it that starts at line `first`. For a `Text`, only
         `add`, `add_many` and `doubt` may be called until its last piece has been read.
-    excerpt: only its new lines are counted. The shapes of the others are still judged, and may have
+    scope: only its new lines are counted. The shapes of the others are still judged, and may have
         a count of 0.
     """
 
@@ -98,10 +98,10 @@ class Ledger(Rejects):
         reader: str,
         data: bytes | Text,
         first: int = 1,
-        excerpt: Excerpt | None = None,
+        scope: ChunkScope | None = None,
     ) -> None:
         super().__init__(source)
-        self.excerpt = excerpt or Excerpt()
+        self.scope = scope or ChunkScope()
         self.reader = reader
         self._text = data
         self.unit = "line"
@@ -122,7 +122,7 @@ class Ledger(Rejects):
     @cached_property
     def status(self) -> NDArray[np.int8]:
         """What is known about each line or record."""
-        if text := self._in_pieces:
+        if text := self._lazy_text:
             return np.zeros(text.lines, np.int8)
         return np.zeros(
             count_of(b"\n", self.data) + (bool(self.data) and not self.data.endswith(b"\n")),
@@ -135,7 +135,7 @@ class Ledger(Rejects):
         return all_lines(self.data).view(pa.large_string())
 
     @property
-    def _in_pieces(self) -> Text | None:
+    def _lazy_text(self) -> Text | None:
         """The text, if single lines can be taken from it."""
         return (
             self._text
@@ -148,7 +148,7 @@ class Ledger(Rejects):
         return (
             self._spell_rows(places)
             if self._spell_rows
-            else (self._in_pieces or self.texts).take(places)
+            else (self._lazy_text or self.texts).take(places)
         )
 
     def in_rows(self, numbers: Int64, spell: Callable[[Int64], pa.Array]) -> None:
@@ -312,7 +312,7 @@ class Ledger(Rejects):
 
         rows: as for `close`.
         """
-        text = self._in_pieces
+        text = self._lazy_text
         is_ended = text.ends_with_feed if text else self.data.endswith(b"\n")
         if is_ended or self.places is not None or not len(self.status) or self.status[-1] != USED:
             return trace
@@ -364,7 +364,7 @@ class Ledger(Rejects):
                 relabelled[group.lines[self.status[group.lines] == UNEXPLAINED]] = HARMLESS
         status = (
             self.status
-            if self.excerpt.is_whole
+            if self.scope.is_whole
             else self.status[self._are_new(np.arange(len(self.status)))]
         )
         account = Account(
@@ -385,7 +385,7 @@ class Ledger(Rejects):
         No mapping can ignore them.
         """
         places = np.flatnonzero(self.status != USED)
-        if not len(places) or not (self._in_pieces or may_report_loss(self.data)):
+        if not len(places) or not (self._lazy_text or may_report_loss(self.data)):
             return places[:0], SetAsides()
         texts = self.take(places)
         is_notice = numbers_of(match_regex(texts, LOSS))
@@ -399,7 +399,7 @@ class Ledger(Rejects):
         return self._set_aside(np.zeros(len(self.status) + 1, np.int8))
 
     def _are_new(self, places: Int64) -> Bool:
-        return self.excerpt.owns(self.line_of(places + self.offset))
+        return self.scope.owns(self.line_of(places + self.offset))
 
     def _mark_skipped(self) -> None:
         statuses = {
@@ -511,12 +511,12 @@ class Ledger(Rejects):
                 and self.places is None
                 and (not any_relabelled or _is_harmless(reason))
             ):
-                if self.excerpt.is_whole or int(lines[0]) in self.excerpt.own:
+                if self.scope.is_whole or int(lines[0]) in self.scope.own:
                     rejects.add(lines[0], reason, text, field)
                 continue
             numbers = np.asarray(lines, np.int64)
             labels = relabelled[np.clip(numbers - self.offset, 0, len(self.status))]
-            if not self.excerpt.is_whole:
+            if not self.scope.is_whole:
                 labels[~self._are_new(numbers - self.offset)] = -1
             reasons = {AS_SKIPPED: reason}
             if field is None:

@@ -90,16 +90,16 @@ class Text:
     """
 
     def __init__(
-        self, path: Path, contents: bytes | None = None, *, is_excerpt: bool = False
+        self, path: Path, contents: bytes | None = None, *, is_partial: bool = False
     ) -> None:
         """contents: what to read in place of the file's own.
 
-        is_excerpt: the file is of a bounded size already, so pieces are needed only to share the
+        is_partial: the file is of a bounded size already, so pieces are needed only to share the
             work.
         """
         self.path = path
         self._contents = contents
-        self._at_once = is_excerpt and processors() == 1
+        self._at_once = is_partial and processors() == 1
         self.size = self.lines = 0
         self.ends_with_feed = self._is_marked = False
         self._sizes: list[int] = []

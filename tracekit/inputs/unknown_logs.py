@@ -33,7 +33,7 @@ ASK_FOR_DRAFT = "to let tracekit guess, name each log explicitly, or add --from 
 MANUAL = "tracekit explain lines has each verb's fields, with examples"
 
 
-class Survey:
+class LogShapes:
     """The shapes of the lines in some logs. Only the start of a large log is read."""
 
     def __init__(self, logs: Sequence[Path]) -> None:
@@ -175,14 +175,14 @@ def suggest_lines(
         for path, error in errors.items()
         if error.code != "TK103" and path in files
     }
-    survey = Survey(list(texts))
-    if not survey.shapes:
+    log_shapes = LogShapes(list(texts))
+    if not log_shapes.shapes:
         return
     first, *others = texts.values()
     for error in others:
         error.help = None
-    first.found = survey.summary
+    first.found = log_shapes.summary
     first.want = None
-    first.help = survey.as_options()
+    first.help = log_shapes.as_options()
     if undrafted:
         first.help += f"\n{ASK_FOR_DRAFT}"

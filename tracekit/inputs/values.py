@@ -37,7 +37,7 @@ from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields, find_field
 
 
-class Table(Protocol):
+class DataFrameLike(Protocol):
     """A table of pandas, Arrow, or another library that has Arrow's interface for streams."""
 
     def __arrow_c_stream__(self, requested_schema: Any = None) -> Any: ...
@@ -47,7 +47,7 @@ PathLike = str | os.PathLike[str]
 Source = (
     Trace
     | PathLike
-    | Table
+    | DataFrameLike
     | Iterable[PathLike | Trace]
     | Iterable[Sequence[Any] | Mapping[str, Any]]
 )

@@ -82,7 +82,7 @@ NIL_LETTERS, NULL_LETTERS, TRUE_LETTERS, FALSE_LETTERS, UUID_LETTERS, INST_LETTE
 """Some words as `pack` returns them."""
 
 
-def _list_dialects_that_stop_at(c: int) -> int:
+def _list_syntaxes_that_stop_at(c: int) -> int:
     if c <= SPACE or c in b',"()[]{}':
         return 1 << EDN | 1 << JSON | 1 << VALID_JSON
     if c == COLON:
@@ -92,7 +92,7 @@ def _list_dialects_that_stop_at(c: int) -> int:
     return 0
 
 
-ENDS_ATOM = bytes(map(_list_dialects_that_stop_at, range(256)))
+ENDS_ATOM = bytes(map(_list_syntaxes_that_stop_at, range(256)))
 """For each byte, whether it ends an atom, with one bit for each value of `json`."""
 UNSIGNED = (1 << 63) - 1
 """An index that is masked with this cannot be negative, which spares the innermost loops a test."""

@@ -16,7 +16,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool
 from tracekit.base.words import listed
-from tracekit.formats.tables.table import Table
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.text import Rejects
 from tracekit.formats.values import Values
 from tracekit.history.sessions import READS
@@ -74,7 +74,7 @@ class Blanks:
     """
 
     def __init__(
-        self, table: Table, presence: Mapping[str, Presence], rejects: Rejects, guesses: Guesses
+        self, table: LogTable, presence: Mapping[str, Presence], rejects: Rejects, guesses: Guesses
     ) -> None:
         self.table = table
         self.presence = presence
@@ -303,11 +303,11 @@ class Blanks:
         if "key" not in columns:
             return np.zeros(len(calls), np.bool_)
         blank = calls & ~columns["key"].present & self.presence["key"].applies
-        excerpt = self.guesses.excerpt
-        if not excerpt.is_piece and not blank.any():
+        scope = self.guesses.scope
+        if not scope.is_chunked and not blank.any():
             return blank
         lines = self.table.lines
-        blank &= excerpt.tally("keyless", lines[blank]) * 2 <= excerpt.tally("calls", lines[calls])
+        blank &= scope.tally("keyless", lines[blank]) * 2 <= scope.tally("calls", lines[calls])
         reason = f"the call has no key; give it one with `absent` in {self.mapping.title}"
         return self._reject(blank, reason, "key" if "kind" in columns else None)
 

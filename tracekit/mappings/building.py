@@ -35,8 +35,8 @@ from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields
 
 OP_NAME = "tracekit.op"
-"""In the trace of an excerpt, the strings that `op` numbers. The numbers are valid only in that
-excerpt."""
+"""In the trace of a chunk, the strings that `op` numbers. The numbers are valid only in that
+chunk."""
 
 
 def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Events) -> Trace:
@@ -99,7 +99,7 @@ def _scalar_columns(
             columns[target] = _column(target, values, typed=table.typed, appends=appends)
     if "value" in columns:
         columns |= value_columns(columns["value"], as_integers=not table.typed)
-    if "op" in events.columns and guesses.excerpt.is_piece:
+    if "op" in events.columns and guesses.scope.is_chunked:
         columns |= _op_names(events.columns["op"], typed=table.typed)
     return columns
 

@@ -14,9 +14,9 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, order_by
 from tracekit.base.exact_json import Numeral, whole
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.formats.numbers import parse_float, parse_integer, parse_integers, without_separators
-from tracekit.formats.tables.table import Table
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.tallies import CARRIED, Tally
 from tracekit.formats.text import (
     Rejects,
@@ -51,11 +51,11 @@ class ColumnReader:
     skipped.
     """
 
-    def __init__(self, table: Table, rejects: Rejects, guesses: Guesses | None = None) -> None:
+    def __init__(self, table: LogTable, rejects: Rejects, guesses: Guesses | None = None) -> None:
         self.table = table
         self.rejects = rejects
         self.guesses = guesses
-        self.excerpt = guesses.excerpt if guesses else Excerpt()
+        self.scope = guesses.scope if guesses else ChunkScope()
         self.assumed: list[str] = []
         self.carried_sources: Counter[str] = Counter()
         self.resolutions: dict[str, int] = {}  # the precision of each column of times, in ns
@@ -256,7 +256,7 @@ class ColumnReader:
             values = without_formula_errors(values, lines, self.rejects.source, self.guesses)
         step = resolution(values, unit) if source.constant is None else 1
         if len(values.distinct):
-            step = self.excerpt.finest(f"{target}:{source.columns}", step)
+            step = self.scope.finest(f"{target}:{source.columns}", step)
         self.resolutions[target] = max(step, self.resolutions.get(target, 1))
         if target in INSTANTS:
             self.zones |= zones_of(values, unit)
@@ -293,15 +293,15 @@ class ColumnReader:
         filled[order] = np.where(is_known, codes[previous], codes)
 
         lines = self.table.lines
-        carried = int(((filled != values.codes) & self.excerpt.owns(lines)).sum())
-        if self.excerpt.is_piece:
+        carried = int(((filled != values.codes) & self.scope.owns(lines)).sum())
+        if self.scope.is_chunked:
             origins = lines.copy()
             origins[order[is_known]] = lines[order[previous[is_known]]]
-            self.excerpt.needs.append((lines, origins))
+            self.scope.needs.append((lines, origins))
             # The next piece needs each process's last value.
-            newest_first = np.flatnonzero(values.present & (lines < self.excerpt.own.stop))[::-1]
+            newest_first = np.flatnonzero(values.present & (lines < self.scope.own.stop))[::-1]
             _, firsts = np.unique(owner[newest_first], return_index=True)
-            self.excerpt.keep += lines[newest_first[firsts]].tolist()
+            self.scope.keep += lines[newest_first[firsts]].tolist()
 
         tally = Tally(CARRIED, source.target, self.carried_sources[source.target])
         self.carried_sources[source.target] += 1

@@ -16,7 +16,7 @@ from tracekit.base.spelling import letters_of
 from tracekit.errors import TracekitError
 from tracekit.formats.tables.cells import build_columns, column_of
 from tracekit.formats.tables.csv_rows import Header, cells_of, has_final_delimiter, split_table
-from tracekit.formats.tables.table import Needs, Table, first_names
+from tracekit.formats.tables.table import LogTable, Needs, first_names
 from tracekit.formats.text import DELIMITERS, EMPTY_ROW, MAX_TITLE_LINES, Rejects, all_lines
 from tracekit.formats.values import Values
 from tracekit.mappings.mapping import Layout
@@ -27,7 +27,7 @@ FIRST_LINES = 1000
 """The header and the first rows are usually among this many lines."""
 
 
-def read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Table:
+def read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> LogTable:
     """Reads a table whose lines end in line feeds.
 
     Raises TracekitError TK104 or TK201 if its header is bad.
@@ -37,7 +37,7 @@ def read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Tab
     if len(filled) < 2 * MAX_TITLE_LINES:
         filled = np.flatnonzero(~matching(texts, EMPTY_ROW))
     if not len(filled):
-        return Table(filled, texts[:0], {})
+        return LogTable(filled, texts[:0], {})
     filled = filled[:FIRST_LINES]
     header = _read_header(
         texts.take(filled).to_pylist(), (filled + 1).tolist(), layout, needs.paths, rejects
@@ -51,7 +51,7 @@ def read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Tab
         )
 
     first_lines = pc.ascii_rtrim(texts.take(lines - 1), "\n")
-    table = Table(lines, first_lines, build_columns(build, cells, len(lines)), needs)
+    table = LogTable(lines, first_lines, build_columns(build, cells, len(lines)), needs)
     table.notation = header.notation
     return table
 

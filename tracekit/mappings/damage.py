@@ -8,8 +8,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
-from tracekit.formats.excerpt import Excerpt
-from tracekit.formats.tables.table import Table
+from tracekit.formats.chunk_scope import ChunkScope
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.text import DAMAGED, GARBAGE, Rejects
 from tracekit.mappings.rows import keep_rows
 from tracekit.trace.columns import numbers_of
@@ -28,14 +28,12 @@ def are_damaged(lines: pa.Array) -> Bool:
     return numbers_of(pc.match_substring_regex(lines, expression))
 
 
-def without_damaged(table: Table, rejects: Rejects, excerpt: Excerpt) -> Table:
+def without_damaged(table: LogTable, rejects: Rejects, scope: ChunkScope) -> LogTable:
     """Skips the rows whose lines are damaged."""
     if not table.has_lines:
         return table
     damaged = are_damaged(table.texts)
-    is_usual = 2 * excerpt.tally("damaged", table.lines[damaged]) > excerpt.tally(
-        "rows", table.lines
-    )
+    is_usual = 2 * scope.tally("damaged", table.lines[damaged]) > scope.tally("rows", table.lines)
     if not damaged.any() or is_usual:  # then it is how the log is written
         return table
     return keep_rows(table, ~damaged, rejects, DAMAGED)

@@ -16,8 +16,8 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
-from tracekit.formats.excerpt import Excerpt
-from tracekit.formats.tables.table import Table
+from tracekit.formats.chunk_scope import ChunkScope
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.text import Rejects
 from tracekit.formats.values import Codes, Values
 from tracekit.history.sessions import READS
@@ -114,7 +114,7 @@ class Events:
 def operations_as_events(
     columns: dict[str, Values],
     resolutions: Mapping[str, int],
-    table: Table,
+    table: LogTable,
     rejects: Rejects,
     guesses: Guesses,
 ) -> Events:
@@ -144,7 +144,7 @@ def operations_as_events(
 
 
 def _one_after_another(
-    columns: Mapping[str, Values], table: Table, stamp: str, rounding: int, guesses: Guesses
+    columns: Mapping[str, Values], table: LogTable, stamp: str, rounding: int, guesses: Guesses
 ) -> dict[str, Values]:
     """Returns the start or end that removes the overlaps between a process's calls that rounding
     explains.
@@ -175,9 +175,9 @@ def _one_after_another(
     is_small = (overlap > 0) & (overlap <= rounding)
     if not sequential:
         is_small &= ~isin(process, process[is_large])
-    if sequential is None and guesses.excerpt.is_piece:
+    if sequential is None and guesses.scope.is_chunked:
         _compare_with_earlier(
-            columns["process"], process[is_small], process[is_large], guesses.excerpt
+            columns["process"], process[is_small], process[is_large], guesses.scope
         )
     if sequential is False or not is_small.any():
         return {}
@@ -195,7 +195,7 @@ def _one_after_another(
     return {"start": as_values(start, columns["start"].present)}
 
 
-def _guess_sequential(processes: Values, table: Table, guesses: Guesses) -> None:
+def _guess_sequential(processes: Values, table: LogTable, guesses: Guesses) -> None:
     """Records the guess that a process makes one call at a time.
 
     It is in doubt if the mapping is a draft and nothing suggests a client or a thread.
@@ -219,7 +219,7 @@ def _guess_sequential(processes: Values, table: Table, guesses: Guesses) -> None
 
 
 def _compare_with_earlier(
-    process: Values, sequential: Codes, concurrent: Codes, excerpt: Excerpt
+    process: Values, sequential: Codes, concurrent: Codes, scope: ChunkScope
 ) -> None:
     """Doubts a log in which a process seems to make one call at a time in one piece, and several in
     another.
@@ -227,13 +227,13 @@ def _compare_with_earlier(
     sorts = []
     for sort, codes in (("sequential", sequential), ("concurrent", concurrent)):
         names = {process.labels[code] for code in unique(codes[codes >= 0]).tolist()}
-        sorts.append(names.union(excerpt.memory.get(sort, ())))
-        excerpt.memory[sort] = sorted(sorts[-1])
+        sorts.append(names.union(scope.memory.get(sort, ())))
+        scope.memory[sort] = sorted(sorts[-1])
     if sorts[0] & sorts[1]:
-        excerpt.doubts.append("a process makes several calls at once in only some pieces")
+        scope.doubts.append("a process makes several calls at once in only some pieces")
 
 
-def _without_copies(rows: Int64, times: Int64, table: Table) -> tuple[Int64, Int64, Int64]:
+def _without_copies(rows: Int64, times: Int64, table: LogTable) -> tuple[Int64, Int64, Int64]:
     """Separates the rows that repeat the row before them, and returns them with their originals.
 
     They must keep the times of their originals, or a line that was shipped twice would look like
@@ -254,7 +254,7 @@ def _direction(times: Int64) -> int:
     return -1 if len(times) > 1 and times[-1] < times[0] and (np.diff(times) <= 0).all() else 1
 
 
-def _calls(columns: Mapping[str, Values], table: Table, rejects: Rejects) -> Events:
+def _calls(columns: Mapping[str, Values], table: LogTable, rejects: Rejects) -> Events:
     """Returns the invocations and completions of operations that have a start."""
     lost = np.flatnonzero(~columns["start"].present)
     rejects.add_many(

@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any
 
 from tracekit.base.statements import Assumed
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.mappings.mapping import MappingFile, OtherReading, Source
 from tracekit.trace.guesses import (
     ANY_FIELD,
@@ -32,18 +32,18 @@ class Guesses:
     """The guesses about one log.
 
     read: reads the log with another mapping.
-    excerpt: the lines of the log that are being read.
+    scope: the lines of the log that are being read.
     """
 
     def __init__(
         self,
         mapping: MappingFile,
         read: Callable[[MappingFile], Trace],
-        excerpt: Excerpt | None = None,
+        scope: ChunkScope | None = None,
     ) -> None:
         self.mapping = mapping
         self.read = read
-        self.excerpt = excerpt or Excerpt()
+        self.scope = scope or ChunkScope()
         self.made: list[Guess] = []
 
     def add(

@@ -15,8 +15,8 @@ import pyarrow as pa
 
 from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.formats.accounting import USED, Ledger
-from tracekit.formats.excerpt import Excerpt
-from tracekit.formats.tables.table import Needs, Table
+from tracekit.formats.chunk_scope import ChunkScope
+from tracekit.formats.tables.table import LogTable, Needs
 from tracekit.formats.text import (
     Rejects,
     collector_paused,
@@ -68,7 +68,7 @@ def read_with(
     path: Path,
     mapping: MappingFile,
     data: bytes | pa.Table | None = None,
-    excerpt: Excerpt | None = None,
+    scope: ChunkScope | None = None,
 ) -> Trace:
     """Does what `read_mapped` does with a loaded mapping.
 
@@ -82,7 +82,7 @@ def read_with(
         plain = plain if mapping.layout.keep_colours else strip_colours(plain)
         plain, test_headers = strip_headers(plain) if mapping.tests else (plain, [])
         rejects = Ledger(
-            path.name, "drafted" if mapping.drafted else mapping.name, plain, excerpt=excerpt
+            path.name, "drafted" if mapping.drafted else mapping.name, plain, scope=scope
         )
         table = read_table(
             plain if isinstance(data, bytes) else data,
@@ -91,14 +91,14 @@ def read_with(
             _needs(mapping),
             rejects,
         )
-        guesses = Guesses(mapping, partial(read_with, path, data=data), excerpt)
+        guesses = Guesses(mapping, partial(read_with, path, data=data), scope)
         if rejects.places is not None:
-            guesses.excerpt.require_whole(
+            guesses.scope.require_whole(
                 "JSON that is not one object per line", "write one object per line"
             )
-        if mapping.layout.kind == "csv" and guesses.excerpt.is_piece and len(table):
+        if mapping.layout.kind == "csv" and guesses.scope.is_chunked and len(table):
             headers = np.flatnonzero(rejects.status[: table.lines[0]] == USED) + 1
-            guesses.excerpt.keep += headers[:1].tolist()
+            guesses.scope.keep += headers[:1].tolist()
         if mapping.servers is not None:
             from tracekit.mappings.servers import Servers
 
@@ -113,7 +113,7 @@ def read_with(
             )
         if mapping.drafted:
             require_events(path, mapping, table, plain)
-            table = without_damaged(table, rejects, guesses.excerpt)
+            table = without_damaged(table, rejects, guesses.scope)
         if not len(table):
             raise wrong_format(
                 path, mapping.layout.kind, first_line(plain), WANTED[mapping.layout.kind]
@@ -168,11 +168,11 @@ def read_spans_with(paths: Sequence[Path], mapping: MappingFile) -> Trace:
 
 
 def _apply(
-    path: Path, guesses: Guesses, table: Table, rejects: Ledger, headers: Sequence[Header] = ()
+    path: Path, guesses: Guesses, table: LogTable, rejects: Ledger, headers: Sequence[Header] = ()
 ) -> Trace:
     mapping = guesses.mapping
     for source in mapping.sources:
-        _require(path, mapping, source, table, guesses.excerpt)
+        _require(path, mapping, source, table, guesses.scope)
     guesses.add_choices_of_draft()
     reader = ColumnReader(table, rejects, guesses)
     tables = [
@@ -230,7 +230,7 @@ def _events(columns: dict[str, Values], sources: Sequence[Source], *, alone: boo
     return reduce(Events.for_each, [source.target for source in sources if source.each], events)
 
 
-def mapped_columns(table: Table, sources: Sequence[Source]) -> dict[str, Values]:
+def mapped_columns(table: LogTable, sources: Sequence[Source]) -> dict[str, Values]:
     """Applies sources to a table, and returns the resulting columns by target."""
     if not sources or not sources[0].only:
         return ColumnReader(table, Rejects("")).columns(sources)
@@ -240,20 +240,20 @@ def mapped_columns(table: Table, sources: Sequence[Source]) -> dict[str, Values]
 
 
 def _require(
-    path: Path, mapping: MappingFile, source: Source, table: Table, excerpt: Excerpt
+    path: Path, mapping: MappingFile, source: Source, table: LogTable, scope: ChunkScope
 ) -> None:
     """Raises TracekitError TK204 if the log lacks a column that the mapping does not mark as
     optional.
     """
-    seen = excerpt.memory.setdefault("columns", [])
+    seen = scope.memory.setdefault("columns", [])
     for name in source.paths:
         if source.optional or name in mapping.layout.slots or name in seen:
             continue
         if table.column(name).present.any() or name in table.names():
             seen.append(name)
             continue
-        if not excerpt.is_last:
-            excerpt.missing.append(name)
+        if not scope.is_last:
+            scope.missing.append(name)
             continue
         near = nearest(re.split(r"[.\[]", name)[0], table.names())
         raise TracekitError(
@@ -278,7 +278,7 @@ HINTS = {
 """Substrings that suggest a kind."""
 
 
-def _no_kinds(path: Path, mapping: MappingFile, table: Table) -> TracekitError:
+def _no_kinds(path: Path, mapping: MappingFile, table: LogTable) -> TracekitError:
     """Returns the error for a log in which no row has a kind, with the column's values and a better
     candidate.
     """
@@ -306,7 +306,7 @@ def count_values(values: Values) -> Counter[str]:
     return totals
 
 
-def _suggest_kind_column(table: Table, name: str) -> str | None:
+def _suggest_kind_column(table: LogTable, name: str) -> str | None:
     """Suggests the column whose values look most like kinds."""
     best = ""
     most = 0

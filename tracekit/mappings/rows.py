@@ -20,7 +20,7 @@ from tracekit.formats.tables.cells import build_columns, column_of, number_or_te
 from tracekit.formats.tables.json_documents import split_documents
 from tracekit.formats.tables.json_rows import REPEATED_KEY, is_start_of_object
 from tracekit.formats.tables.json_table import JsonTable, load_embedded
-from tracekit.formats.tables.table import Needs, Table, first_names
+from tracekit.formats.tables.table import LogTable, Needs, first_names
 from tracekit.formats.text import (
     DAMAGED,
     Rejects,
@@ -48,7 +48,7 @@ JSON_VALUE = rf'^\s*(?:\[\s*(?:[\[\]{{"]|{NUMBER}\s*,|{NUMBER}\s*\]\s*$)|(?:"[^"
 
 def read_table(
     data: bytes | pa.Table, layout: Layout, file: Path, needs: Needs, rejects: Rejects
-) -> Table:
+) -> LogTable:
     """Reads the rows of a log, except those that the mapping ignores."""
     filtered = (kept.column for kept in layout.filters if kept.column)
     needs = needs._replace(paths=[*needs.paths, *layout.templates, *filtered])
@@ -77,7 +77,7 @@ def _only(texts: pa.Array, rows: Bool) -> pa.Array:
     return texts if rows.all() else texts.filter(pa.array(rows))
 
 
-def add_templates(table: Table, path: str, templates: Sequence[Template]) -> list[str]:
+def add_templates(table: LogTable, path: str, templates: Sequence[Template]) -> list[str]:
     """Adds the columns that templates extract, and returns their names.
 
     They take precedence over the log's own.
@@ -94,7 +94,7 @@ def add_templates(table: Table, path: str, templates: Sequence[Template]) -> lis
     return list(extracted)
 
 
-def select_rows(table: Table, layout: Layout, file: Path, rejects: Rejects) -> Table:
+def select_rows(table: LogTable, layout: Layout, file: Path, rejects: Rejects) -> LogTable:
     """Adds the columns of templates, and removes the ignored rows and the values that mean
     "absent".
     """
@@ -136,7 +136,7 @@ def without_extensions(file: Path) -> str:
     return re.sub(EXTENSIONS, "", file.name)
 
 
-def keep_rows(table: Table, kept: Bool, rejects: Rejects, reason: str) -> Table:
+def keep_rows(table: LogTable, kept: Bool, rejects: Rejects, reason: str) -> LogTable:
     """Returns some rows of a table, and records the others as skipped."""
     if kept.all():
         return table
@@ -145,7 +145,7 @@ def keep_rows(table: Table, kept: Bool, rejects: Rejects, reason: str) -> Table:
 
 
 def skip_rows(
-    table: Table, chosen: Bool, rejects: Rejects, reason: str, field: str | None = None
+    table: LogTable, chosen: Bool, rejects: Rejects, reason: str, field: str | None = None
 ) -> None:
     """Records rows, or one field of them, as skipped."""
     rows = np.flatnonzero(chosen)
@@ -159,7 +159,7 @@ def _skip_lines(chosen: Bool, lines: Int64, texts: pa.Array, rejects: Rejects, r
     )
 
 
-def _read_arrow(rows: pa.Table, layout: Layout, needs: Needs, rejects: Rejects) -> Table:
+def _read_arrow(rows: pa.Table, layout: Layout, needs: Needs, rejects: Rejects) -> LogTable:
     from tracekit.formats.tables.arrow_table import ArrowTable
 
     table = ArrowTable(rows, rejects.source, needs)
@@ -172,7 +172,7 @@ def _read_arrow(rows: pa.Table, layout: Layout, needs: Needs, rejects: Rejects) 
     )
 
 
-def _read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Table:
+def _read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> LogTable:
     from tracekit.mappings.csv_table import read_csv
 
     data = with_line_feeds(data)
@@ -187,7 +187,7 @@ def _read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Ta
     return read_csv(data, layout, needs, rejects)
 
 
-def _read_json(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Table:
+def _read_json(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> LogTable:
     """Reads one object per line or record, and skips those that give two values to a key that the
     mapping reads.
     """
@@ -236,7 +236,7 @@ def _skip_other_lines(lines: Int64, texts: pa.Array, may_be_torn: bool, rejects:
     _skip_lines(is_torn, lines, texts, rejects, TORN)
 
 
-def _read_text(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Table:
+def _read_text(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> LogTable:
     assert layout.pattern is not None, "text has a pattern"
     lines, texts = split_lines(data)
     ignored = ~_pass_filters(texts, layout)
@@ -252,7 +252,7 @@ def _read_text(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> T
     captures = _only(captures, numbers_of(captures.is_valid()))
     damaged = np.zeros(len(lines), np.bool_)
     if isinstance(rejects, Ledger):  # Otherwise a mapping is being drafted, and uses no column yet.
-        search = SecondRecords(layout, first_names([*needs.paths, PAIRS]), records, rejects.excerpt)
+        search = SecondRecords(layout, first_names([*needs.paths, PAIRS]), records, rejects.scope)
         damaged[matched] = search.in_records(lines[matched])
         damaged[ignored] = search.in_ignored(_only(texts, ignored))
     _skip_lines(ignored & ~damaged, lines, texts, rejects, IGNORED)
@@ -264,7 +264,7 @@ def _read_text(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> T
     texts = _only(records, is_whole)
     captures = _only(captures, is_whole)
     groups = dict(zip(layout.pattern.groups, captures.flatten(), strict=True))
-    table = Table(lines, texts, _columns_of_groups(groups, layout, needs, len(lines)), needs)
+    table = LogTable(lines, texts, _columns_of_groups(groups, layout, needs, len(lines)), needs)
     load_embedded(
         table, [path for path in needs.paths if "." in path and path not in table.columns]
     )

@@ -16,7 +16,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.formats.expressions import Expression
 from tracekit.mappings.mapping import Layout
 from tracekit.mappings.patterns import SecondMatch, compile_second_match, is_open
@@ -39,12 +39,12 @@ class SecondRecords:
     """
 
     def __init__(
-        self, layout: Layout, used: Collection[str], records: pa.Array, excerpt: Excerpt
+        self, layout: Layout, used: Collection[str], records: pa.Array, scope: ChunkScope
     ) -> None:
         self.layout = layout
         self.used = frozenset(used)
         self.records = records
-        self.excerpt = excerpt
+        self.scope = scope
 
     def in_records(self, lines: Int64) -> Bool:
         """Returns which records hide another, given their line numbers. O(bytes)."""
@@ -57,8 +57,8 @@ class SecondRecords:
         texts = self.records.filter(pa.array(suspects))
         matches_again = search.found_in(texts)
         # A loose pattern may also fit the remarks with which most lines end.
-        repeating = self.excerpt.tally("second matches", lines[suspects][matches_again])
-        records = self.excerpt.tally("records", lines)
+        repeating = self.scope.tally("second matches", lines[suspects][matches_again])
+        records = self.scope.tally("records", lines)
         if repeating > 1 and 2 * repeating > records:
             matches_again &= self._has_start(texts, r"\s")
         suspects[suspects] = matches_again | self._has_start(texts, GLUE)

@@ -18,7 +18,7 @@ import pyarrow as pa
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.formats.values import Values
 from tracekit.mappings.events import Events
 from tracekit.mappings.guessing import Guesses
@@ -47,9 +47,9 @@ def separate_tests(
     events: Events, lines: Int64, headers: Sequence[Header], guesses: Guesses
 ) -> Events:
     """Returns the events with the instances of their tests. `lines` has the line of each."""
-    excerpt = guesses.excerpt
-    tests = _find_tests(lines, headers, excerpt)
-    is_several = _has_several(tests.test, excerpt, "test")
+    scope = guesses.scope
+    tests = _find_tests(lines, headers, scope)
+    is_several = _has_several(tests.test, scope, "test")
     if guesses.mapping.subtests:
         events = _name_after(events, tests.step, with_keys=True)
         rows = np.flatnonzero(~tests.is_mixed)
@@ -58,9 +58,9 @@ def separate_tests(
             for target, values in events.columns.items()
         }
         return replace(events, rows=events.rows[rows], columns=columns)
-    if evidence := _find_weak_sign(tests, excerpt, has_calls=is_several and "f" in events.columns):
+    if evidence := _find_weak_sign(tests, scope, has_calls=is_several and "f" in events.columns):
         guesses.made.append(
-            _guess_shared(evidence, guesses, can_try=excerpt.is_whole and not tests.is_mixed.all())
+            _guess_shared(evidence, guesses, can_try=scope.is_whole and not tests.is_mixed.all())
         )
     if is_several:
         chosen = "each test has its own servers and locks"
@@ -71,19 +71,19 @@ def separate_tests(
     # A later piece may have another test.
     return (
         _name_after(events, tests.test, with_keys=False)
-        if is_several or not excerpt.is_whole
+        if is_several or not scope.is_whole
         else events
     )
 
 
-def _find_tests(lines: Int64, headers: Sequence[Header], excerpt: Excerpt) -> Tests:
-    progress = Progress(**excerpt.memory.get("tests", {}))
-    own = [header for header in headers if header.line in excerpt.own]
+def _find_tests(lines: Int64, headers: Sequence[Header], scope: ChunkScope) -> Tests:
+    progress = Progress(**scope.memory.get("tests", {}))
+    own = [header for header in headers if header.line in scope.own]
     states = [(progress.test, progress.step, progress.is_mixed)]
     for header in own:
         progress.advance(header)
         states.append((progress.test, progress.step, progress.is_mixed))
-    excerpt.memory["tests"] = asdict(progress)
+    scope.memory["tests"] = asdict(progress)
     state = np.searchsorted([header.line for header in own], lines, side="right")
     tests = [test or BEFORE_TESTS for test, _, _ in states]
     steps = [
@@ -101,20 +101,18 @@ def _spread(names: list[str], state: Int64) -> Values:
     return distinct.take(codes)
 
 
-def _has_several(names: Values, excerpt: Excerpt, sort: str) -> bool:
+def _has_several(names: Values, scope: ChunkScope, sort: str) -> bool:
     """Whether the log has had events of two tests or steps so far."""
     key = f"{sort} names"
-    seen = sorted({*excerpt.memory.get(key, ()), *names.labels})
-    excerpt.memory[key] = seen[:2]
+    seen = sorted({*scope.memory.get(key, ()), *names.labels})
+    scope.memory[key] = seen[:2]
     return len(seen) > 1
 
 
-def _find_weak_sign(tests: Tests, excerpt: Excerpt, *, has_calls: bool) -> str:
+def _find_weak_sign(tests: Tests, scope: ChunkScope, *, has_calls: bool) -> str:
     if tests.is_mixed.any():
         return "some tests ran in parallel"
-    if _has_several(tests.step, excerpt, "step") and set(tests.step.labels) != set(
-        tests.test.labels
-    ):
+    if _has_several(tests.step, scope, "step") and set(tests.step.labels) != set(tests.test.labels):
         return "the log has subtests or parallel tests"
     return "the calls are from several tests" if has_calls else ""
 

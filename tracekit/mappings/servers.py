@@ -20,7 +20,7 @@ from tracekit.formats import authors
 from tracekit.formats.accounting import Ledger
 from tracekit.formats.rollovers import DAY
 from tracekit.formats.stamps import find_stamps
-from tracekit.formats.tables.table import Table
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.values import Values
 from tracekit.mappings.guessing import Guesses
 from tracekit.mappings.mapping import Source
@@ -66,7 +66,7 @@ class Servers:
     stamp: for each row, its index in `stamps`.
     """
 
-    def __init__(self, table: Table, path: Path, ledger: Ledger, guesses: Guesses) -> None:
+    def __init__(self, table: LogTable, path: Path, ledger: Ledger, guesses: Guesses) -> None:
         assert guesses.mapping.servers is not None, "only such mappings get here"
         self.path = path
         self.ledger = ledger
@@ -106,7 +106,7 @@ class Servers:
         self.stamp = np.searchsorted(own_lines, self.table.lines - 1)
         self.piece = np.zeros(len(self.table), np.int64)
 
-    def assign(self, apply: Callable[[Table, Sequence[Source]], dict[str, Values]]) -> Table:
+    def assign(self, apply: Callable[[LogTable, Sequence[Source]], dict[str, Values]]) -> LogTable:
         """Returns the rows that have a meaning, with the columns that [servers] adds."""
         meaning = self.table.column(MEANING)
         if not (meaning.present & ~meaning.among((RUNS, BOOT))).any():
@@ -434,7 +434,7 @@ class Servers:
         )
 
 
-def _is_prose(table: Table) -> Bool:
+def _is_prose(table: LogTable) -> Bool:
     """The rows that are sentences of the report in which the log was pasted.
 
     One that quotes a term still counts.

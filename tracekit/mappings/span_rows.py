@@ -15,7 +15,7 @@ import pyarrow.compute as pc
 from tracekit.base.statements import facts_of
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
-from tracekit.formats.tables.table import Table
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.text import first_line, open_stream, read_block
 from tracekit.formats.tracing import jaeger_json, otlp_json, otlp_protobuf, zipkin
 from tracekit.formats.tracing.sampling import why_incomplete
@@ -36,7 +36,7 @@ MILLISECOND = 10**6
 
 
 def with_span_rows(
-    paths: Sequence[Path], mapping: MappingFile, apply: Callable[[Table, Ledger], Trace]
+    paths: Sequence[Path], mapping: MappingFile, apply: Callable[[LogTable, Ledger], Trace]
 ) -> Trace:
     """Applies a mapping to a row for each span that it selects.
 
@@ -62,7 +62,7 @@ def with_span_rows(
     ledger = Ledger(path.name, mapping.name, b"")
     names = columns["span.name"].fill_null("")
     table = select_rows(
-        Table(ledger.in_records(lines, names), names, values), mapping.layout, path, ledger
+        LogTable(ledger.in_records(lines, names), names, values), mapping.layout, path, ledger
     )
     ledger.unit = "span"
     if not len(table):

@@ -28,7 +28,7 @@ from tracekit.formats.numbers import (
     notation_of,
 )
 from tracekit.formats.rollovers import DAY, HOUR, YEAR
-from tracekit.formats.tables.table import Table
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.times import as_typed, has_words, zone_offset
 from tracekit.formats.values import Values
 from tracekit.mappings.guessing import Guesses
@@ -92,7 +92,7 @@ def guess_unit(source: Source, written: Values, guesses: Guesses) -> None:
         guesses.add(f"`{column}` is in ns", "the default unit", _with_unit(source, "ns"), *others)
 
 
-def written_times(times: Values, table: Table, guesses: Guesses | None = None) -> Values:
+def written_times(times: Values, table: LogTable, guesses: Guesses | None = None) -> Values:
     """Returns a column of times in plain notation.
 
     Only a guess can tell whether ``1,500`` is 1500 or 1.5.
@@ -217,17 +217,17 @@ class Timeline:
         periods = {rollovers.period_of(source.unit) for source in sources}
         period = periods.pop() if len(periods) == 1 else 0
         written = self.times[0]
-        excerpt = self.guesses.excerpt
+        scope = self.guesses.scope
         if period:
             self._unwrap(period)
-        if not excerpt.is_whole:
+        if not scope.is_whole:
             self._continue(written, period)
         if None in self.zones and self.mapping.zone is None:
             self._guess_zone(period)
         self._follow_lines(period)
-        if excerpt.is_piece:
-            excerpt.shifts = self.lines, self.times[0] - written
-            excerpt.keep += self.lines[self.lines < excerpt.own.stop][-1:].tolist()
+        if scope.is_chunked:
+            scope.shifts = self.lines, self.times[0] - written
+            scope.keep += self.lines[self.lines < scope.own.stop][-1:].tolist()
         if self.has_moved:
             for (table, name), times, present in zip(
                 self.places, self.times, self.present, strict=True
@@ -237,29 +237,29 @@ class Timeline:
                 table[name] = as_values(spread, present)
 
     def _continue(self, written: Int64, period: int) -> None:
-        """Moves the earlier lines of an excerpt to the times that they had, and the new lines with
+        """Moves the earlier lines of a chunk to the times that they had, and the new lines with
         the last of them.
         """
-        excerpt = self.guesses.excerpt
-        earlier = int(np.searchsorted(self.lines, excerpt.own.start))
+        scope = self.guesses.scope
+        earlier = int(np.searchsorted(self.lines, scope.own.start))
         if earlier:
-            shifts = np.array(excerpt.memory["shifts"], np.int64)[self.lines[:earlier] - 1]
+            shifts = np.array(scope.memory["shifts"], np.int64)[self.lines[:earlier] - 1]
             shifts -= (self.times[0] - written)[:earlier]
             self._move(np.append(shifts, np.full(len(written) - earlier, shifts[-1])))
         if period and (np.diff(self.times[0][max(earlier - 1, 0) :]) < -period // 24).any():
-            excerpt.doubts.append("times without a full date go backward")
+            scope.doubts.append("times without a full date go backward")
 
     def _steps_back(self, first: Int64, last: Int64) -> Int64:
-        excerpt = self.guesses.excerpt
+        scope = self.guesses.scope
         local = None in self.zones
-        if excerpt.is_whole:
+        if scope.is_whole:
             return rollovers.steps_back(first, last, self.process, local=local)
         # Only the number of steps in the whole log can show that its lines are in no order.
         steps = rollovers.possible_steps_back(first, last, self.process, local=local)
         if steps is None:
-            excerpt.memory["steps"] = rollovers.MAX_STEPS + 1
-        elif excerpt.tally("steps", self.lines[steps]) <= rollovers.MAX_STEPS:
-            return steps[self.lines[steps] >= excerpt.own.start]
+            scope.memory["steps"] = rollovers.MAX_STEPS + 1
+        elif scope.tally("steps", self.lines[steps]) <= rollovers.MAX_STEPS:
+            return steps[self.lines[steps] >= scope.own.start]
         return np.zeros(0, np.int64)
 
     def _move(self, shifts: Int64 | int) -> None:
@@ -379,17 +379,17 @@ class Timeline:
 
     def _restarts(self, first: Int64, last: Int64, period: int) -> list[rollovers.Restart]:
         """Returns where the clock may have started again together with the clients."""
-        excerpt = self.guesses.excerpt
+        scope = self.guesses.scope
         if 0 < period <= DAY:  # An uptime may be written as 00:01:30.
             midnight = int(first.min()) // DAY * DAY
             if first.min() - midnight >= HOUR:
                 return []
             first = first - midnight
             last = last - midnight
-        restarts = rollovers.restarts(first, last, self.process, has_end=excerpt.is_last)
-        if excerpt.is_whole:
+        restarts = rollovers.restarts(first, last, self.process, has_end=scope.is_last)
+        if scope.is_whole:
             return restarts
-        new = [restart for restart in restarts if self.lines[restart.row] >= excerpt.own.start]
+        new = [restart for restart in restarts if self.lines[restart.row] >= scope.own.start]
         # No other reading of a piece can be tried, so an unlikely one would take away every
         # violation.
         return [restart for restart in new if restart.is_likely or self.mapping.in_order]

@@ -16,7 +16,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.accounting import Ledger, Messages, sample
-from tracekit.formats.tables.table import Table
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.text import BROKEN_JSON, Clues, first_line, joined_lines
 from tracekit.formats.values import Values
 from tracekit.mappings.events import Events
@@ -29,7 +29,7 @@ from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import KINDS
 from tracekit.trace.trace import IGNORED, Trace
 
-ApplySources = Callable[[Table, Sequence[Source]], Mapping[str, Values]]
+ApplySources = Callable[[LogTable, Sequence[Source]], Mapping[str, Values]]
 
 CONTENT = ("f", "key", "value", "argument", "answer", "duration", "message", "lamport", "vclock")
 """Apart from the fields of domains, the targets that make a row more than a line with a time and a
@@ -37,7 +37,7 @@ writer."""
 NO_CALL = "the row has no operation name (f)"
 
 
-def close_account(trace: Trace, table: Table, mapping: MappingFile, ledger: Ledger) -> Trace:
+def close_account(trace: Trace, table: LogTable, mapping: MappingFile, ledger: Ledger) -> Trace:
     """Adds the account of a mapped log to its trace.
 
     Unmatched values are noted if the user wrote the mapping.
@@ -51,7 +51,7 @@ def close_account(trace: Trace, table: Table, mapping: MappingFile, ledger: Ledg
     return Comparisons(table.comparisons).add_notes(trace, ledger.reader) if is_users else trace
 
 
-def require_events(path: Path, mapping: MappingFile, table: Table, data: bytes) -> None:
+def require_events(path: Path, mapping: MappingFile, table: LogTable, data: bytes) -> None:
     """Raises TracekitError TK201 if a draft finds no event in a log.
 
     One with nothing but chatter may be skipped.
@@ -88,8 +88,8 @@ def require_events(path: Path, mapping: MappingFile, table: Table, data: bytes) 
 
 def only_calls(
     columns: dict[str, Values],
-    table: Table,
-    to_events: Callable[[dict[str, Values], Table], Events],
+    table: LogTable,
+    to_events: Callable[[dict[str, Values], LogTable], Events],
 ) -> Events:
     """Makes events of the rows that name an operation, and leaves out the others."""
     is_call = columns["f"].present
@@ -104,7 +104,7 @@ def only_calls(
 
 
 def keep_understood(
-    events: Events, table: Table, mapping: MappingFile, ledger: Ledger, apply: ApplySources
+    events: Events, table: LogTable, mapping: MappingFile, ledger: Ledger, apply: ApplySources
 ) -> Events:
     """Returns the events that belong in the trace, and enters every row in the ledger. O(rows)."""
     columns = events.columns
@@ -168,7 +168,7 @@ def with_content(columns: Mapping[str, Values]) -> Bool:
 def _enter_unused(
     rows: Int64,
     reasons: Int64,
-    table: Table,
+    table: LogTable,
     mapping: MappingFile,
     ledger: Ledger,
     apply: ApplySources,
@@ -224,7 +224,7 @@ def _reads_own_value(source: Source) -> bool:
 
 
 def _enter_vague(
-    vague: Bool, events: Events, table: Table, mapping: MappingFile, ledger: Ledger
+    vague: Bool, events: Events, table: LogTable, mapping: MappingFile, ledger: Ledger
 ) -> None:
     """Enters the rows that gave an event although their message was not understood.
 
@@ -256,7 +256,11 @@ def _enter_vague(
 
 
 def _judge(
-    chosen: Bool, table: Table, mapping: MappingFile, ledger: Ledger, lacking: Sequence[str] | None
+    chosen: Bool,
+    table: LogTable,
+    mapping: MappingFile,
+    ledger: Ledger,
+    lacking: Sequence[str] | None,
 ) -> None:
     """Has rows judged by their messages if templates exist for those, and otherwise as a whole."""
     unfitted = table.columns.get(UNFITTED, Values.absent(len(table)))

@@ -66,7 +66,7 @@ class Pattern:
         return matches
 
 
-class Table:
+class EventTable:
     """The events whose names match some patterns.
 
     A column is converted to Python values when it is first read.
@@ -201,7 +201,7 @@ class Event:
     __slots__ = ("_end", "_number", "_process", "_receive", "_start", "_table")
 
     def __init__(
-        self, table: Table, number: int, process: int, start: int, end: int, receive: int
+        self, table: EventTable, number: int, process: int, start: int, end: int, receive: int
     ) -> None:
         self._table = table
         self._number = number
@@ -263,7 +263,7 @@ def select(execution: Execution, patterns: Sequence[Pattern]) -> dict[Event, lis
     """Maps each event that matches a pattern to the numbers of its patterns, in an order that
     respects causality.
     """
-    table = Table(execution, patterns)
+    table = EventTable(execution, patterns)
     fitting: dict[int, list[int]] = {}
     for which, pattern in enumerate(patterns):
         for number in table.matching(pattern):

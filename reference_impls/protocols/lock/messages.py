@@ -65,17 +65,17 @@ class Version(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Table:
+class LockTable:
     """All locks, the last token issued, and the operation that produced this table."""
 
     holds: Mapping[str, Hold]
     token: int = 0
     last: Operation | None = None
 
-    def after(self, operation: Operation) -> Table:
+    def after(self, operation: Operation) -> LockTable:
         """The table that results from an operation."""
         holds = {**self.holds, operation.lock: operation.hold}
-        return Table(holds, max(self.token, operation.hold.token), operation)
+        return LockTable(holds, max(self.token, operation.hold.token), operation)
 
 
 class Named:
@@ -175,7 +175,7 @@ class Promise(Named):
     EVENT = "lock.promise"
     epoch: int
     version: Version
-    table: Table
+    table: LockTable
 
     def fields(self) -> Mapping[str, Any]:
         return {"lock.message_epoch": self.epoch, "lock.message_version": self.version.number}
@@ -187,7 +187,7 @@ class Store(Named):
 
     EVENT = "lock.store"
     version: Version
-    table: Table
+    table: LockTable
 
     def fields(self) -> Mapping[str, Any]:
         return {

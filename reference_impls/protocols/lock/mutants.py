@@ -9,10 +9,10 @@ from reference_impls.protocols.lock.messages import (
     MILLISECOND,
     Extend,
     Hold,
+    LockTable,
     Operation,
     Promise,
     Release,
-    Table,
     Write,
 )
 from reference_impls.protocols.lock.node import LockNode
@@ -57,8 +57,8 @@ class ExtendsWhatIsOver(LockNode):
 class LosesLocks(LockNode):
     """Takes over with every lock free."""
 
-    def _recovered(self, promises: list[Promise]) -> Table:
-        return Table({}, super()._recovered(promises).token)
+    def _recovered(self, promises: list[Promise]) -> LockTable:
+        return LockTable({}, super()._recovered(promises).token)
 
 
 class DoesNotWait(LockNode):
@@ -71,10 +71,10 @@ class DoesNotWait(LockNode):
 class ForgetsTokens(LockNode):
     """Takes over with the locks, but restarts the token counter from the locks that are held."""
 
-    def _recovered(self, promises: list[Promise]) -> Table:
+    def _recovered(self, promises: list[Promise]) -> LockTable:
         table = super()._recovered(promises)
         held = [hold.token for hold in table.holds.values() if hold.held]
-        return Table(table.holds, max(held, default=0), table.last)
+        return LockTable(table.holds, max(held, default=0), table.last)
 
 
 class TrustsItsClock(LockClient):

@@ -17,6 +17,7 @@ from reference_impls.protocols.lock.messages import (
     Answer,
     Extend,
     Hold,
+    LockTable,
     Operation,
     Prepare,
     Promise,
@@ -24,7 +25,6 @@ from reference_impls.protocols.lock.messages import (
     Status,
     Store,
     Stored,
-    Table,
     Version,
 )
 from reference_impls.runtime.effects import (
@@ -91,7 +91,7 @@ class LockNode:
         self.now = 0
         self.epoch = 0
         self.version = Version(0, 0)
-        self.table = Table({})
+        self.table = LockTable({})
         self.role = "follower"
         self.promises: dict[str, Promise] = {}
         self.stored: set[str] = set()
@@ -240,7 +240,7 @@ class LockNode:
                 self._begin_lease(lock, self._lease_at_takeover())
         self._store()
 
-    def _recovered(self, promises: list[Promise]) -> Table:
+    def _recovered(self, promises: list[Promise]) -> LockTable:
         return max(promises, key=lambda promise: promise.version).table
 
     def _lease_at_takeover(self) -> int:

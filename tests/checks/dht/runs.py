@@ -20,7 +20,7 @@ HOSTS = ("n1", "n2", "n3", "n4")
 REPLICAS = 2
 
 
-class Table:
+class HashTable:
     """Rows of a run, in the order in which things happen."""
 
     def __init__(self, seed: int, mistakes: bool) -> None:
@@ -151,7 +151,7 @@ class Table:
 
 
 def run(seed: int, mistakes: bool) -> list[Row]:
-    return Table(seed, mistakes).rows
+    return HashTable(seed, mistakes).rows
 
 
 def trace(rows: list[Row], indexed: bool = True, **run: Any) -> Trace:

@@ -13,7 +13,7 @@ from tracekit.analysis.parts.rows import stack
 from tracekit.analysis.parts.sample import sample_of
 from tracekit.analysis.parts.stats import ChunkSummary, sample_of_log
 from tracekit.base.statements import facts_of
-from tracekit.formats.excerpt import not_in_pieces
+from tracekit.formats.chunk_scope import not_in_chunks
 from tracekit.inputs.config import Config
 from tracekit.inputs.logs import Origins
 from tracekit.inputs.readers import has_lines, mapping_in
@@ -246,7 +246,7 @@ def _only_run(logs: Origins) -> Origins:
     first, *others = group_described(logs, lambda alike: [alike], join=True)
     if others:
         names = ", ".join(name for (name,) in logs.values())
-        raise not_in_pieces(names, "several runs (new-run)", "name the logs of one run")
+        raise not_in_chunks(names, "several runs (new-run)", "name the logs of one run")
     return first
 
 

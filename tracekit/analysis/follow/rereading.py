@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.errors import TracekitError
-from tracekit.formats.excerpt import not_in_pieces
+from tracekit.formats.chunk_scope import not_in_chunks
 from tracekit.formats.tables.json_rows import parse_object
 from tracekit.formats.text import as_utf8
 from tracekit.inputs.chunked.kept_lines import KeptLines
@@ -95,11 +95,11 @@ class Rereader:
 
     def _only(self, traces: Sequence[Trace]) -> Trace:
         if len(traces) != 1:
-            raise not_in_pieces(
+            raise not_in_chunks(
                 str(self._lines.path), "several runs in one file", "name the log of one run"
             )
         if "span.trace" in traces[0]:
-            raise not_in_pieces(
+            raise not_in_chunks(
                 str(self._lines.path), "spans, which may be in any order and in any file"
             )
         return traces[0]

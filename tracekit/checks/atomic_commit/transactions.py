@@ -18,7 +18,7 @@ from tracekit.checks.rules.facts import NOT_KNOWN, Facts
 from tracekit.checks.rules.fields import is_recorded, missing_fields
 from tracekit.checks.rules.incomplete import describe_missing
 from tracekit.checks.rules.past import Past
-from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.checks.rules.witness import in_causal_order
 from tracekit.trace.schema import Kind
@@ -321,7 +321,7 @@ class Transactions(Timeline):
     ) -> Mapping[str, Any] | None:
         """What each process voted and decided on the transaction."""
         txn = int(self.txn[positions[-1]])
-        table = Table(self, positions)
+        table = PictureTable(self, positions)
         if txn < 0:
             return None
         for column, act, values in (("vote", VOTE, VOTES), ("decision", DECISION, DECISIONS)):

@@ -13,7 +13,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, factorize
 from tracekit.base.immutable import immutable
-from tracekit.checks.isolation.tables import Ints, Table
+from tracekit.checks.isolation.tables import Ints, Relation
 from tracekit.checks.isolation.transactions import MicroOps, Transactions
 from tracekit.checks.rules.facts import Facts
 
@@ -22,7 +22,7 @@ NONE = -1
 
 
 @immutable
-class Reads(Table):
+class Reads(Relation):
     """Reads of other transactions' writes.
 
     writer: the transaction that wrote the value, the initial transaction, or `NONE`. source: its
@@ -48,7 +48,7 @@ class Kind(IntEnum):
 
 
 @immutable
-class Edges(Table):
+class Edges(Relation):
     """Dependencies: `tail` precedes `head` because of their steps `at` and `to`.
 
     via: a third step that proves it: a read for a write-write edge, and the write that was read for

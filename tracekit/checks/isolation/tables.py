@@ -23,7 +23,7 @@ MIN_COUNTED = 100_000
 
 
 @immutable
-class Table(Facts):
+class Relation(Facts):
     """Facts that are not copied if an operation leaves them as they are.
 
     So never write to a column.

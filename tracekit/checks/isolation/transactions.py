@@ -18,7 +18,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.consistency.history import history_of
 from tracekit.checks.isolation.dictionary import NIL, Dictionary, encode
-from tracekit.checks.isolation.tables import Ints, Table, paired
+from tracekit.checks.isolation.tables import Ints, Relation, paired
 from tracekit.checks.rules.facts import expand_ranges
 from tracekit.execution import Execution
 from tracekit.history.empty_columns import is_empty
@@ -41,7 +41,7 @@ class F(IntEnum):
 
 
 @immutable
-class MicroOps(Table):
+class MicroOps(Relation):
     """Micro-operations. `at` is the index of the recorded step and rises within a transaction. Keys
     and values are codes.
     """

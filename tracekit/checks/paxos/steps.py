@@ -18,7 +18,7 @@ from tracekit.base.words import count, listed
 from tracekit.checks.rules.facts import NOT_KNOWN, Facts
 from tracekit.checks.rules.fields import missing_fields
 from tracekit.checks.rules.past import Past
-from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
@@ -135,7 +135,7 @@ class Paxos(Timeline):
         self, positions: Sequence[int], facts: Mapping[str, Any]
     ) -> Mapping[str, Any] | None:
         """Ballot by ballot, what was proposed, and what each acceptor promised and accepted."""
-        table = Table(self, positions)
+        table = PictureTable(self, positions)
         instance = int(self.instance[positions[-1]])
         sorts = (
             (self.proposals, "proposes", "proposal"),

@@ -17,7 +17,7 @@ from tracekit.base.words import count
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.facts import NOT_KNOWN, Facts, expand_ranges
 from tracekit.checks.rules.fields import missing_fields
-from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.trace.columns import Column, ListColumn
@@ -344,7 +344,7 @@ class Pbft(Timeline):
         self, positions: Sequence[int], facts: Mapping[str, Any]
     ) -> Mapping[str, Any] | None:
         """What each replica signed and executed for a sequence number, phase by phase."""
-        table = Table(self, positions)
+        table = PictureTable(self, positions)
         number = int(facts.get("sequence", self.sequence[positions[-1]]))
         about = {
             "pre-prepare": self.proposals,

@@ -10,7 +10,7 @@ import numpy as np
 from tracekit.checks.raft.logs import MAX_INDEX, SHORT, Logs
 from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.raft.votes import Votes
-from tracekit.checks.rules.table import Table
+from tracekit.checks.rules.picture_table import PictureTable
 
 # How many entries are shown before and after the one in question.
 BEFORE = 4
@@ -29,7 +29,7 @@ def votes_in(
     """
     if not facts.keys() & ELECTION_FACTS:
         return None
-    table = Table(raft, positions)
+    table = PictureTable(raft, positions)
     term = facts["term"]
     votes = votes[votes.term == term].by("voter")
     leaders = raft.leaders[raft.leaders.term == term]

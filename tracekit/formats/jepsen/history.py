@@ -18,7 +18,7 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.formats.format import Format
 from tracekit.formats.jepsen.beginning import Start, find_ellipses, with_ellipses
 from tracekit.formats.jepsen.kafka import as_partitions
@@ -112,10 +112,10 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if no map is an operation, or operations without a process overlap.
     """
-    return [read_excerpt(path, Excerpt())]
+    return [read_chunk(path, ChunkScope())]
 
 
-def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
+def read_chunk(path: Path, scope: ChunkScope, apart: bool = False) -> Trace:
     """Reads a file that holds some operations of a history.
 
     Raises TracekitError like `read`. apart: see `_clients`.
@@ -123,8 +123,8 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     maps, pasted = _scan(path)
     are_cited = pasted is not None and pasted.are_cited
     if are_cited:
-        excerpt.require_whole("operations that a checker cites")
-    rejects = Ledger(path.name, NAME, maps.whole_text, excerpt=excerpt)
+        scope.require_whole("operations that a checker cites")
+    rejects = Ledger(path.name, NAME, maps.whole_text, scope=scope)
     rows = _Rows(maps, rejects)
     _skip_malformed(maps, rows, rejects)
 
@@ -134,7 +134,7 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     is_call = is_invoke | (rows.usable & kind.present & (kind.values == kind.code("ok")))
     is_anonymous = bool(is_call.any() and not (process.present & is_call).any())
     if is_anonymous:
-        excerpt.require_whole("a history without :process", "give every operation a :process")
+        scope.require_whole("a history without :process", "give every operation a :process")
     rows.skip(~process.present & (not is_anonymous), "the operation has no process")
     is_known_kind = np.array([text in KINDS for text in texts_of(kind)] + [False])
     rows.skip(~is_known_kind[kind.values], "the operation's type is not invoke, ok, fail or info")
@@ -169,7 +169,7 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     trace = spell_out_nil(assemble(columns, at=str(path), path=str(path), inferred=inferred))
     ellipses = find_ellipses(rejects, lines)
     trace = real_time(rejects.close(trace, CLUES, rows=lines))
-    if pasted and not are_cited and not excerpt.is_piece:
+    if pasted and not are_cited and not scope.is_chunked:
         trace = with_logger_times(trace, all_lines(read_bytes(path)).view(pa.large_string()))
 
     text = maps.whole_text
@@ -179,7 +179,7 @@ def read_excerpt(path: Path, excerpt: Excerpt, apart: bool = False) -> Trace:
     trace = with_ellipses(as_partitions(trace, ellipses), ellipses)
     if pasted and are_cited:
         return with_test(as_selection(trace, pasted), path, pasted.test, Start.CITED)
-    start = Start.UNKNOWN if excerpt.is_start else Start.EARLIER
+    start = Start.UNKNOWN if scope.is_start else Start.EARLIER
     return with_test(trace, path, pasted.test if pasted else None, start)
 
 
@@ -315,7 +315,7 @@ def _guess_clients(path: Path, with_invocations: bool) -> Guess:
         "each operation has its own client",
         "the history has no :process",
         declare,
-        lambda: read_excerpt(path, Excerpt(), apart=True),
+        lambda: read_chunk(path, ChunkScope(), apart=True),
         reverses=(VIOLATION,),
     )
     return Guess(

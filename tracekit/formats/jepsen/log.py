@@ -14,7 +14,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, difference, isin, union
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.accounting import Ledger
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.formats.format import Format
 from tracekit.formats.jepsen.beginning import Start, find_ellipses, with_ellipses
 from tracekit.formats.jepsen.kafka import as_partitions
@@ -98,10 +98,10 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if no line is a history line.
     """
-    return read_excerpt(path, Excerpt())
+    return read_chunk(path, ChunkScope())
 
 
-def read_excerpt(path: Path, excerpt: Excerpt) -> list[Trace]:
+def read_chunk(path: Path, scope: ChunkScope) -> list[Trace]:
     """Reads a file that holds some lines of a log. Raises TracekitError like `read`."""
     data = with_line_feeds(with_plain_spaces(read_bytes(path)))
     spans = find_all(LINE, data, 0, len(data))
@@ -125,11 +125,11 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> list[Trace]:
     traces = []
     for number, (begin, end) in enumerate(pairwise(cuts), 1):
         own = spans[slice(*np.searchsorted(spans[:, 0, 0], [begin, end]))]
-        trace = _history(path, data, begin, end, own, feeds, excerpt)
+        trace = _history(path, data, begin, end, own, feeds, scope)
         before_first = data[begin : own[0, 0, 0]]
         is_cut = b"jepsen worker" in data[slice(*own[0, 0])] and not STARTED.search(before_first)
         start = Start.NOT_LOGGED if is_cut else Start.UNKNOWN
-        trace = with_test(trace, path, before_first, start if excerpt.is_start else Start.EARLIER)
+        trace = with_test(trace, path, before_first, start if scope.is_start else Start.EARLIER)
         traces.append(trace if len(cuts) == 2 else replace(trace, path=f"{path}#{number}"))
     return traces
 
@@ -140,14 +140,14 @@ def is_operation(line: bytes) -> bool:
 
 
 def _history(
-    path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds: Int64, excerpt: Excerpt
+    path: Path, data: bytes, begin: int, end: int, spans: Int64, feeds: Int64, scope: ChunkScope
 ) -> Trace:
     """Reads the operations in one stretch of the text.
 
     feeds: the offsets of all line feeds.
     """
     first_line_number = int(np.searchsorted(feeds, begin)) + 1
-    rejects = Ledger(path.name, NAME, data[begin:end], first_line_number, excerpt)
+    rejects = Ledger(path.name, NAME, data[begin:end], first_line_number, scope)
 
     def skip(numbers: Int64, reason: str) -> None:
         rejects.add_many(
@@ -178,7 +178,7 @@ def _history(
     # What the clients do after the recovery is final.
     recovery = data.find(RECOVERY, begin, end)
     if recovery >= 0:
-        excerpt.keep.append(int(np.searchsorted(feeds, recovery)) + 1)
+        scope.keep.append(int(np.searchsorted(feeds, recovery)) + 1)
         is_client = ~_begins_with_colon(data, spans[kept, LINE.groupindex["process"]])
         is_final = is_client & (spans[kept, 0, 0] > recovery)
         columns["final?"] = coded(["true"], np.where(is_final, 0, -1))
@@ -188,7 +188,7 @@ def _history(
     )
     trace = spell_out_nil(trace)
     # Only whole files can be interleaved so that each keeps the order of its lines.
-    if not excerpt.is_piece:
+    if not scope.is_chunked:
         starts_test = SETUP.search(data, begin, spans[0, 0, 0]) is not None
         trace = with_logger_times(
             trace, slices(data, np.append(0, feeds + 1)), starts_test=starts_test

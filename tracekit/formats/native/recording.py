@@ -26,7 +26,7 @@ from tracekit.base.nesting import MAX_DEPTH, TOO_DEEP, too_deep
 from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.formats.format import Format
 from tracekit.formats.json_columns import BYTES_PER_STEP
 from tracekit.formats.native.json_clocks import Clocks, build_columns
@@ -72,7 +72,7 @@ MAX_FIELDS = 1000
 """The maximum number of distinct fields in a file. Further ones are skipped, unless tracekit knows
 them."""
 MIN_BULK = 1 << 16
-"""From this size on, an excerpt of a long log is parsed in bulk, since the kernels have to be
+"""From this size on, a chunk of a long log is parsed in bulk, since the kernels have to be
 loaded only once."""
 HEADER = re.compile(rb'\s*\{\s*"tracekit\.')
 
@@ -115,12 +115,12 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK201 if no line is an event, TK106 if nothing names the components of list
         clocks, TK107 or TK108 for bad metadata, TK207 if the vector clocks are too large.
     """
-    return [read_excerpt(path, Excerpt()).whole()]
+    return [read_chunk(path, ChunkScope()).whole()]
 
 
-def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
+def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     """Reads a file that holds some lines of a log. Raises TracekitError like `read`."""
-    log = _Log(path, excerpt)
+    log = _Log(path, scope)
     with collector_paused():
         log.parse()
     if not log.count and not log.metadata.sections:
@@ -130,20 +130,18 @@ def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
     return log.trace()
 
 
-def _open(path: Path, excerpt: Excerpt) -> tuple[Text, Ledger]:
+def _open(path: Path, scope: ChunkScope) -> tuple[Text, Ledger]:
     """Returns a text with one record on each line, and its ledger."""
-    text = Text(path, is_excerpt=excerpt.is_piece)
+    text = Text(path, is_partial=scope.is_chunked)
     records = None
     if DOCUMENT.match(head_of(path).removeprefix(BOM_UTF8)):
         from tracekit.formats.tables.json_documents import one_per_line, split_documents
 
         records = split_documents(*split_lines(read_bytes(path)), REQUIRED, str(path))
         if records:
-            excerpt.require_whole(
-                "JSON that is not one object per line", "write one object per line"
-            )
+            scope.require_whole("JSON that is not one object per line", "write one object per line")
             text = Text(path, one_per_line(records[1]))
-    ledger = Ledger(path.name, NAME, text, excerpt=excerpt)
+    ledger = Ledger(path.name, NAME, text, scope=scope)
     if records:
         ledger.in_records(*records)
     return text, ledger
@@ -152,10 +150,10 @@ def _open(path: Path, excerpt: Excerpt) -> tuple[Text, Ledger]:
 class _Log:
     """The state of reading one file."""
 
-    def __init__(self, path: Path, excerpt: Excerpt) -> None:
+    def __init__(self, path: Path, scope: ChunkScope) -> None:
         self.path = path
-        self.text, self.rejects = _open(path, excerpt)
-        self.memory = excerpt.memory
+        self.text, self.rejects = _open(path, scope)
+        self.memory = scope.memory
         self.metadata = Metadata(str(path), self.rejects)
         self.count = 0
         self.lines: list[Int64] = []  # For each batch, the lines of its events,

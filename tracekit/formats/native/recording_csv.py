@@ -21,7 +21,7 @@ from tracekit.base.spelling import letters_of
 from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
 from tracekit.formats.accounting import Ledger
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.formats.format import Format
 from tracekit.formats.json_columns import BYTES_PER_STEP, narrow
 from tracekit.formats.native.json_clocks import Clocks, build_columns
@@ -147,17 +147,17 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK201 if the file is not such a table, TK106 if nothing names the components of
         list clocks.
     """
-    return [read_excerpt(path, Excerpt()).whole()]
+    return [read_chunk(path, ChunkScope()).whole()]
 
 
-def read_excerpt(path: Path, excerpt: Excerpt) -> NativeLog:
+def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     """Reads a file that holds the header and some rows of a table.
 
     Raises TracekitError like `read`.
     """
     header, text = _open(path)
-    excerpt.keep.append(header.line)
-    rejects = Ledger(path.name, NAME, text, excerpt=excerpt)
+    scope.keep.append(header.line)
+    rejects = Ledger(path.name, NAME, text, scope=scope)
     problems = {name: list[tuple[int, str]]() for name in _column_names(header)}
     fields = {name: _collector(name, partial(_note, found)) for name, found in problems.items()}
     lines = _read_rows(text, header, fields, rejects)

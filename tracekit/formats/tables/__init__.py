@@ -2,5 +2,5 @@
 these splitters.
 
 `csv_rows` and `json_rows` decide what a row is. `cells` gives a column of strings its type. A
-mapping sees a `Table`.
+mapping sees a `LogTable`.
 """

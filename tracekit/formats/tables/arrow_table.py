@@ -19,7 +19,7 @@ from tracekit.base.exact_json import EXACT
 from tracekit.errors import TracekitError
 from tracekit.formats.tables.cells import build_columns
 from tracekit.formats.tables.json_table import columns_in
-from tracekit.formats.tables.table import Needs, Table, first_names
+from tracekit.formats.tables.table import LogTable, Needs, first_names
 from tracekit.formats.values import Values, spell_instants
 from tracekit.trace.arrow_types import plain
 from tracekit.trace.assemble import validate_columns
@@ -29,7 +29,7 @@ SAMPLE = 10_000
 """This many rows show whether a dictionary of a column's numbers would pay."""
 
 
-class ArrowTable(Table):
+class ArrowTable(LogTable):
     """Each row means what it would mean as a JSON object.
 
     at: the location to name in errors.

@@ -11,12 +11,12 @@ import pyarrow as pa
 
 from tracekit.formats.tables.cells import build_columns
 from tracekit.formats.tables.json_paths import Extracted, Route, extract
-from tracekit.formats.tables.table import Needs, Step, Table, steps_of
+from tracekit.formats.tables.table import LogTable, Needs, Step, steps_of
 from tracekit.formats.values import Values
 from tracekit.trace.columns import matching
 
 
-class JsonTable(Table):
+class JsonTable(LogTable):
     """Rows that are JSON objects. Only the requested paths are extracted."""
 
     typed = True
@@ -74,7 +74,7 @@ def _routes(path: str) -> Iterator[Route]:
         yield steps
 
 
-def load_embedded(table: Table, paths: Sequence[str]) -> None:
+def load_embedded(table: LogTable, paths: Sequence[str]) -> None:
     """Loads columns from JSON objects that are embedded in a string, as in Docker's logs."""
     for outer in dict.fromkeys(path.partition(".")[0] for path in paths):
         whole = table.column(outer)

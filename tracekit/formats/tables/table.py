@@ -47,7 +47,7 @@ class Needs(NamedTuple):
 NO_NEEDS = Needs()
 
 
-class Table:
+class LogTable:
     """The rows of a log, stored by column.
 
     A path leads into nested values: ``term``, ``msg.term``, ``ents[0].i``, ``ents[].t`` (all of

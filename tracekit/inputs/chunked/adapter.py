@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from tracekit.base.arrays import Int64
 from tracekit.base.statements import Assumed
-from tracekit.formats.excerpt import READ_WHOLE, Excerpt
+from tracekit.formats.chunk_scope import READ_WHOLE, ChunkScope
 from tracekit.formats.pieces import after_last_line
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess
@@ -42,7 +42,7 @@ class Reading(NamedTuple):
 class Adapter(ABC):
     """Splits the logs of one format into raw chunks, and hands these to its reader.
 
-    It keeps its state in the excerpt.
+    It keeps its state in the `ChunkScope`.
 
     processes: how many recent processes have their last events in the context.
     is_table: whether the log is CSV, where a cell may have line breaks.
@@ -63,7 +63,7 @@ class Adapter(ABC):
         return 0
 
     @abstractmethod
-    def read(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Reading:
+    def read(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Reading:
         """Reads a file that holds the raw chunk."""
 
     def is_record(self, line: bytes) -> bool:
@@ -78,11 +78,11 @@ class Adapter(ABC):
         """
         return re.search(rb'["{}]', line) is None
 
-    def number(self, chunk: Trace, reading: Reading, excerpt: Excerpt) -> Trace:
+    def number(self, chunk: Trace, reading: Reading, scope: ChunkScope) -> Trace:
         """Continues the ids that the reader makes up, other than `seq` and `index`."""
         return chunk
 
-    def remember(self, reading: Reading, excerpt: Excerpt, context: Int64) -> None:
+    def remember(self, reading: Reading, scope: ChunkScope, context: Int64) -> None:
         """Notes what it needs to know about the lines that the next raw chunk repeats."""
         return
 

@@ -9,8 +9,8 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from tracekit.formats.chunk_scope import not_in_chunks
 from tracekit.formats.compression import compression_of
-from tracekit.formats.excerpt import not_in_pieces
 from tracekit.formats.text import UTF_16_MARKS, head_of
 from tracekit.inputs.chunked.adapter import Adapter
 from tracekit.inputs.chunked.jepsen import Lines, Maps
@@ -88,19 +88,19 @@ def choose_format(
 
 def _require_plain_text(path: Path, formats: Sequence[str], start: bytes) -> None:
     if start.startswith(UTF_16_MARKS):
-        raise not_in_pieces(str(path), "text in UTF-16", "convert it to UTF-8")
+        raise not_in_chunks(str(path), "text in UTF-16", "convert it to UTF-8")
     if (
         compression_of(start)
         or re.match(TAR, start)
         or (re.match(ZIP, start) and path.suffix == ".zip")
     ):
-        raise not_in_pieces(
+        raise not_in_chunks(
             str(path), "an archive, or compressed data that is still growing", "unpack it"
         )
     if start.startswith(MAGIC) or list(formats) == [NATIVE]:
-        raise not_in_pieces(str(path), "a Parquet file that is not a tracekit trace")
+        raise not_in_chunks(str(path), "a Parquet file that is not a tracekit trace")
     if b"\n" not in start and b"\r" in start.rstrip():
-        raise not_in_pieces(
+        raise not_in_chunks(
             str(path), "lines that end in a carriage return alone", "convert them to line feeds"
         )
 
@@ -115,7 +115,7 @@ def _refuse_wrapper(path: Path, head: bytes, format: str | None) -> None:
             "otherwise remove the wrapper"
         )
         what = "lines in a wrapper such as Docker's or syslog's, or with colors or no-break spaces"
-        raise not_in_pieces(str(path), what, step)
+        raise not_in_chunks(str(path), what, step)
 
 
 def adapter_for(path: Path, choice: Mapping[str, str]) -> Adapter:
@@ -139,7 +139,7 @@ def adapter_for(path: Path, choice: Mapping[str, str]) -> Adapter:
         name = with_file_names(name, {str(path): choice["process"]})
     mapping = mapping_of(name) if name else parse_mapping(choice["draft"], UNSAVED)
     if mapping is None:
-        raise not_in_pieces(str(path), f"the format {name}, whose reader needs the whole file")
+        raise not_in_chunks(str(path), f"the format {name}, whose reader needs the whole file")
     if not mapping.lines:
         return Mapped(mapping, str(path))
     from tracekit.inputs.chunked.described import Described

@@ -13,7 +13,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, inverse_permutation, isin
 from tracekit.base.statements import facts_of
-from tracekit.formats.excerpt import Excerpt, not_in_pieces
+from tracekit.formats.chunk_scope import ChunkScope, not_in_chunks
 from tracekit.formats.text import MAX_TITLE_LINES, head_of, split_lines, strip_colours, valid_utf8
 from tracekit.inputs.chunked.adapter import Reading, event_lines
 from tracekit.inputs.chunked.mapped import Mapped
@@ -67,13 +67,13 @@ class Described(Mapped):
             (obstacle for obstacle, applies in obstacles.items() if applies), super()._obstacle()
         )
 
-    def _apply(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Trace:
-        (trace,) = read_described(file, self.mapping, self._plain_text(raw), excerpt)
-        _refuse_other_format(file, trace, excerpt)
+    def _apply(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Trace:
+        (trace,) = read_described(file, self.mapping, self._plain_text(raw), scope)
+        _refuse_other_format(file, trace, scope)
         examples = (raw.line_at(use.place) for use in trace.accounts[0].templates)
-        excerpt.keep += [
+        scope.keep += [
             *filter(None, examples),
-            *_framing_lines(raw, excerpt),
+            *_framing_lines(raw, scope),
             *_signs_of_order(trace),
         ]
         if self.has_intervals:  # The names of such calls are only their numbers in the raw chunk.
@@ -82,11 +82,11 @@ class Described(Mapped):
             )
         return trace
 
-    def read(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Reading:
+    def read(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Reading:
         """Gives every chunk an `index`, because only the last can say whether the order of the
         lines counts.
         """
-        reading = super().read(file, raw, excerpt)
+        reading = super().read(file, raw, scope)
         if self.mapping.one_recorder:
             return reading
         statements = tuple(
@@ -96,12 +96,12 @@ class Described(Mapped):
             trace=without_line_order(reading.trace), finish=partial(_with_index, statements)
         )
 
-    def remember(self, reading: Reading, excerpt: Excerpt, context: Int64) -> None:
+    def remember(self, reading: Reading, scope: ChunkScope, context: Int64) -> None:
         """Also notes what ``{#}`` was in the lines that are repeated."""
-        super().remember(reading, excerpt, context)
-        excerpt.memory["counters"] = {
+        super().remember(reading, scope, context)
+        scope.memory["counters"] = {
             name: numbers[isin(lines, context)].tolist()
-            for name, (lines, numbers) in excerpt.counters.items()
+            for name, (lines, numbers) in scope.counters.items()
         }
 
 
@@ -111,12 +111,12 @@ def _with_index(statements: tuple[str, ...], chunk: Trace) -> Trace:
     return replace(chunk, columns=columns, inferred=(*chunk.inferred, *statements))
 
 
-def _refuse_other_format(file: Path, trace: Trace, excerpt: Excerpt) -> None:
+def _refuse_other_format(file: Path, trace: Trace, scope: ChunkScope) -> None:
     """A file that no template matches is read in its own format, if it has one.
 
     It may be the clients' history.
     """
-    memory = excerpt.memory
+    memory = scope.memory
     memory["has_matched"] = memory.get("has_matched") or any(
         use.count for use in trace.accounts[0].templates
     )
@@ -124,17 +124,17 @@ def _refuse_other_format(file: Path, trace: Trace, excerpt: Excerpt) -> None:
         return
     if "format" not in memory and (known := recognise(file, head_of(file))):
         memory["format"] = known.name
-    if "format" in memory and (excerpt.own.start == 1 or excerpt.is_last):
+    if "format" in memory and (scope.own.start == 1 or scope.is_last):
         what = f"a log in the format {memory['format']} that no template has matched"
-        raise not_in_pieces(excerpt.at, what, f"add --from {memory['format']}")
+        raise not_in_chunks(scope.at, what, f"add --from {memory['format']}")
 
 
-def _framing_lines(raw: RawChunk, excerpt: Excerpt) -> list[int]:
+def _framing_lines(raw: RawChunk, scope: ChunkScope) -> list[int]:
     """Returns the first lines, which may be a table's header, and the last with a time, which later
     ones inherit.
     """
     numbers, texts = split_lines(strip_colours(valid_utf8(raw.text)))
-    texts = texts[: int(np.searchsorted(numbers, excerpt.own.stop))]
+    texts = texts[: int(np.searchsorted(numbers, scope.own.stop))]
     lines: list[int] = numbers[: MAX_TITLE_LINES + 1].tolist()
     expressions = [at_start(spelling).replace("?P<time>", "?:") for spelling in SPELLINGS]
     for start in (max(0, len(texts) - SAMPLE), 0):

@@ -14,7 +14,7 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.base.statements import Assumed, code_of, facts_of
-from tracekit.formats.excerpt import Excerpt, not_in_pieces
+from tracekit.formats.chunk_scope import ChunkScope, not_in_chunks
 from tracekit.formats.jepsen import history, log, scan
 from tracekit.formats.jepsen.store import log_beside
 from tracekit.formats.pieces import after_last_line
@@ -64,28 +64,28 @@ class Maps(Adapter):
         """Brackets and marks may open a form."""
         return re.search(rb'["{}()\[\]#]', line) is None
 
-    def read(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Reading:
+    def read(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Reading:
         """Waits until the values show whether they are pairs of jepsen.independent."""
         if isinstance(file, MemoryPath):
             file.tree = {**self._neighbours, **file.tree}
-        trace = self._history(file, excerpt)
+        trace = self._history(file, scope)
         if any(claim.startswith("partition.") for claim in trace.run.claims or ()):
-            excerpt.require_whole("a history of the kafka workload")
+            scope.require_whole("a history of the kafka workload")
         lines = event_lines(trace)
-        is_opening = excerpt.is_start and len(raw.text) < OPENING
+        is_opening = scope.is_start and len(raw.text) < OPENING
         if is_opening:
-            excerpt.keep += range(1, raw.lines + 1)
+            scope.keep += range(1, raw.lines + 1)
         elif len(lines):
-            excerpt.keep += range(1, min(self._end_of_preamble(lines, raw), MAX_PREAMBLE))
+            scope.keep += range(1, min(self._end_of_preamble(lines, raw), MAX_PREAMBLE))
         return Reading(
             trace,
             lines,
             is_provisional=is_opening and _may_be_pairs(trace),
-            finish=partial(_finish, excerpt),
+            finish=partial(_finish, scope),
         )
 
-    def _history(self, file: Path, excerpt: Excerpt) -> Trace:
-        return history.read_excerpt(file, excerpt)
+    def _history(self, file: Path, scope: ChunkScope) -> Trace:
+        return history.read_chunk(file, scope)
 
     def _end_of_preamble(self, lines: np.ndarray, raw: RawChunk) -> int:
         """The bracket that opens a list may be on the first operation's line, and that map may have
@@ -120,11 +120,11 @@ class Lines(Maps):
         """Every line stands alone."""
         return True
 
-    def _history(self, file: Path, excerpt: Excerpt) -> Trace:
-        first, *others = log.read_excerpt(file, excerpt)
+    def _history(self, file: Path, scope: ChunkScope) -> Trace:
+        first, *others = log.read_chunk(file, scope)
         if others:
-            raise not_in_pieces(
-                excerpt.at, "several tests in one file", "name the history.edn of one test"
+            raise not_in_chunks(
+                scope.at, "several tests in one file", "name the history.edn of one test"
             )
         return first
 
@@ -161,11 +161,11 @@ def _names_test(statement: str) -> bool:
     return code_of(statement) == Assumed.MODEL and not isinstance(statement, Guess)
 
 
-def _finish(excerpt: Excerpt, chunk: Trace) -> Trace:
+def _finish(scope: ChunkScope, chunk: Trace) -> Trace:
     """Notes what the start of the history shows, or applies that to a later chunk."""
-    memory = excerpt.memory
+    memory = scope.memory
     run = chunk.run
-    if excerpt.is_start:
+    if scope.is_start:
         statements = list(filter(_is_about_start, chunk.inferred))
         if statements:
             statements += [

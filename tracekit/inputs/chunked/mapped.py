@@ -12,7 +12,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.statements import Assumed
 from tracekit.formats.accounting import sample
-from tracekit.formats.excerpt import Excerpt, not_in_pieces
+from tracekit.formats.chunk_scope import ChunkScope, not_in_chunks
 from tracekit.formats.leftovers import MAX_MODELS, mask
 from tracekit.formats.pieces import after_last_line
 from tracekit.formats.tables.csv_rows import Header, between_rows
@@ -51,7 +51,7 @@ class Mapped(Adapter):
         self.has_intervals = bool(targets & {"start", "duration"})
         self.computes_ends = targets >= {"start", "duration"} and "end" not in targets
         if obstacle := self._obstacle():
-            raise not_in_pieces(at, f"{mapping.title} {obstacle}")
+            raise not_in_chunks(at, f"{mapping.title} {obstacle}")
 
     def _targets(self) -> set[str]:
         """Returns the columns that a line with a whole call gives."""
@@ -102,17 +102,17 @@ class Mapped(Adapter):
         """Lines of text stand alone."""
         return self.kind == "text" or super().is_inert(line)
 
-    def read(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Reading:
+    def read(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Reading:
         """Also keeps a line of each shape, with which the lines that are not understood will be
         compared.
         """
-        trace = self._apply(file, raw, excerpt)
+        trace = self._apply(file, raw, scope)
         lines = event_lines(trace)
-        excerpt.keep += _of_each_shape(raw, lines[lines < excerpt.own.stop], excerpt).tolist()
-        excerpt.keep = [line for line in excerpt.keep if self.is_record(raw.bytes_of(line))]
-        guesses = [_guess_column(name, self.mapping) for name in dict.fromkeys(excerpt.missing)]
-        ends = excerpt.memory.get("ends", {})
-        earlier = np.flatnonzero(lines < excerpt.own.start)
+        scope.keep += _of_each_shape(raw, lines[lines < scope.own.stop], scope).tolist()
+        scope.keep = [line for line in scope.keep if self.is_record(raw.bytes_of(line))]
+        guesses = [_guess_column(name, self.mapping) for name in dict.fromkeys(scope.missing)]
+        ends = scope.memory.get("ends", {})
+        earlier = np.flatnonzero(lines < scope.own.start)
         if ends and any(
             ends.get(name, time) != time for name, time in _last_times(trace, earlier).items()
         ):
@@ -131,56 +131,56 @@ class Mapped(Adapter):
             replace(trace, inferred=(*trace.inferred, *guesses)), lines, frozenset(made_up)
         )
 
-    def _apply(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Trace:
-        return read_with(file, self.mapping, self._plain_text(raw), excerpt)
+    def _apply(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Trace:
+        return read_with(file, self.mapping, self._plain_text(raw), scope)
 
     def _plain_text(self, raw: RawChunk) -> bytes | None:
         """Returns the text of a raw chunk, unless it has to be decoded."""
         return raw.text if not self.mapping.layout.encoding and raw.text.isascii() else None
 
-    def number(self, chunk: Trace, reading: Reading, excerpt: Excerpt) -> Trace:
+    def number(self, chunk: Trace, reading: Reading, scope: ChunkScope) -> Trace:
         """Continues the numbers of operations."""
         columns = dict(chunk.columns)
         op = chunk.get("op")
         names = chunk.get(OP_NAME)
         if names is not None:
             del columns[OP_NAME]
-            columns["op"] = _number_names(names, chunk, excerpt)
+            columns["op"] = _number_names(names, chunk, scope)
         elif (
             self.has_intervals
             and op is not None
             and op.present.any()
             and (all_ops := reading.trace.get("op"))
         ):
-            earlier = all_ops.values[all_ops.present & (reading.lines < excerpt.own.start)]
+            earlier = all_ops.values[all_ops.present & (reading.lines < scope.own.start)]
             numbers = op.values + (
-                excerpt.memory.get("next_op", 0) - int(earlier.max(initial=-1)) - 1
+                scope.memory.get("next_op", 0) - int(earlier.max(initial=-1)) - 1
             )
             columns["op"] = Column(numbers, op.valid)
-            excerpt.memory["next_op"] = int(numbers[op.present].max()) + 1
+            scope.memory["next_op"] = int(numbers[op.present].max()) + 1
         return replace(chunk, columns=columns)
 
-    def remember(self, reading: Reading, excerpt: Excerpt, context: Int64) -> None:
+    def remember(self, reading: Reading, scope: ChunkScope, context: Int64) -> None:
         """Notes how the times of the lines were moved, and when each recent process's last call
         ended.
         """
         shifts = np.zeros(len(context), np.int64)
-        if excerpt.shifts is not None:
-            lines, moves = excerpt.shifts
+        if scope.shifts is not None:
+            lines, moves = scope.shifts
             shifts = moves[np.minimum(np.searchsorted(lines, context), len(lines) - 1)]
-        excerpt.memory["shifts"] = shifts.tolist()
+        scope.memory["shifts"] = shifts.tolist()
         if self.has_intervals:
-            rows = np.flatnonzero(reading.lines < excerpt.own.stop)
+            rows = np.flatnonzero(reading.lines < scope.own.stop)
             lasts = rows[first_and_last(reading.trace.process[rows])[1]]
-            excerpt.memory["ends"] = _last_times(
+            scope.memory["ends"] = _last_times(
                 reading.trace, lasts[isin(reading.lines[lasts], context)]
             )
 
 
-def _of_each_shape(raw: RawChunk, lines: Int64, excerpt: Excerpt) -> Int64:
+def _of_each_shape(raw: RawChunk, lines: Int64, scope: ChunkScope) -> Int64:
     """Returns a line of each shape among the earlier lines and a sample of the new ones."""
     lines = unique(
-        np.append(lines[lines < excerpt.own.start], sample(lines[lines >= excerpt.own.start]))
+        np.append(lines[lines < scope.own.start], sample(lines[lines >= scope.own.start]))
     )
     written = slices(raw.text, raw.starts).view(pa.large_binary()).take(lines - 1).to_pylist()
     shapes = mask(pa.array([text[:MAX_SHAPE].decode("latin-1") for text in written], pa.string()))
@@ -213,13 +213,13 @@ def _last_times(trace: Trace, rows: Int64) -> dict[str, int]:
     return dict(zip(names, np.where(time.present, time.values, 0)[rows].tolist(), strict=True))
 
 
-def _number_names(names: Column, chunk: Trace, excerpt: Excerpt) -> Column:
+def _number_names(names: Column, chunk: Trace, scope: ChunkScope) -> Column:
     """Numbers the names of operations in order of appearance.
 
     One that returns long after its end gets a new number.
     """
     assert names.texts is not None, "names are text"
-    memory = excerpt.memory
+    memory = scope.memory
     texts = names.texts
     known = memory.get("ops", {})  # by name, the number and how many calls are open
     places = numbers_of(
@@ -250,6 +250,6 @@ def _number_names(names: Column, chunk: Trace, excerpt: Excerpt) -> Column:
         if entry[1][1] or place >= len(known) - RECENT_OPS
     ]
     if len(entries) > MAX_OPEN_OPS:
-        excerpt.doubts.append(f"more than {MAX_OPEN_OPS:,} operations are open at once")
+        scope.doubts.append(f"more than {MAX_OPEN_OPS:,} operations are open at once")
     memory["ops"] = dict(entries[-MAX_OPEN_OPS:])
     return Column(np.append(numbers, 0)[names.values], names.valid)

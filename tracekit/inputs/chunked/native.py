@@ -7,7 +7,7 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.formats.excerpt import Excerpt, not_in_pieces
+from tracekit.formats.chunk_scope import ChunkScope, not_in_chunks
 from tracekit.formats.native import recording, recording_csv
 from tracekit.formats.native.log_metadata import NativeLog
 from tracekit.formats.native.recording_csv import MAX_HEADER, find_header
@@ -33,20 +33,20 @@ class JsonLines(Adapter):
             start = data.rfind(b"\n", 0, start - 1) + 1
         return end if parse_object(as_utf8(data[start:end])) is not None else start
 
-    def read(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Reading:
+    def read(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Reading:
         """Keeps each header with the line before it, which shows whether the previous log was
         closed.
         """
-        log = recording.read_excerpt(file, excerpt)
+        log = recording.read_chunk(file, scope)
         headers = log.metadata.headers
         ends = log.metadata.ends
         if len(headers) > MAX_HEADERS:
-            raise not_in_pieces(excerpt.at, f"more than {MAX_HEADERS:,} lines of metadata")
+            raise not_in_chunks(scope.at, f"more than {MAX_HEADERS:,} lines of metadata")
         for lines in (log.lines, np.array(ends, np.int64)):
             before = np.searchsorted(lines, [*headers, raw.lines + 1]) - 1
-            excerpt.keep += lines[before[before >= 0]].tolist()
+            scope.keep += lines[before[before >= 0]].tolist()
         has_ended = max(ends, default=0) > max([0, *headers[-1:], *log.lines[-1:].tolist()])
-        return _reading(log, excerpt)._replace(ended=has_ended)
+        return _reading(log, scope)._replace(ended=has_ended)
 
 
 class Csv(Adapter):
@@ -61,25 +61,25 @@ class Csv(Adapter):
             return after_last_line(data) if data.count(b"\n") >= MAX_TITLE_LINES else 0
         return between_rows(header._replace(line=0) if context else header)(data)
 
-    def read(self, file: Path, raw: RawChunk, excerpt: Excerpt) -> Reading:
+    def read(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Reading:
         """Reads the rows below the header, which is part of the context."""
-        return _reading(recording_csv.read_excerpt(file, excerpt), excerpt)
+        return _reading(recording_csv.read_chunk(file, scope), scope)
 
 
-def _reading(log: NativeLog, excerpt: Excerpt) -> Reading:
-    excerpt.keep += log.metadata.headers
+def _reading(log: NativeLog, scope: ChunkScope) -> Reading:
+    scope.keep += log.metadata.headers
     lines = log.lines if log.trace.kept is None else log.lines[log.trace.kept]
     return Reading(
-        log.trace, lines, has_own_lines=log.has_own_lines, finish=partial(_finish, log, excerpt)
+        log.trace, lines, has_own_lines=log.has_own_lines, finish=partial(_finish, log, scope)
     )
 
 
-def _finish(log: NativeLog, excerpt: Excerpt, chunk: Trace) -> Trace:
+def _finish(log: NativeLog, scope: ChunkScope, chunk: Trace) -> Trace:
     """Adds the history that the headers store, and the coverage of all chunks so far."""
     chunk = log.metadata.add_history(chunk)
     if log.is_closed:
         return chunk
-    first, mentioned = (excerpt.memory.setdefault(name, {}) for name in ("first", "mentioned"))
+    first, mentioned = (scope.memory.setdefault(name, {}) for name in ("first", "mentioned"))
     for name, seq in first_seqs(chunk).items():
         first[name] = min(seq, first.get(name, seq))
     mentioned |= mentioned_processes(chunk)

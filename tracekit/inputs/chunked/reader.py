@@ -13,8 +13,8 @@ from typing import Any
 import numpy as np
 
 from tracekit.errors import ErrorKind, TracekitError
+from tracekit.formats.chunk_scope import not_in_chunks
 from tracekit.formats.compression import decompressed
-from tracekit.formats.excerpt import not_in_pieces
 from tracekit.formats.pieces import after_last_line
 from tracekit.formats.tables.json_rows import parse_object
 from tracekit.formats.text import (
@@ -257,7 +257,7 @@ class LogReader:
         self._pending = self._pending[self.consumed - before :]
         if len(self._pending) > MAX_PENDING + len(data):
             what = f"{len(self._pending) / 1e6:,.0f} MB without a line that holds a complete event"
-            raise not_in_pieces(self._position.path, what, "write one event on each line")
+            raise not_in_chunks(self._position.path, what, "write one event on each line")
         return chunk
 
     def _read(self, position: _Position, data: bytes, end: _End) -> Trace | None:

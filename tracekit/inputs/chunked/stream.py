@@ -15,7 +15,7 @@ import orjson
 
 from tracekit.base.arrays import Int64, isin, unique
 from tracekit.errors import TracekitError
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.inputs.chunked.adapter import Adapter, Reading, doubt
 from tracekit.inputs.chunked.context import digests, examples, has_fixed_type
 from tracekit.inputs.chunked.raw import Line, RawChunk
@@ -70,11 +70,11 @@ class Stream:
         """
         first = len(self.context) + 1
         own = range(first, sys.maxsize if is_last else first + lines)
-        excerpt = Excerpt(
+        scope = ChunkScope(
             at, True, own, self.is_start, is_last, orjson.loads(orjson.dumps(self.memory))
         )
         try:
-            reading = self.adapter.read(MemoryPath.of_file(self.path, raw.text), raw, excerpt)
+            reading = self.adapter.read(MemoryPath.of_file(self.path, raw.text), raw, scope)
         except TracekitError as error:
             if error.at and error.at.startswith((f"{self.path}, line", f"{raw.name}, line")):
                 error.at = raw.relocate_text(error.at.replace(str(self.path), at, 1))
@@ -86,31 +86,31 @@ class Stream:
             return None
         if has_line_order(reading.trace):
             reading = reading._replace(made_up=reading.made_up | {"index"})
-        context = self._next_context(reading, raw, excerpt)
+        context = self._next_context(reading, raw, scope)
         if not len(context) and may_wait:
             return None
-        chunk = self._chunk(reading, raw, excerpt)
-        self.adapter.remember(reading, excerpt, context)
+        chunk = self._chunk(reading, raw, scope)
+        self.adapter.remember(reading, scope, context)
         self.context = [raw.line(line) for line in context.tolist()]
         self.digests = digests(reading.trace, _rows_of(reading, context), reading.made_up)
         self.is_start = self.is_start and len(context) == first - 1 + lines
-        self.memory = excerpt.memory
+        self.memory = scope.memory
         self.ended = reading.ended
         return replace(chunk, path=at)
 
-    def _chunk(self, reading: Reading, raw: RawChunk, excerpt: Excerpt) -> Trace:
+    def _chunk(self, reading: Reading, raw: RawChunk, scope: ChunkScope) -> Trace:
         trace = reading.trace
         chunk = self.adapter.number(
-            _select(trace, np.flatnonzero(excerpt.owns(reading.lines))), reading, excerpt
+            _select(trace, np.flatnonzero(scope.owns(reading.lines))), reading, scope
         )
         chunk = replace(
             chunk,
-            set_aside=_of_new_lines(chunk.set_aside, raw, excerpt),
+            set_aside=_of_new_lines(chunk.set_aside, raw, scope),
             columns=_loosely_typed(chunk),
         )
         chunk = self._count(raw.relocate(chunk, has_own_lines=reading.has_own_lines))
-        chunk = replace(chunk, inferred=(*chunk.inferred, *self._doubts(reading, raw, excerpt)))
-        earlier = set(reading.lines[reading.lines < excerpt.own.start].tolist())
+        chunk = replace(chunk, inferred=(*chunk.inferred, *self._doubts(reading, raw, scope)))
+        earlier = set(reading.lines[reading.lines < scope.own.start].tolist())
         used = {
             raw.relocate_text(s.place)
             for s in trace.accounts[0].shapes
@@ -158,19 +158,19 @@ class Stream:
         again = digests(settle_numerals(reading.trace, are_numbers=True), earlier, reading.made_up)
         return [name for name in changed if self.digests.get(name) != again.get(name)]
 
-    def _doubts(self, reading: Reading, raw: RawChunk, excerpt: Excerpt) -> Iterable[Guess]:
+    def _doubts(self, reading: Reading, raw: RawChunk, scope: ChunkScope) -> Iterable[Guess]:
         """Yields a guess for each sign that the whole log would be read differently."""
-        place = f"{raw.file}:{excerpt.own.start + raw.shift}"
-        earlier = _rows_of(reading, np.arange(1, excerpt.own.start))
+        place = f"{raw.file}:{scope.own.start + raw.shift}"
+        earlier = _rows_of(reading, np.arange(1, scope.own.start))
         changed = self._changed_columns(reading, earlier)
         for name in ["kind"] if "kind" in changed else changed:
             yield _doubt_column(name, place)
 
-        if _are_interleaved(reading, excerpt):
+        if _are_interleaved(reading, scope):
             evidence = f"events from {place} on belong before events of earlier lines"
             yield doubt(evidence, "their order matters")
 
-        if self.adapter.is_table and not excerpt.is_whole:
+        if self.adapter.is_table and not scope.is_whole:
             # The context has no rows of several lines to compare such a line with.
             for shape in reading.trace.accounts[0].shapes:
                 line = raw.line_at(shape.place)
@@ -178,20 +178,20 @@ class Stream:
                     evidence = f"{raw.relocate_text(shape.place)} has an unmatched quotation mark"
                     yield doubt(evidence, "that line is the rest of a row")
 
-        for evidence in excerpt.doubts:
+        for evidence in scope.doubts:
             yield doubt(evidence, "that matters")
 
-    def _next_context(self, reading: Reading, raw: RawChunk, excerpt: Excerpt) -> Int64:
+    def _next_context(self, reading: Reading, raw: RawChunk, scope: ChunkScope) -> Int64:
         """Returns the lines of a raw chunk that the next one repeats, in ascending order."""
         adapter = self.adapter
-        end = excerpt.own.stop
+        end = scope.own.stop
 
         # Examples of the events, as far as their lines can be read alone
         rows = np.flatnonzero(reading.lines < end)
         example_rows = rows[examples(_select(reading.trace, rows), adapter.processes)]
         example_lines = unique(reading.lines[example_rows]).tolist()
         records = [line for line in example_lines if adapter.is_record(raw.bytes_of(line))]
-        if len(rows) and not records and not excerpt.keep:
+        if len(rows) and not records and not scope.keep:
             return np.empty(0, np.int64)
 
         # Examples of the lines that were not understood
@@ -200,9 +200,9 @@ class Stream:
         inert = [line for line in others if 0 < line < end and adapter.is_inert(raw.bytes_of(line))]
 
         short = [line for line in records + inert if len(raw.bytes_of(line)) <= MAX_EXAMPLE]
-        chosen = unique(np.array([*short, *records[-1:], *excerpt.keep], np.int64))
-        for _ in excerpt.needs:  # A line that is needed may need another.
-            for lines, needed in excerpt.needs:
+        chosen = unique(np.array([*short, *records[-1:], *scope.keep], np.int64))
+        for _ in scope.needs:  # A line that is needed may need another.
+            for lines, needed in scope.needs:
                 chosen = unique(np.append(chosen, needed[isin(lines, chosen)]))
         return chosen[chosen < end]
 
@@ -223,13 +223,13 @@ def _rows_of(reading: Reading, lines: Int64) -> Int64:
     return rows[np.argsort(reading.lines[rows], kind="stable")]
 
 
-def _are_interleaved(reading: Reading, excerpt: Excerpt) -> bool:
+def _are_interleaved(reading: Reading, scope: ChunkScope) -> bool:
     """Whether the reader has sorted a new event before an earlier one, so that counting on gives a
     wrong order.
     """
     trace = reading.trace
-    earlier = np.flatnonzero(reading.lines < excerpt.own.start)
-    new = np.flatnonzero(excerpt.owns(reading.lines))
+    earlier = np.flatnonzero(reading.lines < scope.own.start)
+    new = np.flatnonzero(scope.owns(reading.lines))
     if not len(earlier) or not len(new) or earlier[-1] < new[0]:
         return False
     lasts = np.full(len(trace.processes), -1)
@@ -239,7 +239,7 @@ def _are_interleaved(reading: Reading, excerpt: Excerpt) -> bool:
     )
 
 
-def _of_new_lines(skipped: SetAsides, raw: RawChunk, excerpt: Excerpt) -> SetAsides:
+def _of_new_lines(skipped: SetAsides, raw: RawChunk, scope: ChunkScope) -> SetAsides:
     """Removes what `assemble` has skipped in lines that are not new.
 
     The ledger has left out the rest.
@@ -248,7 +248,7 @@ def _of_new_lines(skipped: SetAsides, raw: RawChunk, excerpt: Excerpt) -> SetAsi
     first = []
     for entry in skipped.first:
         line = raw.line_at(entry.place)
-        if line and line not in excerpt.own:
+        if line and line not in scope.own:
             counts[entry.reason] -= 1
         else:
             first.append(entry)

@@ -23,7 +23,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.formats.tables.json_rows import parse_object
-from tracekit.formats.tables.table import Needs, Table
+from tracekit.formats.tables.table import LogTable, Needs
 from tracekit.formats.text import (
     DELIMITERS,
     MAX_TITLE_LINES,
@@ -402,7 +402,7 @@ def _with_layout(
     return Writer(log, top, written, about, partial(_unmatched, data, table, layout))
 
 
-def _unmatched(data: bytes, table: Table, layout: Layout) -> list[str]:
+def _unmatched(data: bytes, table: LogTable, layout: Layout) -> list[str]:
     """Returns the lines that are not rows, unless they may be parts of a table or of a JSON
     document.
     """
@@ -424,7 +424,7 @@ def _deduplicate(values: Values) -> Values:
     return Values(numbers_of(encoded.indices.fill_null(-1)), encoded.dictionary)
 
 
-def _remove_absent(table: Table) -> list[str]:
+def _remove_absent(table: LogTable) -> list[str]:
     """Removes the strings that mean "no value" from an untyped table, and returns the line that
     declares them.
     """

@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, shorten
-from tracekit.formats.tables.table import Table
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.values import Values
 from tracekit.mappings.drafts.guesses import (
     UNIT_WORDS,
@@ -123,7 +123,7 @@ class LogColumns:
     one_recorder: whether line order is to count as event order.
     """
 
-    table: Table
+    table: LogTable
     paths: list[str]
     log: NDArray[np.int64]
     file: str = FILE

@@ -13,7 +13,7 @@ from os.path import commonprefix
 from pathlib import Path
 from typing import NamedTuple
 
-from tracekit.formats.tables.table import Needs, Table
+from tracekit.formats.tables.table import LogTable, Needs
 from tracekit.formats.text import Rejects
 from tracekit.formats.times import UNITS
 from tracekit.mappings.column_reader import ColumnReader
@@ -83,7 +83,7 @@ def implied_names() -> set[str]:
     return {name for name in names if name.startswith(("raft.", "smr."))}
 
 
-def _origins(mapping: MappingFile, rows: Table) -> dict[str, Origin]:
+def _origins(mapping: MappingFile, rows: LogTable) -> dict[str, Origin]:
     """Finds the first source of each column that has values in the rows."""
     origins: dict[str, Origin] = {}
     for source in mapping.sources:
@@ -97,7 +97,7 @@ def _origins(mapping: MappingFile, rows: Table) -> dict[str, Origin]:
     return origins
 
 
-def _origin(source: Source, rows: Table) -> Origin | None:
+def _origin(source: Source, rows: LogTable) -> Origin | None:
     column = next((name for name in source.columns if rows.column(name).present.any()), "")
     if column in (FILE, PATH) or (source.per and not column):
         # Lines name the process after the file, and number a channel's messages, without being
@@ -147,7 +147,7 @@ class _LineWriter:
     """
 
     def __init__(
-        self, template: Template, rows: Table, prefix: tuple[str, ...], message: str
+        self, template: Template, rows: LogTable, prefix: tuple[str, ...], message: str
     ) -> None:
         self.template = template
         self.rows = rows

@@ -148,7 +148,7 @@ class Accountant:
         )
 
     def _new(self, rows: Int64) -> Int64:
-        return rows[self.log.excerpt.owns(self.log.numbers[rows])]
+        return rows[self.log.scope.owns(self.log.numbers[rows])]
 
     @cached_property
     def _all_shapes(self) -> Shapes:

@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes
-from tracekit.formats.tables.table import Table
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.text import Rejects
 from tracekit.formats.values import Values
 from tracekit.history.intervals import READS
@@ -112,16 +112,16 @@ def _split_instant(events: Events) -> Events:
 
 def _note_calls(events: Events, log: Log, calls: Int64) -> None:
     """Tells the reader of a piece that responses need their calls."""
-    if not log.excerpt.is_piece:
+    if not log.scope.is_chunked:
         return
     lines = log.numbers[events.rows]
     is_call = calls == np.arange(len(calls))
     is_open = is_call.copy()
     is_open[calls[(calls >= 0) & ~is_call]] = False
-    log.excerpt.needs.append((lines, np.where(calls < 0, lines, lines[calls])))
+    log.scope.needs.append((lines, np.where(calls < 0, lines, lines[calls])))
     # Without its response, a call that is repeated would seem open, and be kept forever.
-    log.excerpt.needs.append((lines[calls[calls >= 0]], lines[calls >= 0]))
-    log.excerpt.keep += lines[is_open].tolist()
+    log.scope.needs.append((lines[calls[calls >= 0]], lines[calls >= 0]))
+    log.scope.keep += lines[is_open].tolist()
 
 
 def _require_values(events: Events, log: Log, calls: Int64) -> None:
@@ -165,7 +165,7 @@ def _require_values(events: Events, log: Log, calls: Int64) -> None:
 
 
 def _refuse(events: Events, log: Log, is_wrong: Bool, summary: str, advice: str) -> None:
-    is_wrong = is_wrong & log.excerpt.owns(log.numbers[events.rows])
+    is_wrong = is_wrong & log.scope.owns(log.numbers[events.rows])
     if is_wrong.any():
         first = int(is_wrong.argmax())
         origin = events.columns[ORIGIN]
@@ -218,7 +218,7 @@ def _split(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses)
         )
         _refuse(events, log, is_reversed, "the call ends before it starts", advice)
     # No two lines count as copies.
-    table = Table(log.numbers[events.rows], pa.array(np.arange(len(is_read))), {})
+    table = LogTable(log.numbers[events.rows], pa.array(np.arange(len(is_read))), {})
     split = operations_as_events(
         columns, {**steps, "end": steps.get("time_ns", 1)}, table, Rejects(""), guesses
     )

@@ -19,7 +19,7 @@ from tracekit.formats.captures import extract_groups, values_of_key
 from tracekit.formats.tables.cells import column_of
 from tracekit.formats.tables.csv_rows import cells_of
 from tracekit.formats.tables.json_table import columns_in
-from tracekit.formats.tables.table import Needs, Table
+from tracekit.formats.tables.table import LogTable, Needs
 from tracekit.formats.text import DELIMITERS, MAX_TITLE_LINES, Rejects, joined_lines
 from tracekit.formats.values import Values
 from tracekit.mappings.csv_table import read_csv
@@ -55,7 +55,7 @@ class Columns:
         return None
 
     @cached_property
-    def table(self) -> Table | None:
+    def table(self) -> LogTable | None:
         """The log as a table, if its header has one of the names.
 
         Its `lines` count from the header.
@@ -67,7 +67,7 @@ class Columns:
         wanted = [name for name in self.names if letters_of(name) in cells]
         if not wanted:
             return None
-        self.log.excerpt.keep.append(int(self.log.numbers[self.header]))
+        self.log.scope.keep.append(int(self.log.numbers[self.header]))
         data = joined_lines(self.log.texts[self.header :])
         return read_csv(data, Layout("csv"), Needs(wanted), Rejects(self.log.name))
 
@@ -99,7 +99,7 @@ class Columns:
             return True
         return bool(self.at(np.arange(len(self.log)), [name])[name].present.any())
 
-    def _from_table(self, table: Table, name: str) -> Values:
+    def _from_table(self, table: LogTable, name: str) -> Values:
         spelled = next(
             (other for other in table.names() if letters_of(other) == letters_of(name)), name
         )

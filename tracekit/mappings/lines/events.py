@@ -16,7 +16,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.base.words import shorten
 from tracekit.formats.numbers import parse_integer
-from tracekit.formats.tables.table import Table
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.text import Rejects
 from tracekit.formats.values import Values
 from tracekit.mappings.blanks import OUTCOMES, TROUBLE
@@ -254,7 +254,7 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
             values = with_strings(
                 values, pc.replace_substring_regex(values.distinct, r"^0+(\d+)$", r"\1")
             )
-    reader = ColumnReader(Table(np.arange(len(values)), pa.nulls(len(values)), {}), Rejects(""))
+    reader = ColumnReader(LogTable(np.arange(len(values)), pa.nulls(len(values)), {}), Rejects(""))
     expected = "a whole number" if wanted is Type.INT else f"of type {wanted}"
     return reader.convert_type(Source(column, 0, ""), values), expected
 

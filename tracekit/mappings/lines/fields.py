@@ -126,8 +126,8 @@ class Fields:
     def _count(self, some: Matches, process: Values, counter: str) -> dict[str, Values]:
         groups = deduplicate(process).codes
         numbers = count_within(self.runs[some.rows], groups)
-        if self.log.excerpt.is_piece and any(some is own for own in self.matches):
-            numbers = self.log.excerpt.count_on(
+        if self.log.scope.is_chunked and any(some is own for own in self.matches):
+            numbers = self.log.scope.count_on(
                 f"{some.line}: {counter}", self.log.numbers[some.rows], groups, numbers
             )
         return {COUNTER: Values.of_texts(pa.array(numbers).cast(pa.string()))}
@@ -137,7 +137,7 @@ class Fields:
     ) -> None:
         """Some lines may lack a column. If the whole log does, its name is wrong."""
         for name, values in columns.items():
-            if name == "process" or values.present.any() or not self.log.excerpt.is_last:
+            if name == "process" or values.present.any() or not self.log.scope.is_last:
                 continue
             if self.columns.exists(name) or not (clause.is_event or name in clause.references):
                 continue

@@ -13,7 +13,7 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import clean, shorten
 from tracekit.errors import TracekitError
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.formats.values import Values
 from tracekit.trace.assemble import file_order
 
@@ -33,7 +33,7 @@ class Log:
     numbers: Int64
     texts: pa.Array
     writers: Values
-    excerpt: Excerpt
+    scope: ChunkScope
 
     def __len__(self) -> int:
         return len(self.numbers)
@@ -59,11 +59,11 @@ class Log:
         """Fills each row without a value from the nearest row above it that has the same writer."""
         origins = latest(values.present, self.writers.codes)
         has_origin = origins >= 0
-        if self.excerpt.is_piece and has_origin.any():
+        if self.scope.is_chunked and has_origin.any():
             origin_lines = np.where(has_origin, self.numbers[origins], self.numbers)
-            self.excerpt.needs.append((self.numbers, origin_lines))
-            with_value = self.numbers[values.present & (self.numbers < self.excerpt.own.stop)]
-            self.excerpt.keep += with_value[-1:].tolist()
+            self.scope.needs.append((self.numbers, origin_lines))
+            with_value = self.numbers[values.present & (self.numbers < self.scope.own.stop)]
+            self.scope.keep += with_value[-1:].tolist()
         return values.take(origins).only(has_origin)
 
 

@@ -17,7 +17,7 @@ import pyarrow as pa
 
 from tracekit.base import exact_json
 from tracekit.base.words import clean, listed, shorten
-from tracekit.formats.excerpt import Excerpt
+from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.formats.values import Values
 from tracekit.mappings.descriptions.description import Description
 from tracekit.mappings.descriptions.language import parse_line
@@ -58,7 +58,9 @@ class Records:
             [exact_json.dumps(record, sort_keys=False) for record in records], pa.string()
         )
         numbers = np.arange(1, len(records) + 1)
-        self.log = Log(path.name, numbers, texts, Values.constant(process, len(records)), Excerpt())
+        self.log = Log(
+            path.name, numbers, texts, Values.constant(process, len(records)), ChunkScope()
+        )
         groups = defaultdict(list)
         for row, record in enumerate(records):
             groups[str(record[VERB]), _fields_of(record)].append(row)

@@ -11,7 +11,7 @@ import numpy as np
 
 from tracekit.base.arrays import inverse_permutation
 from tracekit.base.statements import Assumed
-from tracekit.formats.tables.table import Table
+from tracekit.formats.tables.table import LogTable
 from tracekit.formats.text import Rejects
 from tracekit.mappings.building import build_trace
 from tracekit.mappings.column_reader import ColumnReader
@@ -58,7 +58,7 @@ def build_run(
         steps = {
             column: max(times.step for times in some) for column, some in translator.times.items()
         }
-        steps = {column: log.excerpt.finest(column, step) for column, step in steps.items()}
+        steps = {column: log.scope.finest(column, step) for column, step in steps.items()}
         events = complete_calls(events, log, steps, guesses)
     columns = {
         name: values for name, values in events.columns.items() if name not in (ORIGIN, WHOLE)
@@ -80,7 +80,7 @@ def build_run(
         )
         guesses.made.append(Guess(Assumed.READER, "there is one transaction", evidence, "txn=1"))
     guesses.mapping = replace(guesses.mapping, run=run, processes=())
-    reader = ColumnReader(Table(log.numbers, log.texts, {}), Rejects(log.name), guesses)
+    reader = ColumnReader(LogTable(log.numbers, log.texts, {}), Rejects(log.name), guesses)
     trace = build_trace(path, guesses, reader, replace(events, columns=columns))
     trace = replace(trace, columns={**trace.columns, **clocks})
     if description.names_files:  # A process may have no line that matches.
@@ -96,7 +96,7 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
     needs to know.
     """
     mapping = guesses.mapping
-    memory = guesses.excerpt.memory
+    memory = guesses.scope.memory
     origins = events.columns[ORIGIN].labels if ORIGIN in events.columns else []
     seen = {
         term
@@ -104,7 +104,7 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
         if line.at in origins
         for term in description.evidence_of(line, clause)
     }
-    if guesses.excerpt.is_piece:
+    if guesses.scope.is_chunked:
         seen.update(memory.get("evidence", ()))
         memory["evidence"] = sorted(seen)
     fields = [(clause, description.fields_of(line, clause)) for line, clause in description.events]

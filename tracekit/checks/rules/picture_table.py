@@ -15,7 +15,7 @@ MAX_TEXT = 40
 """Longer texts are cut to this many characters."""
 
 
-class Table:
+class PictureTable:
     """A table that is filled cell by cell. A cell shows each of its distinct texts once.
 
     Parameters

@@ -16,7 +16,7 @@ import pytest
 import tracekit
 from tests.case_manifests import CASES
 from tests.docs.mapping_examples import EXAMPLES
-from tests.inputs.in_pieces import doubts, events, every_line, feed, metadata, random_cuts
+from tests.inputs.chunked import doubts, events, every_line, feed, metadata, random_cuts
 from tests.mappings.tables import HEADER, mapping
 from tracekit.cli.main import main
 from tracekit.errors import ErrorKind, TracekitError

@@ -11,7 +11,7 @@ import pytest
 import tracekit
 from tests.analysis.follow.compare import Script, at_random_paces, follow
 from tests.analysis.parts.forcing import analyze, force_parts, verdicts
-from tests.inputs.in_pieces import doubts, events, every_line, feed, random_cuts
+from tests.inputs.chunked import doubts, events, every_line, feed, random_cuts
 from tracekit.analysis.follow import rereading
 from tracekit.analysis.parts.large_input import LargeInput
 from tracekit.analysis.parts.linking import as_one_log

@@ -1,6 +1,4 @@
-"""What a reader needs to know if its text is only a stretch of a log
-(`tracekit.inputs.chunked`).
-"""
+"""What a reader needs to know if its text is only a chunk of a log (`tracekit.inputs.chunked`)."""
 
 from __future__ import annotations
 
@@ -18,7 +16,7 @@ READ_WHOLE = "analyze the log without --max-memory or --follow"
 
 
 @dataclass(eq=False)
-class Excerpt:
+class ChunkScope:
     """Some new lines of a log, with a few earlier ones before them and perhaps later ones.
 
     The default is a whole log.
@@ -28,12 +26,12 @@ class Excerpt:
 
     Attributes
     ----------
-    is_piece: whether the log is read in pieces. Even a last one may be followed by others, after a
+    is_chunked: whether the log is read in pieces. Even a last one may be followed by others, after a
         rotation.
     own: the numbers of the new lines in the text.
     is_start: whether the text has all the earlier lines. is_last: whether the log ends with it.
-    memory: plain JSON that is handed from each excerpt to the next.
-    keep: the reader adds the lines that the next excerpt must repeat.
+    memory: plain JSON that is handed from each chunk to the next.
+    keep: the reader adds the lines that the next chunk must repeat.
     needs: it adds lines, and for each another line without which it means something else.
     doubts: it adds a clause for each sign that the whole log would be read differently.
     missing: it adds the columns that a mapping requires and that no line has had so far.
@@ -42,7 +40,7 @@ class Excerpt:
     """
 
     at: str = ""
-    is_piece: bool = False
+    is_chunked: bool = False
     own: range = range(1, sys.maxsize)
     is_start: bool = True
     is_last: bool = True
@@ -91,19 +89,19 @@ class Excerpt:
 
         A few lines may all have round times.
         """
-        if not self.is_piece:
+        if not self.is_chunked:
             return step
         steps: dict[str, int] = self.memory.setdefault("resolutions", {})
         steps[name] = min(step, steps.get(name, step))
         return steps[name]
 
     def require_whole(self, what: str, step: str = "") -> None:
-        """Raises `not_in_pieces` unless this is the whole log."""
+        """Raises `not_in_chunks` unless this is the whole log."""
         if not self.is_whole:
-            raise not_in_pieces(self.at, what, step)
+            raise not_in_chunks(self.at, what, step)
 
 
-def not_in_pieces(at: str, what: str, step: str = "") -> TracekitError:
+def not_in_chunks(at: str, what: str, step: str = "") -> TracekitError:
     """Returns error TK114 for a log that can only be read as a whole.
 
     step: another way out.
