@@ -124,8 +124,8 @@ def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
     TracekitError: TK301 if nothing matches, with the nearest names.
     """
     names = [*check_names(), *monitors]
-    found = [n for n in names if names_check(pattern, n)]
-    if not found:
+    matches = [n for n in names if names_check(pattern, n)]
+    if not matches:
         near = nearest(pattern, names)
         raise TracekitError(
             "TK301",
@@ -135,7 +135,7 @@ def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
             near=near,
             help="tracekit list checks shows all checks",
         )
-    return found
+    return matches
 
 
 @cache
@@ -212,8 +212,8 @@ def _plugged_formats() -> dict[str, Format]:
 def exports() -> Mapping[str, Export]:
     """Every format that can be written, by name, in order of name."""
     modules = _import_all("tracekit.exports")
-    found: list[Export] = [module.EXPORT for module in modules if hasattr(module, "EXPORT")]
-    return {e.name: e for e in sorted(found, key=lambda e: e.name)}
+    available: list[Export] = [module.EXPORT for module in modules if hasattr(module, "EXPORT")]
+    return {e.name: e for e in sorted(available, key=lambda e: e.name)}
 
 
 def _import_all(name: str, skipped: tuple[str, ...] = ()) -> list[ModuleType]:

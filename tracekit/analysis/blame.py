@@ -52,9 +52,9 @@ def assign_blame(
     declared: the broken assumptions that the recorder knew of.
     """
     order = _Witnesses() if execution.trace.outline else _Recording(execution)
-    found = [one for result in results for one in result.broken_assumptions]
+    broken_assumptions = [one for result in results for one in result.broken_assumptions]
     violated = [
-        _with_assumption(order.earliest_first(result), declared, found)
+        _with_assumption(order.earliest_first(result), declared, broken_assumptions)
         for result in results
         if result.violations
     ]

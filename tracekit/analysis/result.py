@@ -161,11 +161,11 @@ class RunResult:
 
     def __getitem__(self, name: str) -> CheckResult:
         """What one check found. Raises KeyError if it was not run."""
-        found = {c.check: c for c in self.checks}
-        if name not in found:
-            others = ", ".join(nearest(str(name), found) or found) or "none"
+        by_name = {c.check: c for c in self.checks}
+        if name not in by_name:
+            others = ", ".join(nearest(str(name), by_name) or by_name) or "none"
             raise KeyError(f"{name} was not run; the checks that were run include {others}")
-        return found[name]
+        return by_name[name]
 
     def __iter__(self) -> Iterator[str]:
         """The names of the checks that were run."""

@@ -46,10 +46,10 @@ def isin(values: ArrayLike, among: ArrayLike) -> NDArray[np.bool_]:
     values = np.asarray(values)
     among = np.ravel(among)
     if len(among) <= FEW:
-        found = np.zeros(values.shape, np.bool_)
+        is_member = np.zeros(values.shape, np.bool_)
         for one in among.tolist():
-            found |= values == one
-        return found
+            is_member |= values == one
+        return is_member
     if values.dtype.kind != "i" or among.dtype.kind != "i":
         return np.isin(values, among)
     if values.size + len(among) < MANY:

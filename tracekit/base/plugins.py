@@ -39,19 +39,19 @@ def installed(
         return {}
     from importlib.metadata import entry_points
 
-    found: dict[str, T] = {}
+    plugins: dict[str, T] = {}
     for entry in sorted(
         entry_points(group=group), key=lambda entry: (_package(entry) != OWN, _package(entry))
     ):
         if _package(entry) == OWN:  # its failures are our bugs
-            found |= adopt(entry.name, entry.load())
+            plugins |= adopt(entry.name, entry.load())
             continue
         with _blame(entry, "cannot be loaded"):
             for name, offer in adopt(entry.name, entry.load()).items():
-                if name in taken or name in found:
+                if name in taken or name in plugins:
                     raise ValueError(f"the name {name} is already taken")
-                found[name] = _guard(offer, entry)
-    return found
+                plugins[name] = _guard(offer, entry)
+    return plugins
 
 
 def named(name: str, offer: Any, kind: type[T]) -> dict[str, T]:

@@ -179,11 +179,17 @@ class Partitions(Timeline):
             & np.append(self._receives, False)[self.peer]
         )
         sent = np.flatnonzero(self.kind(Kind.SEND) & client[self.process] & ~lost)
-        of = np.append(order, -1)[np.searchsorted(self.invoked[order], sent) - 1]
-        sent, of = (part[(of >= 0) & self._within(sent, of)] for part in (sent, of))
+        operation_of = np.append(order, -1)[np.searchsorted(self.invoked[order], sent) - 1]
+        sent, operation_of = (
+            part[(operation_of >= 0) & self._within(sent, operation_of)]
+            for part in (sent, operation_of)
+        )
         split = self.split_at(self.arrived[sent])
         asked = Requests(
-            sent, of, split, self.side[split, self.peer[sent]] if len(self.splits) else split
+            sent,
+            operation_of,
+            split,
+            self.side[split, self.peer[sent]] if len(self.splits) else split,
         )
         # A client that is on one side reaches no other. One that records no messages may have asked
         # anyone.

@@ -129,9 +129,9 @@ class Machines(Timeline):
         events = _MachineEvents(at, self.process[at], self.values("smr.machine")[at])
         unnamed = (events.machine < 0) & stops[at]
         kept = events[events.machine >= 0].first("process", "machine")
-        which, of = events[unnamed].join(kept, "process")
+        which, kept_row = events[unnamed].join(kept, "process")
         if len(which):
-            each = replace(events[unnamed][which], machine=kept.machine[of])
+            each = replace(events[unnamed][which], machine=kept.machine[kept_row])
             events = events[~unnamed | ~events.among(kept, "process")] + each
         return events.by("process", "machine", "at")
 

@@ -16,8 +16,10 @@ def offer(names: Callable[[], Iterable[str]] = list, *, files: bool = False) -> 
     def complete(
         ctx: click.Context, param: click.Parameter, incomplete: str
     ) -> list[CompletionItem]:
-        found = [CompletionItem(incomplete, type="file")] if files else []
-        return found + [CompletionItem(name) for name in names() if name.startswith(incomplete)]
+        completions = [CompletionItem(incomplete, type="file")] if files else []
+        return completions + [
+            CompletionItem(name) for name in names() if name.startswith(incomplete)
+        ]
 
     return complete
 

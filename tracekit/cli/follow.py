@@ -214,8 +214,8 @@ def _known_to(baseline: Baseline | None, names: Sequence[str]) -> Callable[[Viol
 
     def is_known(violation: Violation) -> bool:
         total = totals[violation.check] = totals.get(violation.check, 0) + 1
-        found = CheckResult(violations=(violation,), violations_total=total, check=violation.check)
-        return baseline is not None and baseline.accepts(names, found)
+        result = CheckResult(violations=(violation,), violations_total=total, check=violation.check)
+        return baseline is not None and baseline.accepts(names, result)
 
     return is_known
 

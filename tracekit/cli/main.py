@@ -59,9 +59,9 @@ class Commands(click.Group):
         return {m.name for m in pkgutil.iter_modules(sys.modules[self.package].__path__)} - HELPERS
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        found = [name.removesuffix("_") for name in self.modules]
+        commands = [name.removesuffix("_") for name in self.modules]
         return sorted(
-            found, key=lambda name: (ORDER.index(name) if name in ORDER else len(ORDER), name)
+            commands, key=lambda name: (ORDER.index(name) if name in ORDER else len(ORDER), name)
         )
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:

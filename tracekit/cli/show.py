@@ -185,11 +185,11 @@ def command(
         return 0
     if expression is not None:
         with status("looking for a state") as _:
-            found = possibly(
+            detection = possibly(
                 execution, expression, skew_ns=round(skew * 1e9) or None, budget_s=budget
             )
-        emit(_state(execution, expression, found))
-        return 3 if found.answer is None else 0
+        emit(_state(execution, expression, detection))
+        return 3 if detection.answer is None else 0
     emit(_overview(execution, traces, formats) if around is None else _around(execution, around))
     return 0
 

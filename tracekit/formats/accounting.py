@@ -258,10 +258,10 @@ class Ledger(Rejects):
         if not len(places):
             return places
         texts = self.take(places)
-        found = numbers_of(match_regex(texts, expression))
+        matches = numbers_of(match_regex(texts, expression))
         if unless:
-            found = found & ~numbers_of(match_regex(texts, unless))
-        lines: Int64 = places[found] + self.offset
+            matches = matches & ~numbers_of(match_regex(texts, unless))
+        lines: Int64 = places[matches] + self.offset
         return lines
 
     def doubt(self, lines: Numbers) -> None:

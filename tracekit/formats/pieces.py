@@ -225,8 +225,11 @@ class Text:
             owners = np.searchsorted(self._first_lines, new + 1, "right") - 1
             groups = np.split(new, np.flatnonzero(np.diff(owners)) + 1)
             pieces = zip(self.again(unique(owners).tolist()), groups, strict=True)
-            found = [piece.texts().take(group + 1 - piece.line) for piece, group in pieces]
+            lines_by_piece = [piece.texts().take(group + 1 - piece.line) for piece, group in pieces]
             known = np.append(known, new)
             order = np.argsort(known, kind="stable")
-            self._taken = known, texts = known[order], pa.concat_arrays([texts, *found]).take(order)
+            self._taken = known, texts = (
+                known[order],
+                pa.concat_arrays([texts, *lines_by_piece]).take(order),
+            )
         return texts.take(np.searchsorted(known, places))

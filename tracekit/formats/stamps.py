@@ -60,8 +60,8 @@ def find_stamps(lines: pa.Array) -> Stamps:
             break
         parts = extract_groups(lines.filter(missing), layout)
         if parts.null_count < len(parts):
-            found, with_year = _as_iso(parts)
-            texts = pc.replace_with_mask(texts, missing, found)
+            iso_times, with_year = _as_iso(parts)
+            texts = pc.replace_with_mask(texts, missing, iso_times)
             has_year = has_year and with_year
     if not has_year:
         texts = pc.utf8_replace_slice(texts, 0, len(LEAP_YEAR), LEAP_YEAR)

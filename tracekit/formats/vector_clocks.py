@@ -223,8 +223,8 @@ def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()
     ]
     component = np.array([code[name] for name in clocks.names] or [0], np.int32).take(clocks.name)
     own = np.zeros(len(hosts), np.int64)
-    mine = np.flatnonzero(component == np.repeat(process, clocks.lengths))
-    own[clocks.row[mine]] = clocks.value[mine]
+    own_entries = np.flatnonzero(component == np.repeat(process, clocks.lengths))
+    own[clocks.row[own_entries]] = clocks.value[own_entries]
     return Ordered(
         names,
         Column(process, None, pa.array(names, pa.string())),

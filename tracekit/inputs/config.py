@@ -402,10 +402,10 @@ class _Parser:
             raise
 
     def at(self, key: str) -> str:
-        found = self.find(rf"""^([^#]*[\[.{{,])?\s*["']?{re.escape(key)}["']?\s*[=.\]]""")
+        location = self.find(rf"""^([^#]*[\[.{{,])?\s*["']?{re.escape(key)}["']?\s*[=.\]]""")
         return (
-            f"{self.path}, line {found[0] + 1}:  {self.lines[found[0]].strip()}"
-            if found
+            f"{self.path}, line {location[0] + 1}:  {self.lines[location[0]].strip()}"
+            if location
             else str(self.path)
         )
 

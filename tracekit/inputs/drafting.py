@@ -81,13 +81,13 @@ def draft_of(
     """
     from tracekit.mappings.drafts.infer import draft
 
-    found = draft(without_servers(logs), about, echoes)
+    new_draft = draft(without_servers(logs), about, echoes)
     if not any(
         isinstance(log, MemoryPath) and log.origin and log.origin.is_unwrapped for log in logs
     ):
-        return found
-    comments, _, body = found.text.partition("\n\n")
-    return replace(found, text=f"{comments}\n\n{UNWRAP}\n{body}")
+        return new_draft
+    comments, _, body = new_draft.text.partition("\n\n")
+    return replace(new_draft, text=f"{comments}\n\n{UNWRAP}\n{body}")
 
 
 def without_servers(logs: Sequence[Path]) -> Sequence[Path]:
@@ -112,8 +112,8 @@ def without_servers(logs: Sequence[Path]) -> Sequence[Path]:
 
 def _has_draft(logs: Sequence[Path], *, of_calls: bool) -> bool:
     with suppress(TracekitError):
-        found = draft_of(logs)
-        return found.checkable and found.is_history is of_calls
+        drafted = draft_of(logs)
+        return drafted.checkable and drafted.is_history is of_calls
     return False
 
 

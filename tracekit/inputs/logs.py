@@ -221,11 +221,11 @@ class Logs:
                     note = how_to_save(
                         [path for others in alike if own[others] == own[paths] for path in others]
                     )
-                    found = self._try(files[paths], (Drafted(drafts),))
+                    drafted_outcome = self._try(files[paths], (Drafted(drafts),))
                     outcomes[paths] = (
-                        [_with_note(log, note) for log in found]
-                        if isinstance(found, list)
-                        else found
+                        [_with_note(log, note) for log in drafted_outcome]
+                        if isinstance(drafted_outcome, list)
+                        else drafted_outcome
                     )
             outcomes |= self._with_guessed_lines(
                 {p: outcomes[p] for p in alike if own[p]}, files, drafts
@@ -312,22 +312,22 @@ class Logs:
         for candidate in named_alike(
             {path: file for path, file in files.items() if file.is_file()}
         ):
-            found = {path: outcomes[(path,)] for path in candidate.files}
+            by_path = {path: outcomes[(path,)] for path in candidate.files}
             logs = {
                 path: one[0]
-                for path, one in found.items()
+                for path, one in by_path.items()
                 if isinstance(one, list) and len(one) == 1
             }
             is_whole = all(
-                path in logs or _is_misfit(one) or _is_idle(one) for path, one in found.items()
+                path in logs or _is_misfit(one) or _is_idle(one) for path, one in by_path.items()
             )
             if is_whole and (log := confirmed(candidate, logs, bool(self.join))):
                 rotated[tuple(log.files)] = log
         single = {
-            path: found[0]
-            for (path,), found in outcomes.items()
-            if isinstance(found, list)
-            and len(found) == 1
+            path: by_path[0]
+            for (path,), by_path in outcomes.items()
+            if isinstance(by_path, list)
+            and len(by_path) == 1
             and not any(path in paths for paths in rotated)
         }
         return rotated | {tuple(log.files): log for log in continued(files, single)}

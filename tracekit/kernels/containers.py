@@ -86,8 +86,8 @@ def find_inserts(
                 table[given[by_key[last]]] = last + 1
             last += 1
         for entry in by_key[first:last]:
-            found = 0 if inserting[entry] or answered[entry] < 0 else table[answered[entry]]
-            insert_out[entry] = by_key[found - 1] if found > first else -1
+            insert = 0 if inserting[entry] or answered[entry] < 0 else table[answered[entry]]
+            insert_out[entry] = by_key[insert - 1] if insert > first else -1
         first = last
 
 

@@ -93,17 +93,17 @@ class Events:
     def merge(self, others: Events) -> Events:
         """Merges two sets of events in row order. Within a row, these come first."""
         rows = np.concatenate([self.rows, others.rows])
-        mine = np.arange(len(rows)) < len(self.rows)
-        order = order_by(rows, ~mine)
-        here = np.where(mine, np.arange(len(rows)), 0)
-        there = np.where(mine, 0, np.arange(len(rows)) - len(self.rows))
+        is_own = np.arange(len(rows)) < len(self.rows)
+        order = order_by(rows, ~is_own)
+        here = np.where(is_own, np.arange(len(rows)), 0)
+        there = np.where(is_own, 0, np.arange(len(rows)) - len(self.rows))
         columns = {}
         for target in dict.fromkeys([*self.columns, *others.columns]):
             parts = [
                 Values.absent(len(rows))
                 if target not in events.columns or not len(events.rows)
                 else events.columns[target].take(places).only(which)
-                for events, places, which in ((self, here, mine), (others, there, ~mine))
+                for events, places, which in ((self, here, is_own), (others, there, ~is_own))
             ]
             columns[target] = parts[0].or_else(parts[1]).take(order)
         return Events(

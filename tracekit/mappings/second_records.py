@@ -78,13 +78,13 @@ class SecondRecords:
         if not starts:
             return np.zeros(len(texts), np.bool_)
         before = rf"\S\s.*?{before}"  # The first word is the line's own start.
-        found = Expression(f"{before}(?:{starts})", ()).found_in(texts)
-        if found.any():
+        has_start = Expression(f"{before}(?:{starts})", ()).found_in(texts)
+        if has_start.any():
             rest = Expression(f"{before}(?P<rest>(?:{starts}).*)", ("rest",))
-            found[found] = self._are_records(
-                rest.extract(texts.filter(pa.array(found))).flatten()[0]
+            has_start[has_start] = self._are_records(
+                rest.extract(texts.filter(pa.array(has_start))).flatten()[0]
             )
-        return found
+        return has_start
 
     def _starts(self) -> str:
         """Returns an expression for the ways in which records start."""

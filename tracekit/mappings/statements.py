@@ -23,20 +23,22 @@ def transactions(columns: Mapping[str, Values], kinds: Values) -> tuple[Int64, d
     kinds: ok, fail or info for each statement.
     """
     order = order_by(_identities(columns["process"]), _identities(columns["transaction"]))
-    of = {name: values.take(order) for name, values in columns.items()}
-    f = of["f"]
+    sorted_columns = {name: values.take(order) for name, values in columns.items()}
+    f = sorted_columns["f"]
     ok = kinds.among(["ok"])[order]
     failed = kinds.among(["fail"])[order]
-    first, alone = _boundaries(of)
+    first, alone = _boundaries(sorted_columns)
     last = np.append(first[1:], len(order)) - 1
     commits = (f.among(["commit"]) | alone)[last]
     aborted = f.among(["abort"])[last] | (commits & failed[last])
     # After an error, some databases respond to a commit by rolling back.
     committed = commits & np.logical_and.reduceat(ok, first)
-    steps = _steps(of, ~f.among(BOUNDS) & (ok | (~f.among(["read"]) & (alone | ~failed))), first)
+    steps = _steps(
+        sorted_columns, ~f.among(BOUNDS) & (ok | (~f.among(["read"]) & (alone | ~failed))), first
+    )
     operation = {
-        name: of[name].take(first if name == "start" else last)
-        for name in {"process", "start", "end"} & {*of}
+        name: sorted_columns[name].take(first if name == "start" else last)
+        for name in {"process", "start", "end"} & {*sorted_columns}
     }
     outcome = Values.of(
         np.select([aborted, committed], [0, 1], 2).astype(np.int32), ["fail", "ok", "info"]

@@ -31,7 +31,7 @@ def load(sources: Sequence[object]) -> dict[str, Check]:
     ------
     TracekitError: TK331 if a source gives no monitor, or two monitors have one name.
     """
-    found: dict[str, Monitor] = {}
+    monitors: dict[str, Monitor] = {}
     for source in sources:
         for monitor in (
             _in_file(os.fspath(source)) if isinstance(source, str | os.PathLike) else [source]
@@ -42,14 +42,14 @@ def load(sources: Sequence[object]) -> dict[str, Check]:
             if not isinstance(monitor, Rule) and not monitor._actions:
                 raise _unusable(f"{own} has no @action", str(source), None, WANTED)
             name = "monitor." + re.sub(r"_|(?<=[a-z0-9])(?=[A-Z])", "-", own.strip("_")).lower()
-            if found.setdefault(name, monitor) is not monitor:
+            if monitors.setdefault(name, monitor) is not monitor:
                 raise _unusable(
                     "two monitors have the same name", name, own, "a unique name for each"
                 )
     # A monitor that matches no event is unknown, so that a mistyped name cannot pass.
     return {
         n: replace(as_check(n, m), applies=lambda _: True, asked=lambda _: True)
-        for n, m in found.items()
+        for n, m in monitors.items()
     }
 
 

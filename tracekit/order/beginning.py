@@ -56,8 +56,10 @@ def _equal_prefixes(one: HappensBefore, other: HappensBefore, names: list[str]) 
     the runs.
     """
     ours = one.trace
-    theirs = other.trace
-    codes = [{name: code for code, name in enumerate(trace.processes)} for trace in (ours, theirs)]
+    other_trace = other.trace
+    codes = [
+        {name: code for code, name in enumerate(trace.processes)} for trace in (ours, other_trace)
+    ]
     counts = np.zeros(len(ours.processes), np.int64)
     partner = np.full(len(ours), -1)
     for name in names:
@@ -65,15 +67,17 @@ def _equal_prefixes(one: HappensBefore, other: HappensBefore, names: list[str]) 
         there = other.program.of_process(codes[1][name])
         length = counts[codes[0][name]] = min(len(here), len(there))
         partner[here[:length]] = there[:length]
-    fields = sorted((ours.columns.keys() | theirs.columns.keys()) - INCIDENTAL)
-    comparisons = [_comparison(ours.columns.get(name), theirs.columns.get(name)) for name in fields]
+    fields = sorted((ours.columns.keys() | other_trace.columns.keys()) - INCIDENTAL)
+    comparisons = [
+        _comparison(ours.columns.get(name), other_trace.columns.get(name)) for name in fields
+    ]
     index = one.program.index
 
     def first_differences(start: int) -> Int64:
         batch = slice(start, start + BATCH)
         here = start + np.flatnonzero(index[batch] < counts[ours.process[batch]])
         there = partner[here]
-        differ = ours.kind[here] != theirs.kind[there]
+        differ = ours.kind[here] != other_trace.kind[there]
         for differs in comparisons:
             differ |= differs(here, there)
         rows: Int64 = here[differ]
@@ -144,9 +148,12 @@ def _strings(column: Column, rows: Rows) -> pa.Array:
 
 def _list_comparison(one: ListColumn, other: ListColumn) -> Differs:
     """Compares rows that have lists, member by member."""
-    ours, theirs = ({"": c.items} if isinstance(c.items, Column) else c.items for c in (one, other))
+    ours, other_items = (
+        {"": c.items} if isinstance(c.items, Column) else c.items for c in (one, other)
+    )
     comparisons = [
-        _comparison(ours.get(name), theirs.get(name)) for name in ours.keys() | theirs.keys()
+        _comparison(ours.get(name), other_items.get(name))
+        for name in ours.keys() | other_items.keys()
     ]
 
     def differs(here: Rows, there: Rows) -> Bool:

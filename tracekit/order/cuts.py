@@ -286,12 +286,12 @@ def rollback_line(
 def _distance(
     order: HappensBefore, line: Cut, p: int, saved: Int64, checkpoints: Int64
 ) -> RolledBack:
-    mine = order.trace.process[checkpoints] == p
+    is_own = order.trace.process[checkpoints] == p
     count = int(line.counts[p])
-    places = saved[mine]
+    places = saved[is_own]
     undone = int(order.program.starts[p + 1] - order.program.starts[p]) - count
     at = np.flatnonzero(places == count)
-    row = int(checkpoints[mine][at[-1]]) if undone and len(at) else None
+    row = int(checkpoints[is_own][at[-1]]) if undone and len(at) else None
     return RolledBack(order.trace.processes[p], row, int((places > count).sum()), undone)
 
 

@@ -180,7 +180,7 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     chain = contradictions.chain
     starts = contradictions.starts
     known_from = contradictions.known_from
-    mine = own[chain]
+    own_count = own[chain]
     is_join = np.zeros(len(chain), np.bool_)
     count = loops.joins(chain, starts, known_from, offsets, values, is_join)
     vectors = np.zeros((count, processes + 1), np.int32)
@@ -207,8 +207,8 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
         impossible=np.flatnonzero(present & ~in_chain),
         contradictions=contradictions,
         silent=np.flatnonzero(~present & (trace.kind != Kind.FAULT)),
-        firsts=tuple(unique(mine[starts[:-1][np.diff(starts) > 0]]).tolist()),
-        still=int(((np.diff(mine) == 0) & (np.diff(trace.process[chain]) == 0)).sum()),
+        firsts=tuple(unique(own_count[starts[:-1][np.diff(starts) > 0]]).tolist()),
+        still=int(((np.diff(own_count) == 0) & (np.diff(trace.process[chain]) == 0)).sum()),
         received=received,
         unseen=received - int((trace.kind[joins] == Kind.RECEIVE).sum()),
     )
@@ -302,8 +302,8 @@ def _surely_known(
     np.minimum(counts, earliest[code[: len(chain)]], out=counts)
     at = trace.process[chain]
     for p in unique(trace.process[left_out]):
-        mine = at == p
-        counts[mine] = np.minimum.accumulate(counts[mine][::-1])[::-1]
+        is_own = at == p
+        counts[is_own] = np.minimum.accumulate(counts[is_own][::-1])[::-1]
     return counts
 
 

@@ -94,15 +94,15 @@ class Synchronised:
             rows = order.receives[begin : begin + CHUNK]
             latest = self._latest(order.frontiers(rows))
             for p, times in enumerate(self.times):
-                mine = np.flatnonzero(order.trace.process[rows] == p)
-                after = np.searchsorted(self.places[p], order.program.index[rows[mine]])
-                mine = mine[after < len(times)]
+                own_rows = np.flatnonzero(order.trace.process[rows] == p)
+                after = np.searchsorted(self.places[p], order.program.index[rows[own_rows]])
+                own_rows = own_rows[after < len(times)]
                 after = after[after < len(times)]
-                wrong = np.flatnonzero(latest[mine] > times[after] + self.skew_ns)
+                wrong = np.flatnonzero(latest[own_rows] > times[after] + self.skew_ns)
                 if len(wrong):
                     row = int(order.program.of_process(p)[self.places[p][after[wrong[0]]]])
                     return self._describe_contradiction(
-                        row, int(latest[mine[wrong[0]]]), int(times[after[wrong[0]]])
+                        row, int(latest[own_rows[wrong[0]]]), int(times[after[wrong[0]]])
                     )
         return None
 

@@ -336,11 +336,11 @@ def _assumptions_block(result: RunResult, verbose: bool, width: int) -> str:
         blocks.append(_labelled_block("READ", lines, width, dismissals | templates))
     if result.cuts:
         blocks.append(_labelled_block("PARTS", describe_cuts(result), width))
-    told = {violation.broken_assumption for violation in result.violations}
+    already_shown = {violation.broken_assumption for violation in result.violations}
     broken = [
         one
         for one in result.broken_assumptions
-        if verbose or not any(one in sentence for sentence in told)
+        if verbose or not any(one in sentence for sentence in already_shown)
     ]
     if broken:
         blocks.append(_labelled_block("BROKEN", [" ".join(map(as_sentence, broken))], width))

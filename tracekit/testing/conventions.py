@@ -217,10 +217,14 @@ def _meaning(call: Call, f: str, model: str | None) -> tuple[str, Outcome, Any]:
     if raised & {"Full", "QueueFull"}:
         return f, "fail", None
     if f == "delete":
-        said = call.answer if type(call.answer) in (bool, int) else None
+        yes_or_no = call.answer if type(call.answer) in (bool, int) else None
         if model in ("register", "cas-register"):
             return "write", call.outcome, None
-        return f, call.outcome, int(said) if call.store and said is not None else said
+        return (
+            f,
+            call.outcome,
+            int(yes_or_no) if call.store and yes_or_no is not None else yes_or_no,
+        )
     if f in CONDITIONAL and type(call.answer) is int:
         return f, call.outcome, bool(call.answer)
     if f == "append" and model in (None, REDIS, MEMCACHED) and (call.store or model):

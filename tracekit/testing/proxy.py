@@ -53,11 +53,11 @@ class Proxy:
         return Proxy, (self.__wrapped__, *self._tracekit)
 
     def __getattr__(self, name: str) -> Any:
-        found = getattr(self.__wrapped__, name)
+        attribute = getattr(self.__wrapped__, name)
         journal, client, names = self._tracekit
         f = names.get(name, None if name.startswith("_") or name in NO_OPERATIONS else name)
-        if f is None or not callable(found) or isinstance(found, type):
-            return found
+        if f is None or not callable(attribute) or isinstance(attribute, type):
+            return attribute
         store = _store_of(self.__wrapped__)
         if store == MEMCACHED and name == "add" and f in ("add", *PLAIN_WRITES):
             f = "setnx"
@@ -66,7 +66,7 @@ class Proxy:
         silent = (
             store == MEMCACHED and name in SILENT_BY_DEFAULT and _skips_replies(self.__wrapped__)
         )
-        return Method(found, f, journal, client, store=store, noreply=silent)
+        return Method(attribute, f, journal, client, store=store, noreply=silent)
 
     def __setattr__(self, name: str, value: Any) -> None:
         setattr(self.__wrapped__, name, value)

@@ -89,13 +89,15 @@ class _Story:
         own = sorted(
             (one for one in sightings if one.server == self.server), key=lambda one: one.position
         )
-        told = (
+        explanation = (
             self._arrival(source, own, sightings)
             if own
             else self._absence(source, write, sightings)
         )
         code, summary = (
-            told or self._by_participants(write) or ("server", f"{self.server} served the read.")
+            explanation
+            or self._by_participants(write)
+            or ("server", f"{self.server} served the read.")
         )
         sentences = [summary]
         writer = self._find_writer(write) if code == "server" else None

@@ -305,17 +305,17 @@ class Follower:
                 self._tell_once(_describe_giving_up(names, group.findings[names[0]].sums))
 
     def _status(self, is_behind: bool) -> Status:
-        going = {
+        caught_up = {
             log.name: self.inputs[log.name] for log in self.logs if Reading.CAUGHT_UP in log.state
         }
         return Status(
             sum(log.events for log in self.logs),
             len(self.checker.progress.printed),
             is_behind,
-            tuple(name for name, one in going.items() if not one.source.exists),
+            tuple(name for name, one in caught_up.items() if not one.source.exists),
             {
                 name: one.silent_s
-                for name, one in going.items()
+                for name, one in caught_up.items()
                 if one.silent_s and one.source.exists
             },
             self.checker.holding_back,

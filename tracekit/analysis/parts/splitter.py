@@ -277,8 +277,8 @@ def _one_of_each(chosen: Bool, groups: tuple[NDArray[Any], ...], direction: slic
     if group.max(initial=0) > 4 * len(rows):  # The table below would be mostly empty.
         group = factorize(group)[1]
     row_of = np.full(int(group.max(initial=-1)) + 1, -1)
-    found = np.zeros(len(chosen), np.bool_)
+    is_example = np.zeros(len(chosen), np.bool_)
     # Of several assignments to a cell, the last one stays.
     row_of[group[direction]] = rows[direction]
-    found[row_of[row_of >= 0]] = True
-    return found
+    is_example[row_of[row_of >= 0]] = True
+    return is_example

@@ -66,8 +66,8 @@ def page_names() -> frozenset[str]:
 def _page(text: str) -> tuple[str, Page]:
     title, *parts = re.split(r"^### ", text, flags=re.MULTILINE)
     name, _, summary = title.partition("\n")
-    found = {}
+    sections = {}
     for part in parts:
         heading, _, body = part.partition("\n")
-        found[heading] = re.sub(r"^```.*\n?", "", body, flags=re.MULTILINE).strip()
-    return name, Page(summary.strip(), found)
+        sections[heading] = re.sub(r"^```.*\n?", "", body, flags=re.MULTILINE).strip()
+    return name, Page(summary.strip(), sections)

@@ -138,10 +138,11 @@ class HybridClocks(LogicalClocks):
         """
         later = self.bound & ~self.equal & (self._compare() != HybridError.NOT_LATER)
         kept = self.equal.copy()
-        of = CLASS_OF[self.trace.kind]
+        kind_class = CLASS_OF[self.trace.kind]
         kept[self.copies] = False
         return np.stack(
-            [np.bincount(of[which], minlength=len(CLASSES)) for which in (kept, later)], axis=1
+            [np.bincount(kind_class[which], minlength=len(CLASSES)) for which in (kept, later)],
+            axis=1,
         )
 
     def _counts(self) -> tuple[bool, list[str]]:

@@ -534,9 +534,15 @@ class Contradicted(Facts):
         process = clocks.trace.process
         present = clocks.timed.present
         wrong = np.bincount(process[clocks.errors.at], minlength=len(clocks.trace.processes)) > 0
-        mine = process[pairs.rows].astype(np.int64)
-        theirs = pairs.components
-        known = cls(pairs.rows, mine, theirs, pairs.others, wrong[mine] | wrong[theirs])
+        own_component = process[pairs.rows].astype(np.int64)
+        other_component = pairs.components
+        known = cls(
+            pairs.rows,
+            own_component,
+            other_component,
+            pairs.others,
+            wrong[own_component] | wrong[other_component],
+        )
         return known[present[known.at] & ((known.other < 0) | present[known.other])]
 
 

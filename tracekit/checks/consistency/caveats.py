@@ -62,20 +62,20 @@ def _missing_line(execution: Execution, violation: Violation) -> str:
     """
     if transactional(execution) or (history := execution.derive(history_of)).choice is None:
         return "a transaction that wrote what was read" if violation.anomaly in UNWRITTEN else ""
-    a = history.actions
+    actions = history.actions
     culprit = _operation_at(execution, violation.events[-1].event)
-    entries = np.flatnonzero(a.operation == culprit)
+    entries = np.flatnonzero(actions.operation == culprit)
     where = history.object_name(culprit)
     if not len(entries) or history.model.name in SELF_CONTAINED_MODELS:
         return ""
-    expected = int(a.equals[entries[0]])
+    expected = int(actions.equals[entries[0]])
     if expected == ANY:
         return f"another update of {where}, if it is consistent with the other responses"
     if expected == ABSENT:
         return f"a delete of {where}"
     key_of, _ = history.keys
-    again = ((a.effect == expected) & (key_of[a.operation] == key_of[culprit])).any()
-    return f"{'another' if again else 'a'} write of {a.values.text(expected)} to {where}"
+    again = ((actions.effect == expected) & (key_of[actions.operation] == key_of[culprit])).any()
+    return f"{'another' if again else 'a'} write of {actions.values.text(expected)} to {where}"
 
 
 def _clocks(execution: Execution, violation: Violation) -> str:

@@ -356,16 +356,27 @@ def _writes_new_values(history: History) -> bool:
     """Whether the objects are registers, and no write repeats a value of its key or restores the
     initial one.
     """
-    a = history.actions
-    if history.choice is None or a.calls is not None or _skips_fields(history.execution.trace):
+    actions = history.actions
+    if (
+        history.choice is None
+        or actions.calls is not None
+        or _skips_fields(history.execution.trace)
+    ):
         return False
-    writes = a.effect != ANY
-    pairs = history.keys[0][a.operation[writes]] * len(a.values) + a.effect[writes]
-    if len(unique(pairs)) < len(pairs) or isin(a.effect, [COMPUTED, ABSENT, a.initial]).any():
+    writes = actions.effect != ANY
+    pairs = (
+        history.keys[0][actions.operation[writes]] * len(actions.values) + actions.effect[writes]
+    )
+    if (
+        len(unique(pairs)) < len(pairs)
+        or isin(actions.effect, [COMPUTED, ABSENT, actions.initial]).any()
+    ):
         return False
     # Each write after the first, of its key or of the whole run, was a chance to repeat a value.
     groups = (
-        1 if len(unique(a.effect[writes])) == len(pairs) else len(unique(pairs // len(a.values)))
+        1
+        if len(unique(actions.effect[writes])) == len(pairs)
+        else len(unique(pairs // len(actions.values)))
     )
     doubts = history.execution.derive(doubts_of)
     return len(pairs) - groups >= MIN_NEW_VALUES or (doubts.unclosed and len(doubts.missing) == 1)

@@ -183,17 +183,19 @@ def _allow_for_skew(subhistories: Subhistories, entry: int) -> Subhistories:
     """Widens the operations of all other clients by the skew, so that they can be compared with one
     operation.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     skew = subhistories.history.skew
     process = subhistories.history.operations.process
     if skew == 0:
         return subhistories
-    own = process[a.operation] == process[a.operation[entry]]
-    start = BEGINNING if skew is None else np.maximum(a.start, BEGINNING + skew) - skew
-    end = NEVER if skew is None else np.minimum(a.end, NEVER - skew) + skew
+    own = process[actions.operation] == process[actions.operation[entry]]
+    start = BEGINNING if skew is None else np.maximum(actions.start, BEGINNING + skew) - skew
+    end = NEVER if skew is None else np.minimum(actions.end, NEVER - skew) + skew
     return replace(
         subhistories,
-        actions=replace(a, start=np.where(own, a.start, start), end=np.where(own, a.end, end)),
+        actions=replace(
+            actions, start=np.where(own, actions.start, start), end=np.where(own, actions.end, end)
+        ),
     )
 
 
@@ -354,17 +356,17 @@ class _Set:
 
         subhistories: the set's operations, with the times to go by.
         """
-        a = subhistories.actions
+        actions = subhistories.actions
         history = subhistories.history
         absent = self.absent_from(read)
         if not absent:
             return None
-        before = a.end < a.start[read]
+        before = actions.end < actions.start[read]
         self.budget.take(STEPS_PER_ELEMENT * len(absent))
         lost = [text for text in absent if before[self.added[text]] or self.last_seen(text, before)]
         if not lost:
             return None
-        who = history.who(a.operation[read])
+        who = history.who(actions.operation[read])
         where = subhistories.name(0)
         how = f"had been {'acknowledged' if before[self.added[lost[0]]] else 'read earlier'}"
         which = _some(lost)
@@ -396,11 +398,11 @@ class _Counter:
     def __init__(self, subhistories: Subhistories, budget: Budget) -> None:
         calls = subhistories.calls
         declared = subhistories.history.choice_or_default.initial
-        codes, of = factorize(calls.given)
+        codes, code_index = factorize(calls.given)
         amounts = np.array(
             [1 if code == ABSENT else calls.values.value(code) for code in codes.tolist()], np.int64
         )
-        self.by = amounts[of] * np.where(
+        self.by = amounts[code_index] * np.where(
             _are(subhistories, "decrement"), -1, ~_are(subhistories, "read")
         )
         self.initial = 0 if declared in (None, "any") else int(str(declared))

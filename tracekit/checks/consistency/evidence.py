@@ -191,12 +191,14 @@ class _Response:
         store.
         """
         operations = self._in_order(chosen)
-        codes, of = factorize(self.given[operations])
+        codes, code_index = factorize(self.given[operations])
         texts = [
             self.history.actions.values.text(code) if self._is_register else self.values.text(code)
             for code in codes.tolist()
         ]
-        return list(zip(operations.tolist(), (texts[index] for index in of.tolist()), strict=True))
+        return list(
+            zip(operations.tolist(), (texts[index] for index in code_index.tolist()), strict=True)
+        )
 
     @property
     def _is_register(self) -> bool:
@@ -460,11 +462,11 @@ class _Response:
     def _amounts(self) -> Int64:
         """What each operation adds to a counter; 0 if it is no update by an integer."""
         updates = np.flatnonzero(self._are(*COUNTS) & self.begun)
-        codes, of = factorize(self.given[updates])
+        codes, code_index = factorize(self.given[updates])
         values = [1 if code == ABSENT else self.values.value(code) for code in codes.tolist()]
         numbers = [value if type(value) is int and abs(value) < 2**40 else 0 for value in values]
         amounts = np.zeros(len(self.given), np.int64)
-        amounts[updates] = np.array(numbers, np.int64)[of]
+        amounts[updates] = np.array(numbers, np.int64)[code_index]
         return np.where(self._are("decrement"), -amounts, amounts)
 
     def _sum_of_updates(self) -> _Evidence:

@@ -137,20 +137,27 @@ def broken_by(
     ties: the edges of the witness. By default there is one wherever an operation ended before
         another began.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     history = subhistories.history
     shown = tuple(core)
     if ties is None:
         ties = [
-            (one, other, BEFORE) for one in shown for other in shown if a.end[one] < a.start[other]
+            (one, other, BEFORE)
+            for one in shown
+            for other in shown
+            if actions.end[one] < actions.start[other]
         ]
     if breaks < 0:
         breaks = max(
-            (e for e in shown if a.end[e] != NEVER), key=lambda e: int(a.end[e]), default=shown[-1]
+            (e for e in shown if actions.end[e] != NEVER),
+            key=lambda e: int(actions.end[e]),
+            default=shown[-1],
         )
-    tied = [(a.operation[one], a.operation[other], reason) for one, other, reason in ties]
-    operation = int(a.operation[breaks])
-    others = a.operation[[e for e in shown if e != breaks]].tolist()
+    tied = [
+        (actions.operation[one], actions.operation[other], reason) for one, other, reason in ties
+    ]
+    operation = int(actions.operation[breaks])
+    others = actions.operation[[e for e in shown if e != breaks]].tolist()
 
     def describe(budget: Budget) -> Violation:
         return history.violation(

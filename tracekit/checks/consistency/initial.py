@@ -52,11 +52,11 @@ class FirstReads:
 
         Unless that is inferred, nil is its alternative.
         """
-        a = self.subhistories.actions
+        actions = self.subhistories.actions
         keys = np.flatnonzero(chosen).tolist()
         choice = self.subhistories.history.choice_or_default
         distinct = unique(self.values[chosen])
-        value = a.values.text(int(distinct[0])) if len(distinct) == 1 else None
+        value = actions.values.text(int(distinct[0])) if len(distinct) == 1 else None
         doubts = self.subhistories.history.execution.derive(doubts_of)
         written = bool(self.written[chosen].any())
         if not written and doubts.began_late:
@@ -79,10 +79,10 @@ class FirstReads:
         """Whether each key showed its value to a read that began before the key's first update had
         finished.
         """
-        a = self.subhistories.actions
+        actions = self.subhistories.actions
         key = self.subhistories.key
-        early = (a.equals == self.values[key]) & (
-            a.start <= first_update_times(self.subhistories)[key]
+        early = (actions.equals == self.values[key]) & (
+            actions.start <= first_update_times(self.subhistories)[key]
         )
         return bool(self.subhistories.having(early)[chosen].all())
 
@@ -92,9 +92,9 @@ def first_reads(subhistories: Subhistories, by_clock: bool = True) -> FirstReads
 
     by_clock: whether times show that a read came before another client's write.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     values = np.maximum(infer_initial_values(subhistories, by_clock), ABSENT)
-    written = (values != ABSENT) & isin(values, a.effect[a.effect != a.equals])
+    written = (values != ABSENT) & isin(values, actions.effect[actions.effect != actions.equals])
     if written.any() and _began_empty(subhistories, values == ABSENT):
         values = np.where(written, ABSENT, values)
         written = np.zeros_like(written)
@@ -103,8 +103,12 @@ def first_reads(subhistories: Subhistories, by_clock: bool = True) -> FirstReads
 
 def _began_empty(subhistories: Subhistories, keys: Bool) -> bool:
     """Whether one of the keys was found empty."""
-    a = subhistories.actions
-    return bool((((a.equals == ABSENT) | (a.or_equals == ABSENT)) & keys[subhistories.key]).any())
+    actions = subhistories.actions
+    return bool(
+        (
+            ((actions.equals == ABSENT) | (actions.or_equals == ABSENT)) & keys[subhistories.key]
+        ).any()
+    )
 
 
 def assumed_empty(choice: Choice) -> tuple[Guess, ...]:

@@ -250,14 +250,16 @@ def reads_of_initial_values(history: SessionHistory) -> Int64:
 
 def _may_be_initial(subhistories: Subhistories, sessions: Sessions) -> bool:
     """Whether some read returned a value that may not have been written yet. O(n)."""
-    of = sessions.operation
+    operation_of = sessions.operation
     source = sessions.source
     operations = subhistories.history.operations
     write = np.maximum(source, 0)
-    later_in_time = operations.start[of[write]] > operations.end[of]
-    later_in_session = (sessions.session[write] == sessions.session) & (write > np.arange(len(of)))
+    later_in_time = operations.start[operation_of[write]] > operations.end[operation_of]
+    later_in_session = (sessions.session[write] == sessions.session) & (
+        write > np.arange(len(operation_of))
+    )
     later = later_in_time | later_in_session
-    early = operations.start[of] <= first_update_times(subhistories)[sessions.key]
+    early = operations.start[operation_of] <= first_update_times(subhistories)[sessions.key]
     return bool(
         ((source == UNWRITTEN) | (source >= 0) & later | (source == AMBIGUOUS) & early).any()
     )
@@ -455,12 +457,14 @@ def doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResu
 def _add_guess(result: CheckResult, history: SessionHistory, other: SessionHistory) -> CheckResult:
     """Adds the guessed reads-from edges to a result and its certificate."""
     reads = np.flatnonzero(history.sessions.source == AMBIGUOUS)
-    of = history.sessions.operation
+    operation_of = history.sessions.operation
     source = other.sessions.source
     certificate = result.certificate
     if certificate is not None and "omitted" not in certificate:
         matched = {
-            history.event(of[r]): history.event(of[source[r]]) if source[r] >= 0 else None
+            history.event(operation_of[r]): history.event(operation_of[source[r]])
+            if source[r] >= 0
+            else None
             for r in reads
         }
         certificate = certificate | {"reads_from": matched}

@@ -172,23 +172,25 @@ def expect_failed_writes(subhistories: Subhistories) -> Bool:
     """Shape (k,): operations that expect a value which a failed write had begun to store in their
     register.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     history = subhistories.history
     size = len(subhistories.actions.values) + 1
-    assert a.given is not None, "registers are guarded assignments"
-    failed = np.flatnonzero((history.operations.outcome == Outcome.FAIL) & (a.given > ABSENT))
+    assert actions.given is not None, "registers are guarded assignments"
+    failed = np.flatnonzero((history.operations.outcome == Outcome.FAIL) & (actions.given > ABSENT))
     if not len(failed):
-        return np.zeros(len(a.equals), np.bool_)
+        return np.zeros(len(actions.equals), np.bool_)
     failed = failed[order_by(history.operations.start[failed])]
-    pairs, first = np.unique(history.keys[0][failed] * size + a.given[failed], return_index=True)
-    wanted = subhistories.key * size + a.equals
+    pairs, first = np.unique(
+        history.keys[0][failed] * size + actions.given[failed], return_index=True
+    )
+    wanted = subhistories.key * size + actions.equals
     place = np.minimum(np.searchsorted(pairs, wanted), len(pairs) - 1)
-    expects: Bool = (a.equals > ABSENT) & (pairs[place] == wanted)
+    expects: Bool = (actions.equals > ABSENT) & (pairs[place] == wanted)
     if history.skew is None:
         return expects
     return expects & (
         history.operations.start[failed[first[place]]]
-        <= np.minimum(a.end, NEVER - history.skew) + history.skew
+        <= np.minimum(actions.end, NEVER - history.skew) + history.skew
     )
 
 
@@ -207,19 +209,21 @@ def without_unobserved(subhistories: Subhistories) -> Subhistories:
     because nothing saw its value before the next write. This does not hold if an operation requires
     the value to *differ* from another, or appends to it, so those keys are left alone.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     key = subhistories.key
-    open_write = (a.end == NEVER) & (a.effect >= 0) & (a.equals == ANY)
+    open_write = (actions.end == NEVER) & (actions.effect >= 0) & (actions.equals == ANY)
     if not open_write.any():
         return subhistories
-    delicate = subhistories.having((a.differs != ANY) | (a.effect == COMPUTED))
-    size = max(len(a.values), 1)
-    looking = a.equals != ANY
-    either = a.or_equals != ANY
+    delicate = subhistories.having((actions.differs != ANY) | (actions.effect == COMPUTED))
+    size = max(len(actions.values), 1)
+    looking = actions.equals != ANY
+    either = actions.or_equals != ANY
     wanted = unique(
-        np.concatenate([(key * size + a.equals)[looking], (key * size + a.or_equals)[either]])
+        np.concatenate(
+            [(key * size + actions.equals)[looking], (key * size + actions.or_equals)[either]]
+        )
     )
-    unread = open_write & ~delicate[key] & ~isin(key * size + a.effect, wanted)
+    unread = open_write & ~delicate[key] & ~isin(key * size + actions.effect, wanted)
     return select_entries(subhistories, ~unread)
 
 
@@ -228,19 +232,19 @@ def with_unknown_initial_values(subhistories: Subhistories) -> Subhistories:
 
     Use it on a part of a history.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     key = subhistories.key
-    size = max(len(a.values), 1)
-    written = unique((key * size + a.effect)[a.effect >= 0])
-    unexplained = (a.equals != ANY) & ~isin(key * size + a.equals, written)
-    unexplained &= (a.or_equals == ANY) | ~isin(key * size + a.or_equals, written)
+    size = max(len(actions.values), 1)
+    written = unique((key * size + actions.effect)[actions.effect >= 0])
+    unexplained = (actions.equals != ANY) & ~isin(key * size + actions.equals, written)
+    unexplained &= (actions.or_equals == ANY) | ~isin(key * size + actions.or_equals, written)
     relaxed = replace(
-        a,
-        equals=np.where(unexplained, ANY, a.equals),
-        or_equals=np.where(unexplained, ANY, a.or_equals),
+        actions,
+        equals=np.where(unexplained, ANY, actions.equals),
+        or_equals=np.where(unexplained, ANY, actions.or_equals),
     )
     return select_entries(
-        replace(subhistories, actions=relaxed), ~(unexplained & (a.effect == ANY))
+        replace(subhistories, actions=relaxed), ~(unexplained & (actions.effect == ANY))
     )
 
 
@@ -280,15 +284,15 @@ def select_entries(subhistories: Subhistories, kept: Bool | Int64) -> Subhistori
     if kept.dtype == np.bool_ and kept.all():
         # Copying nine columns of a million operations costs as much as judging them.
         return subhistories
-    a = subhistories.actions
-    calls = a.calls and replace(
-        a.calls,
-        function=a.calls.function[kept],
-        given=a.calls.given[kept],
-        answered=a.calls.answered[kept],
+    actions = subhistories.actions
+    calls = actions.calls and replace(
+        actions.calls,
+        function=actions.calls.function[kept],
+        given=actions.calls.given[kept],
+        answered=actions.calls.answered[kept],
     )
     fields = {
-        name: getattr(a, name)[kept]
+        name: getattr(actions, name)[kept]
         for name in (
             "operation",
             "equals",
@@ -303,7 +307,7 @@ def select_entries(subhistories: Subhistories, kept: Bool | Int64) -> Subhistori
     program = None if subhistories.program is None else subhistories.program[kept]
     return replace(
         subhistories,
-        actions=replace(a, calls=calls, **fields),
+        actions=replace(actions, calls=calls, **fields),
         key=subhistories.key[kept],
         program=program,
     )

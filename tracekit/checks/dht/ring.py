@@ -331,11 +331,11 @@ class Ring(Timeline):
         begins = np.flatnonzero(self.named(name) & (self.call >= 0))
         begins = np.append(begins[order_by(self.call[begins])], -1)
         calls = self.call[begins[:-1]]
-        mine = self.call[at]
+        own_call = self.call[at]
         width = len(self.rows)
-        latest = begins[np.searchsorted(calls * width + begins[:-1], mine * width + at) - 1]
-        own = (latest >= self.begin[at]) & (self.call[latest] == mine) & (mine >= 0)
-        first, end = (np.searchsorted(calls, mine, side) for side in ("left", "right"))
+        latest = begins[np.searchsorted(calls * width + begins[:-1], own_call * width + at) - 1]
+        own = (latest >= self.begin[at]) & (self.call[latest] == own_call) & (own_call >= 0)
+        first, end = (np.searchsorted(calls, own_call, side) for side in ("left", "right"))
         return np.where(own, latest, np.where(end - first == 1, begins[first], -1))
 
     @cached_property

@@ -136,9 +136,13 @@ def _repeats(cycle: Cycle, other: Cycle) -> bool:
 
     One stale read causes many cycles.
     """
-    mine, theirs = (one.edges.at[one.edges.kind == Kind.RW] for one in (cycle, other))
+    cycle_reads, other_reads = (one.edges.at[one.edges.kind == Kind.RW] for one in (cycle, other))
     longer = len(cycle.edges) + len(cycle.grounds) > len(other.edges) + len(other.grounds)
-    return (longer or not cycle.evident) and len(theirs) > 0 and bool(isin(theirs, mine).all())
+    return (
+        (longer or not cycle.evident)
+        and len(other_reads) > 0
+        and bool(isin(other_reads, cycle_reads).all())
+    )
 
 
 def _candidates(graph: Graph, allowed: Bool, place: Int64) -> Iterator[Int64]:

@@ -68,15 +68,15 @@ def _pair_sightings(
     if by_client:
         written = written[txns.in_session[written.txn]]
         sightings = sightings[txns.in_session[sightings.txn]]
-    found = sightings.first("key", "txn")
+    first_seen = sightings.first("key", "txn")
     left_behind = sightings[final(sightings)]
-    predecessor, successor = _precedence(txns, found, by_client)
+    predecessor, successor = _precedence(txns, first_seen, by_client)
 
     # The writes are also ordered directly, because nothing above links a transaction's read of a
     # key to its write.
     earlier_write, later_write = _precedence(txns, written, by_client)
     earlier = written[earlier_write] + left_behind[predecessor]
-    later = written[later_write] + found[successor]
+    later = written[later_write] + first_seen[successor]
     return earlier, later
 
 

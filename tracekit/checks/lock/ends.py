@@ -154,12 +154,12 @@ def _around(locks: Locks, timed: Int64, own: Int64, at: Int64, end: Int64) -> tu
     cases = np.searchsorted(at[by], starts)
     events = np.searchsorted(timed, starts)
     for process in np.flatnonzero(np.diff(cases) * np.diff(events)):
-        mine = by[slice(*cases[process : process + 2])]
+        own_cases = by[slice(*cases[process : process + 2])]
         positions = timed[slice(*events[process : process + 2])]
-        first = np.searchsorted(np.maximum.accumulate(own[positions]), end[mine])
-        first = np.maximum(first, np.searchsorted(positions, at[mine]) + 1)
-        since[mine] = positions[first - 1]
-        until[mine] = np.append(positions, -1)[first]
+        first = np.searchsorted(np.maximum.accumulate(own[positions]), end[own_cases])
+        first = np.maximum(first, np.searchsorted(positions, at[own_cases]) + 1)
+        since[own_cases] = positions[first - 1]
+        until[own_cases] = np.append(positions, -1)[first]
     return since, until
 
 

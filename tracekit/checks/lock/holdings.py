@@ -131,12 +131,14 @@ class Holdings:
         """
         stops = np.flatnonzero(self.locks.kind(Kind.CRASH, Kind.RESTART) & holders)
         following = np.searchsorted(stops, self.all.at)
-        mine = np.flatnonzero((following < len(stops)) & (self.all.holder == self.all.process))
-        at = stops[following[mine]]
-        same = self.locks.process[at] == self.all.process[mine]
+        held_locally = np.flatnonzero(
+            (following < len(stops)) & (self.all.holder == self.all.process)
+        )
+        at = stops[following[held_locally]]
+        same = self.locks.process[at] == self.all.process[held_locally]
         at = at[same]
-        mine = mine[same]
-        return Ends.between(at, mine, self.all.process[mine], at, at)
+        held_locally = held_locally[same]
+        return Ends.between(at, held_locally, self.all.process[held_locally], at, at)
 
     def over(self, which: Int64, at: Int64) -> Answers:
         """Whether each holding was over at its event, judging by its recorded ends."""
@@ -337,25 +339,25 @@ def _assign_holdings(events: Events, mode: Int64) -> Events:
         stated[events.among(events[stated < 0], "lock", "holder")] = -1
     alike = replace(events, holding=stated).per("lock", "holder", "holding")
     events = alike.facts
-    of = alike.of
+    group_of = alike.of
     tokens = identified(events)
     n = len(events)
     grants = events.what == GRANT
     ends = events.what == END
     # How many grants are open after each event. An end without a grant does not count.
     total = np.cumsum(np.where(grants, 1, np.where(ends, -1, 0)))
-    total -= np.append(0, total)[alike.bounds[:-1]][of]
-    lowest = np.minimum.accumulate(total - of * (2 * n + 1)) + of * (2 * n + 1)
+    total -= np.append(0, total)[alike.bounds[:-1]][group_of]
+    lowest = np.minimum.accumulate(total - group_of * (2 * n + 1)) + group_of * (2 * n + 1)
     depth = total - np.minimum(lowest, 0)
     before = np.where(isin(np.arange(n), alike.bounds), 0, np.roll(depth, 1))
     key = np.where(tokens, events.token, np.where(ends, before, depth))
-    by = order_by(of, key)
+    by = order_by(group_of, key)
     events = events[by]
     key = key[by]
-    of = of[by]
+    group_of = group_of[by]
     tokens = tokens[by]
     new = np.ones(n, np.bool_)
-    new[1:] = (np.diff(of) != 0) | (np.diff(key) != 0)
+    new[1:] = (np.diff(group_of) != 0) | (np.diff(key) != 0)
     new[1:] |= ~tokens[1:] & ((events.what[1:] == GRANT) | (events.what[:-1] == END))
     return replace(events, holding=np.cumsum(new) - 1)
 

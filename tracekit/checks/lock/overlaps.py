@@ -226,14 +226,14 @@ def _fell_silent(holdings: Holdings, which: Int64, at: Int64) -> Bool:
     lease = locks.trace.run.bounds.get("lease_ns")
     if lease is None and not holdings.repeated.any():
         return np.zeros(len(which), np.bool_)
-    mine = holdings.all[which]
+    periods = holdings.all[which]
     last = _last_events(holdings, which)
     lapsed = holdings.repeated[which]
     if lease is not None:
-        lapsed |= time.shows(time.reading[mine.at] + lease, mine.process, at) == YES
+        lapsed |= time.shows(time.reading[periods.at] + lease, periods.process, at) == YES
         lapsed &= ~_lease_is_fresh(holdings, which, at)
-    is_open = (mine.process == mine.holder) & ~isin(which, holdings.ends.holding)
-    is_whole = ~locks.among(locks.gaps.early_ends)[mine.process]
+    is_open = (periods.process == periods.holder) & ~isin(which, holdings.ends.holding)
+    is_whole = ~locks.among(locks.gaps.early_ends)[periods.process]
     silent: Bool = lapsed & is_open & is_whole & time.before(last, at)
     return silent
 
@@ -242,13 +242,13 @@ def _lease_is_fresh(holdings: Holdings, which: Int64, at: Int64) -> Bool:
     """Whether each event comes so soon after its grant that even a much shorter lease would outlast
     a killed holder.
     """
-    mine = holdings.all[which]
+    periods = holdings.all[which]
     time = holdings.time
     lease = holdings.locks.trace.run.bounds.get("lease_ns")
     if lease is None:
         return np.zeros(len(which), np.bool_)
-    fresh: Bool = mine.begun & (
-        time.shows(time.reading[mine.at] + lease // SHORT_LEASE, mine.process, at) == NO
+    fresh: Bool = periods.begun & (
+        time.shows(time.reading[periods.at] + lease // SHORT_LEASE, periods.process, at) == NO
     )
     return fresh
 
@@ -270,9 +270,11 @@ def _claims_throughout(holdings: Holdings, which: Int64, at: Int64) -> Bool:
     time = holdings.time
     throughout = np.zeros(len(which), np.bool_)
     for case in np.flatnonzero(holdings.repeated[which] & bool(time.clock))[:MAX_PAUSES].tolist():
-        mine = claims.at[slice(*np.searchsorted(claims.holding, [which[case], which[case] + 1]))]
-        pauses = np.diff(time.reading[mine])
-        after = time.before(np.full(len(mine), at[case]), mine)
+        own_claims = claims.at[
+            slice(*np.searchsorted(claims.holding, [which[case], which[case] + 1]))
+        ]
+        pauses = np.diff(time.reading[own_claims])
+        after = time.before(np.full(len(own_claims), at[case]), own_claims)
         if after.any() and not after[0]:
             usual = np.sort(pauses)[(len(pauses) - 1) // 2]
             throughout[case] = pauses[after.argmax() - 1] <= LONG_PAUSE * usual
@@ -301,14 +303,14 @@ def granted_again(holdings: Holdings, which: Int64, at: Int64, until: Int64 | in
     affordable = np.cumsum(high - low) <= MAX_PAIRS
     case, again = expand_ranges(low, np.where(affordable, high, low))
     again = by[again]
-    mine = all.at[which[case]]
+    granted_at = all.at[which[case]]
     at = at[case]
     may = (
-        (all.at[again] != mine)
-        & ~time.before(all.at[again], mine)
+        (all.at[again] != granted_at)
+        & ~time.before(all.at[again], granted_at)
         & ~time.before(at, all.at[again])
     )
-    may &= ~time.before(at, mine) & (holdings.over(again, at) != NO)
+    may &= ~time.before(at, granted_at) & (holdings.over(again, at) != NO)
     possible = ~affordable
     may &= (holdings.mode[again] == holdings.mode[which[case]]) | ~holdings.ended_by_mode[
         which[case]
@@ -324,21 +326,21 @@ def _ended_unrecorded(holdings: Holdings, which: Int64, at: Int64, other: Int64)
     An event may say so, or the first of two overlapping holders may be granted the lock again,
     which means that it no longer had it.
     """
-    mine = holdings.all[which]
+    periods = holdings.all[which]
     events = holdings.events
     ends = holdings.ends
-    missed = may_have_missed(holdings, holdings.given_back, mine.process, mine.holder, at)
+    missed = may_have_missed(holdings, holdings.given_back, periods.process, periods.holder, at)
     missed &= ~isin(which, events.holding[events.what == END]) & ~_claims_throughout(
         holdings, which, at
     )
     # Its holder has the lock for as long as it runs.
     if "lease_ns" in holdings.locks.trace.run.bounds:
-        missed &= mine.process != mine.holder
+        missed &= periods.process != periods.holder
     leased = missed & isin(which, ends.holding[~ends.recorded])
     # Any lock may show that.
     if holdings.locks.trace.names & set(GIVEN_BACK) or holdings.locks.by_column:
         return missed
-    case, again = mine[leased].join(holdings.all, "lock", "holder")
+    case, again = periods[leased].join(holdings.all, "lock", "holder")
     case, again = (pair[again > other[leased][case]] for pair in (case, again))
     if (holdings.over(which[leased][case], holdings.all.at[again]) == NO).any():
         return missed
@@ -395,14 +397,14 @@ def _log_ends_first(holdings: Holdings, which: Int64, at: Int64, other: Int64) -
 
     Neither a crash nor a lease that expires at the service leaves a line in the holder's log.
     """
-    mine = holdings.all[which]
+    periods = holdings.all[which]
     locks = holdings.locks
-    last = (locks.execution.program_order.starts[1:] - 1)[mine.process]
+    last = (locks.execution.program_order.starts[1:] - 1)[periods.process]
     ends = locks.among(locks.gaps.declared_ends)
     # A lease lasts even after a crash.
     leased = isin(which, holdings.ends.holding[~holdings.ends.recorded])
-    alone = (mine.process == mine.holder) & ~leased & bool(holdings.given_back)
-    silent: Bool = alone & ~ends[mine.process] & ~holdings.time.before(at, last)
+    alone = (periods.process == periods.holder) & ~leased & bool(holdings.given_back)
+    silent: Bool = alone & ~ends[periods.process] & ~holdings.time.before(at, last)
     return silent & ~_lease_is_fresh(holdings, which, at)
 
 

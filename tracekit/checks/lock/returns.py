@@ -79,11 +79,11 @@ def judge_releases(holdings: Holdings, given: Releases) -> tuple[Answers, Int64]
     had[~holding.sure | holdings.duplicated[which]] = MAYBE
     had[(had == YES) & granted_again(holdings, which, release.at, len(holdings))] = MAYBE
     had[(release.token >= 0) & (release.token == holding.token)] = YES
-    mine = holding.holder == release.who
+    is_own = holding.holder == release.who
     owned, taken = (np.zeros(len(given), np.int8) for _ in range(2))
-    np.maximum.at(owned, stray[case[mine]], had[mine])
-    np.maximum.at(taken, stray[case[~mine]], had[~mine])
-    most = ~mine & (had == taken[stray[case]])
+    np.maximum.at(owned, stray[case[is_own]], had[is_own])
+    np.maximum.at(taken, stray[case[~is_own]], had[~is_own])
+    most = ~is_own & (had == taken[stray[case]])
     victim[stray[case[most]]] = which[most]
     answers[stray] = np.where(owned[stray] != NO, YES, YES - taken[stray])
     if holdings.locks.by_column:  # Events about other locks may show that its own holding was over.

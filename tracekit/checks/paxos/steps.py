@@ -264,9 +264,9 @@ class Paxos(Timeline):
             return steps
         ballots = (self.requests + steps[steps.value >= 0]).per("instance", "ballot")
         known = ballots.where(~ballots.differ("value")).facts.first("instance", "ballot")
-        which, of = steps[lacking].join(known, "instance", "ballot")
+        which, known_row = steps[lacking].join(known, "instance", "ballot")
         value = steps.value.copy()
-        value[lacking[which]] = known.value[of]
+        value[lacking[which]] = known.value[known_row]
         return replace(steps, value=value)
 
     @cached_property

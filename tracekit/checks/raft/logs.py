@@ -266,9 +266,9 @@ class Logs:
         raft = self.raft
         asks = raft.named("raft.request_vote", "raft.pre_vote") & raft.kind(Kind.SEND)
         index, term = (_capped(raft.numbers(f"raft.last_{what}")) for what in ("index", "term"))
-        says, of = (raft.numbers(f"raft.message_{what}") for what in ("index", "log_term"))
+        says, stated_term = (raft.numbers(f"raft.message_{what}") for what in ("index", "log_term"))
         asks &= (index < 0) & (says >= 0)
-        return in_runs(np.where(asks, says, index)), in_runs(np.where(asks, of, term))
+        return in_runs(np.where(asks, says, index)), in_runs(np.where(asks, stated_term, term))
 
     @cached_property
     def _receipts_unrecorded_from(self) -> Int64:

@@ -367,8 +367,10 @@ class ServerStates(Timeline):
 
     def took_lead(self, at: int) -> list[int]:
         """Where the process that leads at `at` was first seen to lead that term."""
-        mine = (self.leaders.process == self.process[at]) & (self.leaders.term == self.term[at])
-        return [int(p) for p in self.leaders.at[mine]]
+        is_own_term = (self.leaders.process == self.process[at]) & (
+            self.leaders.term == self.term[at]
+        )
+        return [int(p) for p in self.leaders.at[is_own_term]]
 
     # Limits of the recording
 

@@ -217,9 +217,9 @@ def candidacies(logs: Logs, votes: Votes) -> Candidacy:
         at, raft.process[at], raft.term[at], logs.last_term[at], logs.last_index[at], at < 0
     )
     sources += Candidacy(asks, candidate, term, last_term, last_index, asks >= 0)
-    vote, of = votes.join(sources, "candidate", "term")
-    rank = sources.asked[of] * (1 + (sources.at[of] == votes.at[vote]))
-    order = order_by(rank, sources.last_term[of], sources.last_index[of])
+    vote, source_row = votes.join(sources, "candidate", "term")
+    rank = sources.asked[source_row] * (1 + (sources.at[source_row] == votes.at[vote]))
+    order = order_by(rank, sources.last_term[source_row], sources.last_index[source_row])
     chosen = np.zeros(len(votes), np.int64)
-    chosen[vote[order]] = of[order]  # The last assignment wins.
+    chosen[vote[order]] = source_row[order]  # The last assignment wins.
     return sources[chosen]

@@ -42,9 +42,11 @@ class Facts:
 
     def __add__(self, other: Self) -> Self:
         """Appends other facts of the same relation."""
-        mine = self.columns
+        own_columns = self.columns
         others = other.columns
-        return type(self)(*[np.concatenate((mine[name], others[name]), axis=None) for name in mine])
+        return type(self)(
+            *[np.concatenate((own_columns[name], others[name]), axis=None) for name in own_columns]
+        )
 
     @property
     def columns(self) -> Mapping[str, Any]:
@@ -86,8 +88,8 @@ class Facts:
 
         See `join` for `renamed`. O(n log n).
         """
-        mine, others = _codes(_keys(self, other, names, renamed))
-        return isin(mine, others)
+        own_codes, others = _codes(_keys(self, other, names, renamed))
+        return isin(own_codes, others)
 
     def join(self, other: Facts, *names: str, **renamed: str) -> tuple[Int64, Int64]:
         """The row numbers of every pair of facts, one from each relation, that agree in these
@@ -96,9 +98,9 @@ class Facts:
         `renamed` matches columns whose names differ, as ``mine="theirs"``. Pairs are sorted by this
         relation's row, then by the other's. O(n log n + pairs).
         """
-        mine, others = _codes(_keys(self, other, names, renamed))
+        own_codes, others = _codes(_keys(self, other, names, renamed))
         order = order_by(others)
-        low, high = (np.searchsorted(others[order], mine, side) for side in ("left", "right"))
+        low, high = (np.searchsorted(others[order], own_codes, side) for side in ("left", "right"))
         which, at = expand_ranges(low, high)
         return which, order[at]
 
@@ -191,8 +193,8 @@ def _keys(
     mine: Facts, other: Facts, names: Sequence[str], renamed: Mapping[str, str]
 ) -> list[list[Int64]]:
     ours = [*names, *renamed]
-    theirs = [*names, *renamed.values()]
-    return [[mine.columns[name] for name in ours], [other.columns[name] for name in theirs]]
+    other_names = [*names, *renamed.values()]
+    return [[mine.columns[name] for name in ours], [other.columns[name] for name in other_names]]
 
 
 def _codes(tables: Sequence[Sequence[Int64]]) -> list[Int64]:

@@ -50,11 +50,11 @@ class Amounts:
         at = at[~stated[at] & (s.sizes(at) >= 0)]
         names = s.names_of(s.computation[self.is_carried])
         message = pc.index_in(s.listed_names(at), value_set=names).fill_null(-1).to_numpy()
-        of = np.repeat(at, s.sizes(at))
+        note_of = np.repeat(at, s.sizes(at))
         value[at] = 0
         stated[at] = True
-        np.add.at(value, of, np.append(self.carried[self.is_carried], 0)[message])
-        stated[of[message < 0]] = False
+        np.add.at(value, note_of, np.append(self.carried[self.is_carried], 0)[message])
+        stated[note_of[message < 0]] = False
         return value[self.source], stated[self.source]
 
     @cached_property

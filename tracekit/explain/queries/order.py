@@ -66,9 +66,9 @@ class Order:
 
     @cached_property
     def _unordered(self) -> Bool:
-        found = self.execution.trace.is_kind(Kind.FAULT)
-        found[self.execution.happens_before.unordered] = True
-        return found
+        is_unordered = self.execution.trace.is_kind(Kind.FAULT)
+        is_unordered[self.execution.happens_before.unordered] = True
+        return is_unordered
 
     @cached_property
     def _index(self) -> tuple[pa.Array, Int64, Int64, Int64]:

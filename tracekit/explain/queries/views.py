@@ -72,19 +72,21 @@ def messages(execution: Execution) -> pa.Table:
 def operations(execution: Execution) -> pa.Table:
     """A row for each call of a client."""
     trace = execution.trace
-    found = execution.operations
-    argument, answer = (_texts(column, len(found)) for column in (found.invoked, found.returned))
+    recorded = execution.operations
+    argument, answer = (
+        _texts(column, len(recorded)) for column in (recorded.invoked, recorded.returned)
+    )
     columns = {
-        "client": _processes(trace, found.row),
-        "f": _texts(found.f, len(found)),
-        "key": _texts(found.key, len(found)),
+        "client": _processes(trace, recorded.row),
+        "f": _texts(recorded.f, len(recorded)),
+        "key": _texts(recorded.key, len(recorded)),
         "argument": pc.if_else(pc.equal(argument, "null"), None, argument),
         "answer": pc.if_else(pc.equal(answer, "null"), None, answer),
-        "outcome": pa.array([outcome.name.lower() for outcome in Outcome]).take(found.outcome),
-        "invoke": _names(trace, found.invoke),
-        "completion": _names(trace, found.completion),
-        "start_ns": _times(trace, found.invoke),
-        "end_ns": _times(trace, found.completion),
+        "outcome": pa.array([outcome.name.lower() for outcome in Outcome]).take(recorded.outcome),
+        "invoke": _names(trace, recorded.invoke),
+        "completion": _names(trace, recorded.completion),
+        "start_ns": _times(trace, recorded.invoke),
+        "end_ns": _times(trace, recorded.completion),
     }
     return pa.table(columns)
 
@@ -94,19 +96,19 @@ def transactions(execution: Execution) -> pa.Table:
     table = operations(execution).drop_columns(["f", "key", "argument", "answer"])
     if not transactional(execution):
         return table.slice(0, 0).append_column("steps", pa.array([], pa.list_(STEP)))
-    found = Transactions(execution)
-    steps = found.steps
-    order = order_by(found.steps.txn)
+    txns = Transactions(execution)
+    steps = txns.steps
+    order = order_by(txns.steps.txn)
     functions = pa.array([f.name.lower() for f in F if f is not F.UNKNOWN])
     fields = (
         (functions, steps.f),
-        (found.keys.recorded, steps.key),
-        (found.values.recorded, steps.value),
+        (txns.keys.recorded, steps.key),
+        (txns.values.recorded, steps.value),
     )
     members = pa.StructArray.from_arrays(
         [_take(texts, codes[order]) for texts, codes in fields], fields=list(STEP)
     )
-    offsets = np.searchsorted(steps.txn[order], np.arange(len(found) + 1))
+    offsets = np.searchsorted(steps.txn[order], np.arange(len(txns) + 1))
     return table.append_column("steps", pa.LargeListArray.from_arrays(offsets, members))
 
 

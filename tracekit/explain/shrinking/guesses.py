@@ -84,9 +84,11 @@ def _sources_and_related(execution: Execution, pinned: Bool) -> tuple[list[Bool]
         return isin(np.arange(len(pinned)), rows[isin(np.arange(len(rows)), np.concatenate(txns))])
 
     writers = reads.writer[isin(reads.txn, own)]
-    theirs = reads.writer[isin(reads.txn, writers)]
+    their_writers = reads.writer[isin(reads.txn, writers)]
     same_key = isin(steps.key, steps.key[isin(steps.txn, own)])
     earlier = steps.txn[same_key & (steps.f != F.READ) & (steps.txn <= own.max(initial=0))]
-    return [events_of(writers), events_of(writers, theirs), events_of(writers, earlier)], events_of(
-        steps.txn[same_key]
-    )
+    return [
+        events_of(writers),
+        events_of(writers, their_writers),
+        events_of(writers, earlier),
+    ], events_of(steps.txn[same_key])

@@ -205,9 +205,11 @@ class _Explainer:
             subhistories.actions.malformed
         ):
             return None
-        a = subhistories.actions
+        actions = subhistories.actions
         key = int(subhistories.history.keys[0][operation])
-        kept = (subhistories.key == key) & ((a.effect != ANY) | (a.operation == operation))
+        kept = (subhistories.key == key) & (
+            (actions.effect != ANY) | (actions.operation == operation)
+        )
         judgement = readings.judge_all_readings(select_entries(subhistories, kept), self.budget)
         broken = judgement.found.broken.get(key)
         violation = broken.describe(self.budget) if broken else None

@@ -183,15 +183,15 @@ def _find(
 
 def _entries(part: Subhistories, operations: Int64) -> Int64 | None:
     """The entries for an order of operations. A drain has several, which are taken in turn."""
-    of = part.actions.operation
+    operation_of = part.actions.operation
     by_operation = order_by(operations)
     ascending = operations[by_operation]
     entries = (
-        np.searchsorted(of, ascending)
+        np.searchsorted(operation_of, ascending)
         + np.arange(len(ascending))
         - np.searchsorted(ascending, ascending)
     )
-    if (entries >= len(of)).any() or (of[entries] != ascending).any():
+    if (entries >= len(operation_of)).any() or (operation_of[entries] != ascending).any():
         return None
     order = np.empty(len(entries), np.int64)
     order[by_operation] = entries
@@ -200,25 +200,29 @@ def _entries(part: Subhistories, operations: Int64) -> Int64 | None:
 
 def _keeps_order(ordered: Subhistories, order: Int64) -> bool:
     """Whether an order has every completed operation, and respects real time and program order."""
-    a = ordered.actions
+    actions = ordered.actions
     before = previous(ordered)[order]
-    position = np.full(len(a.end), -1)
+    position = np.full(len(actions.end), -1)
     position[order] = np.arange(len(order))
     return bool(
-        (position[a.end != NEVER] >= 0).all()
-        and (np.maximum.accumulate(a.start[order]) <= a.end[order]).all()
+        (position[actions.end != NEVER] >= 0).all()
+        and (np.maximum.accumulate(actions.start[order]) <= actions.end[order]).all()
         and (position[before] < position[order])[before >= 0].all()
     )
 
 
 def _replay(part: Subhistories, budget: Budget) -> Int64 | None:
     """The states that the model goes through, or None if it refuses an operation."""
-    a = part.actions
+    actions = part.actions
     initial = int(part.initial[0])
-    if a.calls is None and part.history.choice_or_default.initial == "any" and len(a.equals):
-        early = a.equals[: 1 + int(np.argmax(np.append(a.effect != ANY, True)))]
+    if (
+        actions.calls is None
+        and part.history.choice_or_default.initial == "any"
+        and len(actions.equals)
+    ):
+        early = actions.equals[: 1 + int(np.argmax(np.append(actions.effect != ANY, True)))]
         initial = int(np.append(early[early != ANY], initial)[0])
-    if (a.argument != ANY).any():
+    if (actions.argument != ANY).any():
         try:
             states = _follow_steps(part, initial, budget)
         except OutOfTime:
@@ -226,27 +230,27 @@ def _replay(part: Subhistories, budget: Budget) -> Int64 | None:
         if states is None:
             return None
     else:
-        effects = np.append(initial, a.effect)
+        effects = np.append(initial, actions.effect)
         states = effects[
             np.maximum.accumulate(np.where(effects != ANY, np.arange(len(effects)), 0))
         ]
     before = states[:-1]
-    fits = ((a.equals == ANY) | (a.equals == before) | (a.or_equals == before)) & (
-        a.differs != before
-    )
+    fits = (
+        (actions.equals == ANY) | (actions.equals == before) | (actions.or_equals == before)
+    ) & (actions.differs != before)
     return states if fits.all() else None
 
 
 def _follow_steps(part: Subhistories, initial: int, budget: Budget) -> Int64 | None:
     """One path through the states of a model that may allow several after a call."""
-    a = part.actions
+    actions = part.actions
     layers = [{initial: initial}]
-    for effect, argument in zip(a.effect.tolist(), a.argument.tolist(), strict=True):
-        if effect == COMPUTED or a.calls is not None:
+    for effect, argument in zip(actions.effect.tolist(), actions.argument.tolist(), strict=True):
+        if effect == COMPUTED or actions.calls is not None:
             layer = {
                 after: state
                 for state in layers[-1]
-                for after in a.values.successors(state, argument)
+                for after in actions.values.successors(state, argument)
             }
         else:
             layer = {state if effect == ANY else effect: state for state in layers[-1]}

@@ -147,13 +147,13 @@ class CommitOrder:
         """The next change of the key after the one that was read, unless it started after the
         reader finished.
         """
-        of = self.versions.writes.txn
+        writer_of = self.versions.writes.txn
         later = (
             rows
             if writer == self.txns.initial
-            else rows[self.position[of[rows]] > self.position[writer]]
+            else rows[self.position[writer_of[rows]] > self.position[writer]]
         )
-        if not len(later) or self.phrases.timing(int(of[later[0]]), txn) not in (
+        if not len(later) or self.phrases.timing(int(writer_of[later[0]]), txn) not in (
             Timing.BEFORE,
             Timing.OVERLAPS,
         ):

@@ -219,17 +219,17 @@ def _scan(path: Path) -> tuple[Maps, Pasted | None]:
     pasted = find_pasted(path, data, CLUES.suspect)
     if pasted is None:
         return maps, None
-    found = scan(Text(path, pasted.data), as_json=False)
-    gain = np.count_nonzero(found.names["type"].present & (found.status == 0)) - np.count_nonzero(
-        is_operation
-    )
+    pasted_maps = scan(Text(path, pasted.data), as_json=False)
+    gain = np.count_nonzero(
+        pasted_maps.names["type"].present & (pasted_maps.status == 0)
+    ) - np.count_nonzero(is_operation)
     is_confused = maps.open > 0 or not (is_operation | (maps.status == NO_MAP)).all()
     is_better = (
         gain > 0
         or pasted.are_cited
         or (gain == 0 and (pasted.test or is_confused) and not _BEFORE.match(data))
     )
-    return (found, pasted) if is_better else (maps, None)
+    return (pasted_maps, pasted) if is_better else (maps, None)
 
 
 def _ignore_discarded(maps: Maps, rejects: Ledger) -> None:

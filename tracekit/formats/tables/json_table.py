@@ -41,11 +41,11 @@ class JsonTable(LogTable):
         }
         every_route = list(dict.fromkeys(route for choices in routes.values() for route in choices))
         extracted = extract(self.texts, every_route, guarded)
-        found = dict(zip(every_route, extracted.columns, strict=True))
+        by_route = dict(zip(every_route, extracted.columns, strict=True))
 
         def build(path: str) -> Values:
             choices = [
-                found[route] for route in routes[path] if found[route].null_count < len(self)
+                by_route[route] for route in routes[path] if by_route[route].null_count < len(self)
             ]
             bulk = path in self.needs.bulk
             exact = path in self.needs.verbatim

@@ -198,10 +198,10 @@ def _expected_and_new(
     old = np.full(len(given), ABSENT)
     new = given.copy()
     cas = function == CAS
-    distinct, of = factorize(given[cas])
+    distinct, pair_index = factorize(given[cas])
     pairs = np.array([_pair(values, int(code)) for code in distinct], np.int64).reshape(-1, 2)
-    old[cas] = pairs[of, 0]
-    new[cas] = pairs[of, 1]
+    old[cas] = pairs[pair_index, 0]
+    new[cas] = pairs[pair_index, 1]
     return old, new
 
 

@@ -75,10 +75,10 @@ def _conditional(state: str | None, f: str, argument: Any, answer: Any) -> Any:
         new = {"delete": None, "exists": state}.get(f, _stored(argument))
     # Without a response, the outcome ok says that a write took place. A delete succeeds either way.
     if answer is None:
-        said = UNKNOWN if f in ("delete", "exists") else True
+        outcome = UNKNOWN if f in ("delete", "exists") else True
     else:
-        said = answer
-    if type(said) is bool and said is not met:
+        outcome = answer
+    if type(outcome) is bool and outcome is not met:
         return _refused(state)
     return new if met else state
 

@@ -309,7 +309,7 @@ def _coded_numbers(invoked: Column, returned: Column) -> tuple[Int64, Int64, Val
         first, second = ((column.values + 1) * column.present for column in columns)
         return first, second, Values(Texts(["null"]), range(high + 1))
     present = np.concatenate([invoked.present, returned.present])
-    numbers, of = factorize(np.concatenate([invoked.values, returned.values])[present])
+    numbers, number_index = factorize(np.concatenate([invoked.values, returned.values])[present])
     codes = np.zeros(len(present), np.int64)
-    codes[present] = of + 1
+    codes[present] = number_index + 1
     return codes[: len(invoked)], codes[len(invoked) :], Values(Texts(["null"]), numbers)

@@ -51,8 +51,8 @@ class Clocks:
         self.stamps: dict[str, Stamps] = {}
         self.groups = self._join_components()
         for target, find in (("vclock", self._vectors), ("lamport", self._counts)):
-            self.stamps |= (found := find())
-            if own := self._choose(target, list(found)):
+            self.stamps |= (mended := find())
+            if own := self._choose(target, list(mended)):
                 self.own[target] = own
                 parts = (part for path in own.values() for part in self.groups.get(path, [path]))
                 self.log.used |= {

@@ -82,18 +82,18 @@ class Exchange(Parties):
             senders[s[:width]] != s[1] or None in s[:width] for s in sends
         ):
             return 0
-        found = [
+        matched = [
             (receive, sender) for receive in receives if (sender := senders.get(receive[:width]))
         ]
         if is_id:  # with one process, the other ends are in other logs
             return (
-                bool(sends or receives) and not found
+                bool(sends or receives) and not matched
                 if len(self.names) == 1
-                else len(found) / (len(receives) or 1)
+                else len(matched) / (len(receives) or 1)
             )
         fitting = {
             (value, sender, receiver)
-            for (value, named, receiver), sender in found
+            for (value, named, receiver), sender in matched
             if named in (sender, None)
             and sender != receiver
             and not distinct.isdisjoint([(value, sender, receiver), (value, sender, None)])

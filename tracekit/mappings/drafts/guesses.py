@@ -31,12 +31,12 @@ def listed(spec: str) -> list[str]:
     """Splits a list of words, in which ``@hedges``, ``@raft.term`` or ``@verbs.lock`` stands for a
     part of the data.
     """
-    found: list[str] = []
+    entries: list[str] = []
     for word in spec.split():
         name = word.removeprefix("@")
         part = word if name == word else WORDS["lists"].get(name) or COLUMNS.get(name)
-        found += _flatten(part or reduce(getitem, name.split("."), WORDS))
-    return found
+        entries += _flatten(part or reduce(getitem, name.split("."), WORDS))
+    return entries
 
 
 def _flatten(part: Any) -> list[str]:

@@ -391,14 +391,14 @@ def _with_layout(
         return None
     top = [DRAFTED, *_remove_absent(table)]
     begins = np.cumsum([0, *(log.count(b"\n") + 1 for log in logs[:-1])])
-    of = np.searchsorted(begins, table.lines - 1, side="right") - 1
+    record_of = np.searchsorted(begins, table.lines - 1, side="right") - 1
     file = FILE if len(set(map(stem, files))) == len(files) else PATH
     table.columns[file] = Values.of(
-        of.astype(np.int32), [stem(f) if file == FILE else str(f) for f in files]
+        record_of.astype(np.int32), [stem(f) if file == FILE else str(f) for f in files]
     )
     columns = [name for name in paths or table.names() if table.column(name).present.any()]
     table.columns |= {name: _deduplicate(table.column(name)) for name in columns}
-    log = LogColumns(table, columns, of, file, data[: 1 << 20].decode("utf-8", "replace"))
+    log = LogColumns(table, columns, record_of, file, data[: 1 << 20].decode("utf-8", "replace"))
     return Writer(log, top, written, about, partial(_unmatched, data, table, layout))
 
 

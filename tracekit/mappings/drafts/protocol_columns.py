@@ -243,14 +243,14 @@ def known_leader(log: LogColumns, exchange: Exchange) -> list[str]:
     term = next(
         (path for path in log.paths if path in log.used and is_named(path, "raft.term")), None
     )
-    told = (
+    from_subject = (
         {"subject": {MEANING: ["leader"]}}
         if "subject" in log.free() and exchange.actor[INTERNAL] != "subject"
         else {}
     )
     sources = [
         exchange.name_source(log.source(log.take(path), when={term: "*"} | when))
-        for path, when in ({"leader": {MEANING: ["follows", "follower"]}} | told).items()
+        for path, when in ({"leader": {MEANING: ["follows", "follower"]}} | from_subject).items()
         if term
         and path in log.slots
         and {*filter(None, exchange.resolved(path))} <= {*exchange.names}
@@ -385,10 +385,10 @@ def _rows_meaning(log: LogColumns, path: str | None, table: Mapping[str, str], w
 def _voters(log: LogColumns, txn: str, votes: Bool, commits: Bool) -> list[str]:
     """Returns all voters, if a single log shows each of them voting before every commit."""
     who = next(iter(log.actors(votes, "process")), log.file)
-    of = log.table.column(txn).codes
-    first = np.full(of.max() + 2, len(of))
-    np.minimum.at(first, of[commits], np.flatnonzero(commits))
-    early = votes & (np.arange(len(of)) < first[of])
+    txn_of = log.table.column(txn).codes
+    first = np.full(txn_of.max() + 2, len(txn_of))
+    np.minimum.at(first, txn_of[commits], np.flatnonzero(commits))
+    early = votes & (np.arange(len(txn_of)) < first[txn_of])
     voters = sorted(log.labels(who, votes))
     committed = log.labels(txn, commits)
     missed = (

@@ -82,13 +82,13 @@ class Reading:
 
     def with_slots(self, slots: Mapping[str, int | None]) -> Reading:
         """Adds the slots that were found, unless the reading has its own of the same name."""
-        found = {
+        positions = {
             name: k for some in (slots, self.slots) for name, k in some.items() if k is not None
         }
         return Reading(
             self.meaning,
             self.verb,
-            {name: found[name] for name in {**self.slots, **slots} if name in found},
+            {name: positions[name] for name in {**self.slots, **slots} if name in positions},
         )
 
 

@@ -216,7 +216,7 @@ class _Snapshots:
         """
         who = self.exchange.who
         since = defaultdict[object, list[int]](list)
-        found = {}
+        by_row = {}
         records = {*self.records}
         states = {*self.where({MEANING: self.events["channel_state"]})}
         for k, act in enumerate(self.exchange.acts):
@@ -225,10 +225,10 @@ class _Snapshots:
             if k in records:
                 since[who[k]] = []
             if k in states:
-                found[k] = [
+                by_row[k] = [
                     r for r in since[who[k]] if self.channel[k][1] in (self.exchange.peer[r], None)
                 ]
-        return found
+        return by_row
 
     def listed(self, row: int) -> list[str]:
         held = self.lists.get(row, [])

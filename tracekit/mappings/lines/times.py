@@ -118,11 +118,11 @@ def leading_times(log: Log, rows: Int64) -> Values:
     spelling = _usual_spelling(log, rows) or _usual_spelling(log, np.arange(len(log)))
     if spelling is None:
         return Values.absent(len(log))
-    found = _extract(log.texts_at(rows), spelling)
-    if found.present.all():
-        return scatter([(rows, found)], len(log))
+    extracted = _extract(log.texts_at(rows), spelling)
+    if extracted.present.all():
+        return scatter([(rows, extracted)], len(log))
     # An event whose time is spelled differently must not get that of the line above.
-    others = rows[~found.present]
+    others = rows[~extracted.present]
     odd = scatter([(others, _extract(log.texts_at(others), TIMESTAMP))], len(log))
     return _extract(log.texts, spelling).or_else(odd)
 

@@ -137,36 +137,42 @@ class _Past:
 
 def _past(history: History, limit: Int64) -> _Past:
     """limit: shape (keys,): a fence must have ended before this time."""
-    a = history.actions
+    actions = history.actions
     skew = history.skew or 0
     keys = len(limit)
-    key = history.keys[0][a.operation]
-    known = a.end != NEVER
-    end = np.where(known, a.end + skew * known, NEVER)
-    values, code = factorize(combine_codes(np.tile(key, 2), np.append(a.effect, a.equals)))
+    key = history.keys[0][actions.operation]
+    known = actions.end != NEVER
+    end = np.where(known, actions.end + skew * known, NEVER)
+    values, code = factorize(
+        combine_codes(np.tile(key, 2), np.append(actions.effect, actions.equals))
+    )
     stored, expected = np.split(code, 2)
-    updates = a.effect != ANY
-    blind = (a.effect >= 0) & (a.equals == ANY) & (a.differs == ANY)
+    updates = actions.effect != ANY
+    blind = (actions.effect >= 0) & (actions.equals == ANY) & (actions.differs == ANY)
     writers = np.bincount(stored[updates], minlength=len(values))
-    is_only_writer = (writers[stored] == 1) & (a.effect != a.initial)
-    is_plain = np.where(updates, blind & is_only_writer, (a.differs == ANY) & (a.or_equals == ANY))
+    is_only_writer = (writers[stored] == 1) & (actions.effect != actions.initial)
+    is_plain = np.where(
+        updates, blind & is_only_writer, (actions.differs == ANY) & (actions.or_equals == ANY)
+    )
     distinct = (np.bincount(key[~is_plain], minlength=keys) == 0)[key]
-    can_fence = blind & (history.operations.outcome[a.operation] == Outcome.OK) & (end < limit[key])
+    can_fence = (
+        blind & (history.operations.outcome[actions.operation] == Outcome.OK) & (end < limit[key])
+    )
     can_fence &= distinct if distinct.all() else distinct | _overlaps_nothing(history, key, end)
     fence = np.full(keys, NO_FENCE)
-    np.maximum.at(fence, key[can_fence], a.start[can_fence])
+    np.maximum.at(fence, key[can_fence], actions.start[can_fence])
 
     value = np.where(updates, stored, expected)
     last_use = np.full(len(values), NO_FENCE)
     np.maximum.at(last_use, value[known], end[known])
     forgotten = known & (np.where(distinct, last_use[value], end) < fence[key])
-    unknown = ~known & (a.start < fence[key])
-    was_seen = isin(stored, expected[forgotten & (a.equals != ANY)])
+    unknown = ~known & (actions.start < fence[key])
+    was_seen = isin(stored, expected[forgotten & (actions.equals != ANY)])
     took_effect = unknown & was_seen & is_only_writer & blind
     return _Past(
         fence,
         forgotten | took_effect,
-        unknown & ~took_effect & _may_be_needed(a, key, stored, expected, forgotten, unknown),
+        unknown & ~took_effect & _may_be_needed(actions, key, stored, expected, forgotten, unknown),
     )
 
 
@@ -185,10 +191,10 @@ def _overlaps_nothing(history: History, key: Int64, end: Int64) -> Bool:
     """Which actions are concurrent with no other of their key, apart from unknown updates that
     began long before.
     """
-    a = history.actions
-    order = order_by(key, a.start)
+    actions = history.actions
+    order = order_by(key, actions.start)
     key = key[order]
-    start = a.start[order]
+    start = actions.start[order]
     end = end[order]
     position = np.arange(len(order))
     last = np.flatnonzero(last_of_each(np.ones(len(order), np.bool_), key))[factorize(key)[1]]

@@ -206,11 +206,11 @@ def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation
     later.
     """
     history = order.chains.history
-    of = order.chains.operation
+    operation_of = order.chains.operation
     source = int(order.chains.nodes[read, 2])
     builder = WitnessBuilder(order.chains, order.edges)
-    saw = history.did(of[read])
-    who = history.who(of[write])
+    saw = history.did(operation_of[read])
+    who = history.who(operation_of[write])
     if source == write:
         return builder.pair(
             "CyclicCO",
@@ -218,11 +218,15 @@ def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation
             [(read, write)],
             [(write, read, READS_FROM)],
         )
-    known = "it had already" if who == history.who(of[read]) else f"it already knew that {who} had"
+    known = (
+        "it had already"
+        if who == history.who(operation_of[read])
+        else f"it already knew that {who} had"
+    )
     if source < 0:
-        text = f"{saw}, but {known} written {history.value(of[write])}."
+        text = f"{saw}, but {known} written {history.value(operation_of[write])}."
         return builder.pair("WriteCOInitRead", text, [(write, read)])
-    text = f"{saw}, but {known} replaced it with {history.value(of[write])}."
+    text = f"{saw}, but {known} replaced it with {history.value(operation_of[write])}."
     return builder.pair(
         "WriteCORead", text, [(source, write), (write, read)], [(source, read, READS_FROM)]
     )

@@ -142,8 +142,12 @@ class WitnessBuilder:
         why: the clause that says what the cycle contradicts.
         """
         cycle = Paths(self.chains, self.edges, len(self.edges)).short_cycle(cursor, waits)
-        of = self.chains.operation  # A compare-and-set has two nodes.
-        steps = [step for step in self._hops_of_cycle(cycle) if of[step[0]] != of[step[1]]]
+        operation_of = self.chains.operation  # A compare-and-set has two nodes.
+        steps = [
+            step
+            for step in self._hops_of_cycle(cycle)
+            if operation_of[step[0]] != operation_of[step[1]]
+        ]
         # Reads-from edges are obvious, so they are mentioned only if there are no others.
         essential = [step for step in steps if step[2].code is not Link.READS_FROM] or steps
         clauses = [self._describe_hop(step) for step in essential]
@@ -161,17 +165,17 @@ class WitnessBuilder:
         ``s2 read 2 from x before it wrote 3 to y``.
         """
         history = self.chains.history
-        of = self.chains.operation
+        operation_of = self.chains.operation
         start, end, reason = step
         if reason.code is Link.PROGRAM_ORDER:
-            return f"{history.did(of[start])} before it {history.does(of[end], past=True)}"
+            return f"{history.did(operation_of[start])} before it {history.does(operation_of[end], past=True)}"
         if reason.code is Link.OVERWRITES:
             who = reason.facts["reader"]
-            first = history.value(of[start])
-            second = history.value(of[end])
-            return f"{who} saw {second} replace {first} in {history.object_name(of[end])}"
+            first = history.value(operation_of[start])
+            second = history.value(operation_of[end])
+            return f"{who} saw {second} replace {first} in {history.object_name(operation_of[end])}"
         verb = "returned" if reason.code is Link.READS_FROM else "came after"
-        return f"{history.name(of[end])} {verb} {history.name(of[start])}"
+        return f"{history.name(operation_of[end])} {verb} {history.name(operation_of[start])}"
 
     def pair(
         self, anomaly: str, text: str, ways: Sequence[tuple[int, int]], ties: Sequence[Hop] = ()
@@ -218,7 +222,7 @@ class WitnessBuilder:
         edges.
         """
         history = self.chains.history
-        of = self.chains.operation
+        operation_of = self.chains.operation
         kept: list[Hop] = []
         shown: set[int] = set()
         for step in [*steps, *more]:
@@ -231,11 +235,15 @@ class WitnessBuilder:
         keys = sorted({int(self.chains.nodes[u, 1]) for u in shown})
         facts: dict[str, Any] = {
             "keys": [history.sessions.names[k] for k in keys[:10]],
-            "clients": sorted({history.client(of[u]) for u in shown}),
+            "clients": sorted({history.client(operation_of[u]) for u in shown}),
         }
         if used:
             facts["edges_between_sessions"] = len(used)
-        ties = [(of[start], of[end], reason) for start, end, reason in kept if of[start] != of[end]]
+        ties = [
+            (operation_of[start], operation_of[end], reason)
+            for start, end, reason in kept
+            if operation_of[start] != operation_of[end]
+        ]
         return history.tied(anomaly, text, ties, facts)
 
     def _hops_of_cycle(self, cycle: list[int]) -> list[Hop]:

@@ -42,22 +42,22 @@ def decidable(subhistories: Subhistories) -> Bool:
     """Shape (keys,): the keys that have appends, hold only strings or nil, and have no conditional
     update.
     """
-    a = subhistories.actions
-    keys = subhistories.having(a.effect == COMPUTED)
-    if not isinstance(a.values, Values) or not keys.any():
+    actions = subhistories.actions
+    keys = subhistories.having(actions.effect == COMPUTED)
+    if not isinstance(actions.values, Values) or not keys.any():
         return np.zeros(len(subhistories), np.bool_)
-    conditional = (a.differs != ANY) | ((a.equals != ANY) & (a.effect != ANY))
+    conditional = (actions.differs != ANY) | ((actions.equals != ANY) & (actions.effect != ANY))
     value = _value(subhistories)
-    others = (value != ABSENT) & ~a.values.are_strings(value)
+    others = (value != ABSENT) & ~actions.values.are_strings(value)
     initial = subhistories.initial
-    keys &= (initial == ABSENT) | a.values.are_strings(initial)
+    keys &= (initial == ABSENT) | actions.values.are_strings(initial)
     return keys & ~subhistories.having(conditional | others)
 
 
 def _value(subhistories: Subhistories) -> Int64:
     """Shape (k,): the code of what each operation puts, appends or reads."""
-    a = subhistories.actions
-    return np.maximum(np.maximum(a.effect, a.argument), a.equals)
+    actions = subhistories.actions
+    return np.maximum(np.maximum(actions.effect, actions.argument), actions.equals)
 
 
 def decide(subhistories: Subhistories, budget: Budget) -> Findings:
@@ -65,7 +65,7 @@ def decide(subhistories: Subhistories, budget: Budget) -> Findings:
 
     O(n log n).
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     key = subhistories.key
     if not len(key):
         return Findings()
@@ -73,7 +73,7 @@ def decide(subhistories: Subhistories, budget: Budget) -> Findings:
     orders = {}
     if keeps_orders(subhistories):
         orders = {
-            k: a.operation[order[key[order] == k]]
+            k: actions.operation[order[key[order] == k]]
             for k in unique(key).tolist()
             if conflict[k] == NEVER
         }
@@ -212,26 +212,27 @@ def _window(part: Subhistories, time: int) -> tuple[Subhistories, int]:
     - whatever began after a horizon, once the reads that ended after it are deleted too;
     - a crashed update whose string is not part of any remaining read.
     """
-    a = part.actions
-    by_end = order_by(a.end)[: np.count_nonzero(a.end != NEVER)]
-    position = int(np.searchsorted(a.end[by_end], time))
-    reads = a.effect == ANY
-    horizon = a.end[by_end[: position + AFTER][-1]]
-    kept = np.where(reads, a.end, a.start) <= horizon
+    actions = part.actions
+    by_end = order_by(actions.end)[: np.count_nonzero(actions.end != NEVER)]
+    position = int(np.searchsorted(actions.end[by_end], time))
+    reads = actions.effect == ANY
+    horizon = actions.end[by_end[: position + AFTER][-1]]
+    kept = np.where(reads, actions.end, actions.start) <= horizon
     skipped = 0
     early = by_end[: position - BEFORE]
-    for put in early[a.effect[early] >= 0][-1:].tolist():
-        before = (a.end < a.start[put]) | (reads & (a.start <= a.end[put]))
+    for put in early[actions.effect[early] >= 0][-1:].tolist():
+        before = (actions.end < actions.start[put]) | (reads & (actions.start <= actions.end[put]))
         kept = kept & ~before
         skipped = int(np.count_nonzero(before))
     value = _value(part)
-    crashed = np.flatnonzero(kept & (a.end == NEVER))
+    crashed = np.flatnonzero(kept & (actions.end == NEVER))
     if len(crashed):
         # JSON escapes each character on its own, so a part of a string is also a part of its
         # canonical JSON.
-        shown = "\n".join(map(a.values.text, unique(value[kept & reads]).tolist()))
+        shown = "\n".join(map(actions.values.text, unique(value[kept & reads]).tolist()))
         kept[crashed] = [
-            code == ABSENT or a.values.text(code)[1:-1] in shown for code in value[crashed].tolist()
+            code == ABSENT or actions.values.text(code)[1:-1] in shown
+            for code in value[crashed].tolist()
         ]
     return select_entries(part, kept), skipped
 

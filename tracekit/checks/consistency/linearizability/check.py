@@ -301,20 +301,26 @@ def _about_results(history: History, violated: bool) -> Iterator[Statement]:
     """Says which results are not checked, and guesses what the results of a counter's updates
     mean.
     """
-    a = history.actions
+    actions = history.actions
     choice = history.choice_or_default
-    if a.unread:
+    if actions.unread:
         yield Statement(
             Assumed.MODEL,
-            f"the results of {listed(a.unread)} are not checked, because the model defines none",
+            f"the results of {listed(actions.unread)} are not checked, because the model defines none",
         )
-    if choice.model.name != "counter" or choice.settings["returns"] != "auto" or a.calls is None:
+    if (
+        choice.model.name != "counter"
+        or choice.settings["returns"] != "auto"
+        or actions.calls is None
+    ):
         return
-    counted = a.calls.answered[isin(a.operation, a.checked) & (a.effect != ANY)]
+    counted = actions.calls.answered[
+        isin(actions.operation, actions.checked) & (actions.effect != ANY)
+    ]
     if len(counted):
         others = []
-        if violated and (counted == counted[0]).all() and (a.effect == ANY).any():
-            evidence = f"every update returned {a.calls.values.text(int(counted[0]))}"
+        if violated and (counted == counted[0]).all() and (actions.effect == ANY).any():
+            evidence = f"every update returned {actions.calls.values.text(int(counted[0]))}"
             reading = "that value is only an acknowledgment"
             model = choice.spelled(returns="nothing")
             others = [

@@ -37,19 +37,21 @@ def operations_around(
     no such order. ``skipped`` counts the operations left out just before each one.
     """
     part = single_key(subhistories, key)
-    a = part.actions
+    actions = part.actions
     culprit = int(np.argmax(part.actions.operation == wrong))
-    until = int(a.end[culprit])
-    if until == NEVER or a.operation[culprit] != wrong:
+    until = int(actions.end[culprit])
+    if until == NEVER or actions.operation[culprit] != wrong:
         return None
-    begun = np.flatnonzero((a.start <= until) & (np.arange(len(a.start)) != culprit))
-    begun = begun[order_by(a.start[begun])]
+    begun = np.flatnonzero((actions.start <= until) & (np.arange(len(actions.start)) != culprit))
+    begun = begun[order_by(actions.start[begun])]
     order, values = _linearize_others(
         part, begun[1 - MAX_CERTIFIED :], until, len(begun) >= MAX_CERTIFIED, budget
     )
     times = _points(part, order, until)
     points = dict(zip(order.tolist(), times, strict=True))
-    by_start = np.append(begun, culprit)[order_by(np.append(a.start[begun], a.start[culprit]))]
+    by_start = np.append(begun, culprit)[
+        order_by(np.append(actions.start[begun], actions.start[culprit]))
+    ]
     shown = _choose_shown(part, by_start, culprit, order)
     place = {entry: int(np.argmax(by_start == entry)) for entry in shown}
     operations = []
@@ -64,11 +66,13 @@ def operations_around(
             }
         )
         last = place[entry]
-    wanted = int(a.equals[culprit])
+    wanted = int(actions.equals[culprit])
     return {
         "picture": "operations",
         "object": subhistories.name(key),
-        "wanted": None if a.calls is not None or wanted == ANY else a.values.text(wanted),
+        "wanted": None
+        if actions.calls is not None or wanted == ANY
+        else actions.values.text(wanted),
         "total": len(by_start),
         "operations": operations,
         "states": _states(
@@ -126,13 +130,13 @@ def _linearize_others(
     values = {}
     current = int(part.initial[0]) if not late else ANY
     for entry in order.tolist():
-        a = part.actions
-        if a.effect[entry] != ANY:
-            current = int(a.effect[entry])
+        actions = part.actions
+        if actions.effect[entry] != ANY:
+            current = int(actions.effect[entry])
         elif current == ANY:
-            current = int(a.equals[entry])
+            current = int(actions.equals[entry])
 
-        values[entry] = a.values.text(current) if current not in (ANY, ABSENT) else "nil"
+        values[entry] = actions.values.text(current) if current not in (ANY, ABSENT) else "nil"
     return order, values
 
 
@@ -141,11 +145,11 @@ def _points(part: Subhistories, order: Int64, until: int) -> list[int]:
 
     Operations that share a gap are spread evenly.
     """
-    a = part.actions
+    actions = part.actions
     if not len(order):
         return []
-    start = a.start[order]
-    end = np.minimum(a.end[order], until)
+    start = actions.start[order]
+    end = np.minimum(actions.end[order], until)
     earliest = np.maximum.accumulate(np.where(start == BEGINNING, end, start))
     latest = np.maximum(np.minimum.accumulate(end[::-1])[::-1], earliest)
     first = np.flatnonzero(np.append(True, (np.diff(earliest) != 0) | (np.diff(latest) != 0)))
@@ -162,28 +166,30 @@ def _choose_shown(part: Subhistories, by_start: Int64, culprit: int, order: Int6
     """The entries to show: the culprit, the write that it needs, and those that overlap it or ended
     just before.
     """
-    a = part.actions
-    wanted = a.equals[culprit]
+    actions = part.actions
+    wanted = actions.equals[culprit]
     writes = (
-        np.flatnonzero((a.effect == wanted) & (a.start <= a.end[culprit]))
+        np.flatnonzero((actions.effect == wanted) & (actions.start <= actions.end[culprit]))
         if wanted != ANY
         else by_start[:0]
     )
-    source = writes[order_by(a.start[writes])][-1:].tolist()
+    source = writes[order_by(actions.start[writes])][-1:].tolist()
     if source and source[0] in order.tolist():  # Also show the write that replaced it.
         behind = order[order.tolist().index(source[0]) + 1 :]
-        source += behind[a.effect[behind] != ANY][:1].tolist()
-    nearest = by_start[order_by(-np.minimum(a.end[by_start], a.end[culprit]))][:MAX_SHOWN].tolist()
+        source += behind[actions.effect[behind] != ANY][:1].tolist()
+    nearest = by_start[order_by(-np.minimum(actions.end[by_start], actions.end[culprit]))][
+        :MAX_SHOWN
+    ].tolist()
     chosen = list(dict.fromkeys([culprit, *source, *nearest]))[:MAX_SHOWN]
     return list(by_start[isin(by_start, chosen)].tolist())
 
 
 def _operation(part: Subhistories, entry: int, until: int) -> dict[str, Any]:
-    a = part.actions
+    actions = part.actions
     history = part.history
-    operation = int(a.operation[entry])
-    start = int(a.start[entry])
-    end = int(a.end[entry])
+    operation = int(actions.operation[entry])
+    start = int(actions.start[entry])
+    end = int(actions.end[entry])
     return {
         "client": history.client(operation),
         "text": history.brief(operation),

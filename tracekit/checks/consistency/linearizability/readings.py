@@ -133,11 +133,11 @@ def _consumers(subhistories: Subhistories) -> int:
     With several consumers, a queue is rarely meant to be FIFO.
     """
     calls = subhistories.calls
-    of = subhistories.actions.operation
+    operation_of = subhistories.actions.operation
     takes = calls.function == (
         calls.functions.index("dequeue") if "dequeue" in calls.functions else -1
     )
-    return len(unique(subhistories.history.operations.process[of[takes]]))
+    return len(unique(subhistories.history.operations.process[operation_of[takes]]))
 
 
 def _judge_one_reading(subhistories: Subhistories, budget: Budget) -> Judgement:
@@ -158,13 +158,13 @@ def _try_initial_values(subhistories: Subhistories, findings: Findings) -> Findi
     """Tries other initial values for the broken registers, including values that were also written
     later.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     key = subhistories.key
     first = infer_initial_values(subhistories)
     budget = Budget(INITIAL_VALUES_BUDGET_S)
     early = (
-        (a.equals != ANY)
-        & (a.start <= first_update_times(subhistories)[key])
+        (actions.equals != ANY)
+        & (actions.start <= first_update_times(subhistories)[key])
         & ~expect_failed_writes(subhistories)
     )
     by_key = order_by(key)
@@ -179,7 +179,7 @@ def _try_initial_values(subhistories: Subhistories, findings: Findings) -> Findi
             key=np.zeros(len(entries), np.int64),
             names=[subhistories.names[one]],
         )
-        for value in unique(a.equals[entries[early[entries]]]):
+        for value in unique(actions.equals[entries[early[entries]]]):
             again = exhaustive.decide(replace(part, initial=np.array([value])), budget)
             if not again.broken and not again.undecided:
                 orders[one] = again.orders.get(0, entries[:0])
@@ -208,11 +208,17 @@ def _as_occupied(result: Judgement) -> Judgement:
     """
     subhistories = result.subhistories
     keys = list(result.found.broken)
-    a = subhistories.actions
+    actions = subhistories.actions
     first_write = np.full(len(subhistories), NEVER)
-    np.minimum.at(first_write, subhistories.key[a.effect > ABSENT], a.start[a.effect > ABSENT])
-    found = subhistories.having((a.differs == ABSENT) & (a.end < first_write[subhistories.key]))
-    if not found[keys].all() or subhistories.having(a.equals == ABSENT)[keys].any():
+    np.minimum.at(
+        first_write,
+        subhistories.key[actions.effect > ABSENT],
+        actions.start[actions.effect > ABSENT],
+    )
+    is_occupied = subhistories.having(
+        (actions.differs == ABSENT) & (actions.end < first_write[subhistories.key])
+    )
+    if not is_occupied[keys].all() or subhistories.having(actions.equals == ABSENT)[keys].any():
         return result
     return replace(
         result,
@@ -233,8 +239,8 @@ def _as_filled(result: Judgement, choice: Choice, budget: Budget) -> Judgement:
     changes = subhistories.actions.effect != ANY
     for key, broken in result.found.broken.items():
         if subhistories.history.skew is None or operations.start[broken.breaks] <= changed[key]:
-            of = subhistories.actions.operation[changes & (subhistories.key == key)]
-            own = of[operations.process[of] == operations.process[broken.breaks]]
+            updates = subhistories.actions.operation[changes & (subhistories.key == key)]
+            own = updates[operations.process[updates] == operations.process[broken.breaks]]
             keys[key] = not (operations.row[own] < operations.row[broken.breaks]).any()
     if not keys.any():
         return result

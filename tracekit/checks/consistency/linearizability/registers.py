@@ -69,19 +69,21 @@ def written_once(subhistories: Subhistories) -> Bool:
     the initial value. A read that would accept two values (an absent key or "") can meet only one
     of them.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     key = subhistories.key
-    if a.calls is not None:
+    if actions.calls is not None:
         return np.zeros(len(subhistories), np.bool_)
-    write = (a.effect >= 0) & (a.equals == ANY) & (a.differs == ANY)
-    read = (a.effect == ANY) & (a.equals != ANY) & (a.differs == ANY)
-    once = ~subhistories.having(~(write | read) | (write & (a.effect == subhistories.initial[key])))
-    ambiguous = a.or_equals != ANY
+    write = (actions.effect >= 0) & (actions.equals == ANY) & (actions.differs == ANY)
+    read = (actions.effect == ANY) & (actions.equals != ANY) & (actions.differs == ANY)
+    once = ~subhistories.having(
+        ~(write | read) | (write & (actions.effect == subhistories.initial[key]))
+    )
+    ambiguous = actions.or_equals != ANY
     if ambiguous.any():
-        empty = subhistories.having(write & (a.effect == a.equals[ambiguous][0]))
+        empty = subhistories.having(write & (actions.effect == actions.equals[ambiguous][0]))
         once[key[ambiguous & (empty | (subhistories.initial != ABSENT))[key]]] = False
-    size = max(len(a.values), 1)
-    pairs = np.sort(key[write] * size + a.effect[write])
+    size = max(len(actions.values), 1)
+    pairs = np.sort(key[write] * size + actions.effect[write])
     once[pairs[1:][pairs[1:] == pairs[:-1]] // size] = False
     return once
 
@@ -184,7 +186,7 @@ class _Zones:
 
 
 def _zones_of(subhistories: Subhistories) -> _Zones:
-    a = subhistories.actions
+    actions = subhistories.actions
     key = subhistories.key
     n = len(subhistories.key)
     keys = len(subhistories)
@@ -194,7 +196,7 @@ def _zones_of(subhistories: Subhistories) -> _Zones:
     run = kernels("linearizability_zones", work=2 * n)
     low, high = np.full((2, len(writer)), INITIAL_WRITE_TIME, np.int64)
     last = np.full(len(writer), -1, np.int64)
-    run.zones(a.start, a.end, writer, cluster, low, high, last)
+    run.zones(actions.start, actions.end, writer, cluster, low, high, last)
     wrong = np.flatnonzero(cluster < 0)
     cluster_key = np.concatenate([key[writer[: len(writer) - keys]], np.arange(keys)])
     # Sort by time, with forward zones after backward ones. Clusters are numbered by their writes,
@@ -218,7 +220,7 @@ def _zones_of(subhistories: Subhistories) -> _Zones:
 
 
 def _by_zones(subhistories: Subhistories) -> Findings:
-    a = subhistories.actions
+    actions = subhistories.actions
     key = subhistories.key
     zones = _zones_of(subhistories)
     breaks = np.full(len(subhistories), -1, np.int64)
@@ -229,7 +231,7 @@ def _by_zones(subhistories: Subhistories) -> Findings:
     breaks[key[zones.wrong[::-1]]] = zones.wrong[::-1]
     broken = {
         k: Broken(
-            int(a.operation[breaks[k]]),
+            int(actions.operation[breaks[k]]),
             partial(_find_stale_read_of_key, subhistories, k),
             int(zones.count[k]),
             partial(_describe_each, subhistories, k),
@@ -242,8 +244,8 @@ def _by_zones(subhistories: Subhistories) -> Findings:
     # time.
     rank = np.zeros(len(zones.low), np.int64)
     rank[zones.order] = np.arange(len(zones.order))
-    order = order_by(key, rank[zones.clusters.cluster], ~zones.clusters.writes, a.start)
-    parts = np.split(a.operation[order], np.flatnonzero(np.diff(key[order])) + 1)
+    order = order_by(key, rank[zones.clusters.cluster], ~zones.clusters.writes, actions.start)
+    parts = np.split(actions.operation[order], np.flatnonzero(np.diff(key[order])) + 1)
     return Findings(orders=dict(zip(unique(key).tolist(), parts, strict=False)))
 
 
@@ -390,18 +392,21 @@ def _time_of_first_violation(subhistories: Subhistories, skew: int, budget: Budg
 def _time_of_some_violation(subhistories: Subhistories) -> int | None:
     """Some time by which one key's history certainly has no linearization; None if it has one."""
     zones = _zones_of(subhistories)
-    a = subhistories.actions
+    actions = subhistories.actions
     if not zones.count[0]:
         return None
-    times = a.end[zones.wrong].tolist()
+    times = actions.end[zones.wrong].tolist()
     if zones.one[0] >= 0:
         # Each of the two values has an operation that began after the other's first completion. A
         # write counts from its invocation, and a read from its completion.
-        there = np.where(a.effect == ANY, a.end, a.start)
-        of = zones.clusters.cluster
+        there = np.where(actions.effect == ANY, actions.end, actions.start)
+        cluster_of = zones.clusters.cluster
         pair = int(zones.one[0]), int(zones.two[0])
         times.append(
-            max(there[(of == c) & (a.start > zones.low[d])].min() for c, d in (pair, pair[::-1]))
+            max(
+                there[(cluster_of == c) & (actions.start > zones.low[d])].min()
+                for c, d in (pair, pair[::-1])
+            )
         )
     return int(min(times))
 
@@ -501,9 +506,11 @@ def _pick(chosen: Bool, writes: Bool, start: Int64) -> int:
 
 def _after(subhistories: Subhistories, chosen: Bool, skew: int) -> Bool:
     """The operations that certainly follow at least one of the chosen ones."""
-    a = subhistories.actions
+    actions = subhistories.actions
     done = chosen & (subhistories.actions.end != NEVER)
-    later: Bool = a.start > np.minimum(a.end[done], LATEST_END).min(initial=LATEST_END) + skew
+    later: Bool = (
+        actions.start > np.minimum(actions.end[done], LATEST_END).min(initial=LATEST_END) + skew
+    )
     if subhistories.program is not None:
         client, turn = subhistories.program.T
         first = np.full(int(client.max()) + 2, NEVER)
@@ -514,11 +521,11 @@ def _after(subhistories: Subhistories, chosen: Bool, skew: int) -> Bool:
 
 def _before(subhistories: Subhistories, entry: int, skew: int) -> Bool:
     """The operations that certainly precede an entry."""
-    a = subhistories.actions
-    earlier: Bool = np.minimum(a.end, LATEST_END) + skew < a.start[entry]
+    actions = subhistories.actions
+    earlier: Bool = np.minimum(actions.end, LATEST_END) + skew < actions.start[entry]
     if subhistories.program is not None and subhistories.program[entry, 0] >= 0:
         client, turn = subhistories.program.T
-        earlier |= (client == client[entry]) & (turn < turn[entry]) & (a.end != NEVER)
+        earlier |= (client == client[entry]) & (turn < turn[entry]) & (actions.end != NEVER)
     return earlier
 
 
@@ -527,9 +534,10 @@ def _prefix(subhistories: Subhistories, time: int, skew: int) -> Subhistories:
 
     Writes that were open then stay open, and open reads are dropped.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     part = select_entries(
-        subhistories, np.where(a.effect == ANY, a.end <= time, a.start <= time + skew)
+        subhistories,
+        np.where(actions.effect == ANY, actions.end <= time, actions.start <= time + skew),
     )
     end = np.where(part.actions.end > time, NEVER, part.actions.end)
     return replace(part, actions=replace(part.actions, end=end))

@@ -46,8 +46,8 @@ def decide(subhistories: Subhistories) -> Findings:
     declined: set[int] = set()
     for key in keys:
         entries = by_key[bounds[key] : bounds[key + 1]]
-        of = subhistories.actions.operation[entries]
-        outcome = _judge_key(subhistories, entries, number[of], known[of])
+        key_operations = subhistories.actions.operation[entries]
+        outcome = _judge_key(subhistories, entries, number[key_operations], known[key_operations])
         if outcome is None:
             declined.add(key)
         elif isinstance(outcome, Broken):
@@ -64,20 +64,22 @@ def decide(subhistories: Subhistories) -> Findings:
 def _judge_key(
     subhistories: Subhistories, entries: Int64, revision: Int64, known: Bool
 ) -> Broken | Int64 | None:
-    a = subhistories.actions
-    ended = a.end[entries] != NEVER
-    change = a.effect[entries] != ANY
+    actions = subhistories.actions
+    ended = actions.end[entries] != NEVER
+    change = actions.effect[entries] != ANY
     initial = (
-        ~change & ~known & (a.equals[entries] == subhistories.initial[subhistories.key[entries[0]]])
+        ~change
+        & ~known
+        & (actions.equals[entries] == subhistories.initial[subhistories.key[entries[0]]])
     )
     revision = np.where(initial, BEFORE_ALL, revision)
-    if (a.differs[entries] != ANY).any() or (ended & ~known & ~initial).any():
+    if (actions.differs[entries] != ANY).any() or (ended & ~known & ~initial).any():
         return None
     numbers = np.sort(revision[ended & change])
     if (numbers[1:] == numbers[:-1]).any():
         return None
     done = np.flatnonzero(ended)
-    order = entries[done[order_by(revision[done], ~change[done], a.start[entries[done]])]]
+    order = entries[done[order_by(revision[done], ~change[done], actions.start[entries[done]])]]
     return _replay(subhistories, order, entries[~ended])
 
 

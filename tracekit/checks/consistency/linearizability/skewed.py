@@ -160,8 +160,8 @@ def _without_clocks(
 
 def _span(subhistories: Subhistories) -> int:
     """A skew so large that the clocks order no two operations."""
-    a = subhistories.actions
-    return min(max(int(a.start.max()) - int(a.end.min()), 1), registers.LATEST_END - 1)
+    actions = subhistories.actions
+    return min(max(int(actions.start.max()) - int(actions.end.min()), 1), registers.LATEST_END - 1)
 
 
 def _proven_by_messages(
@@ -174,13 +174,13 @@ def _proven_by_messages(
     operations = subhistories.history.operations
     part = of_keys(subhistories, np.arange(len(subhistories)) == key)
     budget.take(registers.SETUP_STEPS + len(subhistories.key))
-    a = part.actions
+    actions = part.actions
     events = broken.describe(budget).events
     rows = np.array([execution.trace.find(event.event) for event in events], np.int64)
-    invoke = operations.invoke[a.operation]
-    completion = operations.completion[a.operation]
+    invoke = operations.invoke[actions.operation]
+    completion = operations.completion[actions.operation]
     shown = isin(invoke, rows) | isin(completion, rows)
-    earlier, later = np.nonzero(a.end[shown][:, None] < a.start[shown])
+    earlier, later = np.nonzero(actions.end[shown][:, None] < actions.start[shown])
     is_causal = execution.happens_before.precedes(completion[shown][earlier], invoke[shown][later])
     if not is_causal.all():
         return False
@@ -190,15 +190,17 @@ def _proven_by_messages(
 
 def break_ties(subhistories: Subhistories) -> Subhistories:
     """Breaks all ties between equal times, by sequence number and then by row."""
-    a = subhistories.actions
+    actions = subhistories.actions
     operations = subhistories.history.operations
     trace = subhistories.history.execution.trace
-    row = np.concatenate([operations.invoke[a.operation], operations.completion[a.operation]])
-    order = order_by(np.concatenate([a.start, a.end]), trace.seq[row], row)
+    row = np.concatenate(
+        [operations.invoke[actions.operation], operations.completion[actions.operation]]
+    )
+    order = order_by(np.concatenate([actions.start, actions.end]), trace.seq[row], row)
     rank = inverse_permutation(order)
-    start = np.where(a.start == BEGINNING, BEGINNING, rank[: len(a.start)])
-    end = np.where(a.end == NEVER, NEVER, rank[len(a.start) :])
-    return replace(subhistories, actions=replace(a, start=start, end=end))
+    start = np.where(actions.start == BEGINNING, BEGINNING, rank[: len(actions.start)])
+    end = np.where(actions.end == NEVER, NEVER, rank[len(actions.start) :])
+    return replace(subhistories, actions=replace(actions, start=start, end=end))
 
 
 def judge(subhistories: Subhistories, skew_ns: int, budget: Budget) -> Findings:
@@ -225,20 +227,20 @@ def find_excusing_skew(
     ordered, unclear = with_program_order(
         of_keys(subhistories, np.arange(len(subhistories)) == key)
     )
-    a = ordered.actions
+    actions = ordered.actions
     if unclear[key]:
         return {}
-    if len(a.end) > MAX_SEARCHED and not registers.written_once(ordered)[key]:
+    if len(actions.end) > MAX_SEARCHED and not registers.written_once(ordered)[key]:
         return {"broken_with_skew_ns": skew}
 
     def broken(skew_ns: int) -> bool | None:
-        budget.take(registers.SETUP_STEPS + 5 * len(a.end))
+        budget.take(registers.SETUP_STEPS + 5 * len(actions.end))
         outcome = judge(ordered, skew_ns, budget)
         return None if outcome.undecided else bool(outcome.broken)
 
-    ended = a.end[a.end != NEVER]
+    ended = actions.end[actions.end != NEVER]
     low = skew
-    high = max(skew + 1, int(a.start.max()) - int(ended.min())) if len(ended) else skew + 1
+    high = max(skew + 1, int(actions.start.max()) - int(ended.min())) if len(ended) else skew + 1
     answer = broken(high)
     if answer is not False:
         return {"linearizable_from_skew_ns": None} if answer else {"broken_with_skew_ns": low}

@@ -325,10 +325,10 @@ def _overwritten_own_writes(
     until[:-1] = np.minimum(until[:-1], written[1:])
     rank = np.cumsum(own)
     count = np.maximum(rank[until] - rank[written], 0)
-    mine = np.flatnonzero(own)
+    own_writes = np.flatnonzero(own)
     first = np.repeat(rank[written], count)  # The own write after the one with rank i is mine[i].
     offset = np.arange(len(first)) - np.repeat(np.cumsum(count) - count, count)
-    between = mine[first + offset]
+    between = own_writes[first + offset]
     return entry[between], entry[np.repeat(written, count)], entry[np.repeat(reads, count)]
 
 

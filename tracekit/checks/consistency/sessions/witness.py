@@ -22,15 +22,17 @@ def initial_read(history: SessionHistory, axiom: Axiom, read: int, shown: int) -
 
     read, shown: the entries of the read and of that earlier operation.
     """
-    of = history.sessions.operation
+    operation_of = history.sessions.operation
     source = int(history.sessions.source[shown])
     own = axiom is Axiom.READ_YOUR_WRITES
     done = (
-        f"written {history.value(of[shown])} itself" if own else f"read {history.value(of[shown])}"
+        f"written {history.value(operation_of[shown])} itself"
+        if own
+        else f"read {history.value(operation_of[shown])}"
     )
-    text = f"{history.did(of[read])}, the initial value, although it had already {done}."
-    ties: list[Tie] = [] if own else [(of[source], of[shown], READS_FROM)]
-    ties.append((of[shown], of[read], SAME_PROCESS))
+    text = f"{history.did(operation_of[read])}, the initial value, although it had already {done}."
+    ties: list[Tie] = [] if own else [(operation_of[source], operation_of[shown], READS_FROM)]
+    ties.append((operation_of[shown], operation_of[read], SAME_PROCESS))
     return _violation(history, "own-write-not-seen" if own else "value-lost", text, ties, {})
 
 
@@ -99,7 +101,7 @@ class WritePair:
 
 def _steps(history: SessionHistory, constraints: Constraints, edges: Int64) -> list[WritePair]:
     """Converts a cycle into steps from write to write, merging the edges through gatherers."""
-    of = history.sessions.operation
+    operation_of = history.sessions.operation
     n = len(history.sessions)
     around = [int(e) for e in edges]
     first = next(i for i, e in enumerate(around) if constraints.start[e] < n)
@@ -113,7 +115,9 @@ def _steps(history: SessionHistory, constraints: Constraints, edges: Int64) -> l
         before = max(before, int(constraints.before[e]))
         if constraints.end[e] < n:
             index = (start, int(constraints.end[e]), read, before)
-            one, other, by, earlier = (int(of[place]) if place >= 0 else -1 for place in index)
+            one, other, by, earlier = (
+                int(operation_of[place]) if place >= 0 else -1 for place in index
+            )
             steps.append(WritePair(one, other, Axiom(int(constraints.axiom[e])), by, earlier))
             read = before = -1
     return steps

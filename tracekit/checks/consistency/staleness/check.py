@@ -192,12 +192,12 @@ def _describe_early_read(staleness: Staleness, entry: int) -> Violation:
 def _describe_stale_read(staleness: Staleness, at: int, bounds: Any) -> Violation:
     """The violation for a read that exceeds a declared bound."""
     history = staleness.history
-    of = staleness.history.sessions.operation
+    operation_of = staleness.history.sessions.operation
     place = int(staleness.stale[at])
     entry = int(staleness.reads[place])
     replaced_by = int(staleness.replaced_by[place])
-    read = of[entry]
-    newer = of[replaced_by]
+    read = operation_of[entry]
+    newer = operation_of[replaced_by]
     source = int(history.sessions.source[entry])
     versions = int(staleness.versions[place])
     behind = int(staleness.behind_ns[at])
@@ -209,13 +209,15 @@ def _describe_stale_read(staleness: Staleness, at: int, bounds: Any) -> Violatio
         f"since {history.who(newer)} had written {history.value(newer)}{since}. "
         f"The declared bound is {' and '.join(declared)}."
     )
-    proof = of[staleness.done_by[replaced_by]]  # This is the write itself, or a read that saw it.
+    proof = operation_of[
+        staleness.done_by[replaced_by]
+    ]  # This is the write itself, or a read that saw it.
     ties: list[Tie] = [(proof, read, BEFORE)] + (
         [(newer, proof, READS_FROM)] if proof != newer else []
     )
     if source >= 0:
-        first = of[staleness.done_by[source]]
-        ties += [(first, newer, BEFORE), (of[source], read, READS_FROM)]
-        ties += [(of[source], first, READS_FROM)] if first != of[source] else []
+        first = operation_of[staleness.done_by[source]]
+        ties += [(first, newer, BEFORE), (operation_of[source], read, READS_FROM)]
+        ties += [(operation_of[source], first, READS_FROM)] if first != operation_of[source] else []
     facts = {"versions_behind": versions, "time_behind_ns": behind if behind >= 0 else None}
     return history.tied("read-too-stale", text, ties, history.facts(read) | facts)

@@ -94,8 +94,10 @@ class Handover:
         """
         at = self.last if at is None else at
         among = np.flatnonzero(events)
-        found = np.append(among, -1)[np.searchsorted(among, at, side="right") - 1]
-        latest: Int64 = found[(found >= 0) & (self.raft.process[found] == self.raft.process[at])]
+        positions = np.append(among, -1)[np.searchsorted(among, at, side="right") - 1]
+        latest: Int64 = positions[
+            (positions >= 0) & (self.raft.process[positions] == self.raft.process[at])
+        ]
         return latest
 
     def peaks(self, values: Int64) -> Int64:

@@ -326,10 +326,10 @@ class LogEnds:
         if len(installs):
             sent = raft.execution.messages.send_of[raft.rows[installs.at]]
             known = np.maximum(raft.running_max(raft.commit), raft.known_commit)
-            told = np.maximum(
+            known_commit = np.maximum(
                 known[installs.at - 1], np.where(sent >= 0, known[raft.positions[sent]], -1)
             )
-            self.handover.doubt(forgotten.SNAPSHOT, installs.at[told < installs.index])
+            self.handover.doubt(forgotten.SNAPSHOT, installs.at[known_commit < installs.index])
 
     def doubt_old_applied(self) -> None:
         """Finds the entries that are applied after the others at their index were forgotten."""

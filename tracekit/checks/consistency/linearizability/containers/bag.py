@@ -45,9 +45,11 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
         received = np.flatnonzero(
             (calls.function == calls.functions.index("receive")) & (elements.seen >= 0)
         )
-        of = elements.seen[received]
+        element_of = elements.seen[received]
         np.minimum.at(
-            leave[:, 0], of, np.maximum(elements.line.start[received], elements.enter[of, 0])
+            leave[:, 0],
+            element_of,
+            np.maximum(elements.line.start[received], elements.enter[element_of, 0]),
         )
     check_empty_responses(replace(elements, leave=leave), broken)
     return Findings(broken)

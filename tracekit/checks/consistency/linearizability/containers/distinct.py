@@ -136,13 +136,13 @@ def _hold_with_guessed_removals(
     An open removal may have returned anything, so any guess that gives a linearization is a proof.
     """
     model = whole.history.model.name
-    a = whole.actions
+    actions = whole.actions
     lost = np.flatnonzero(elements.remove < 0)
     lost = lost[order_by(elements.enter[lost, 1])]
     if model == "stack":
         lost = lost[order_by(elements.key[lost], stack.deadlines(elements, lost))]
     removals = np.flatnonzero(unanswered)
-    removals = removals[order_by(whole.key[removals], a.start[removals])]
+    removals = removals[order_by(whole.key[removals], actions.start[removals])]
     key = whole.key[removals]
     lost_key = elements.key[lost]
     partner = np.searchsorted(lost_key, key) + np.arange(len(key)) - np.searchsorted(key, key)
@@ -151,7 +151,9 @@ def _hold_with_guessed_removals(
     answered[removals[paired]] = elements.subhistories.calls.given[
         elements.insert[lost[partner[paired]]]
     ]
-    guessed = replace(whole, actions=replace(a, calls=replace(whole.calls, answered=answered)))
+    guessed = replace(
+        whole, actions=replace(actions, calls=replace(whole.calls, answered=answered))
+    )
     again, _ = _sound_elements(select_entries(guessed, ~unanswered | (answered != UNANSWERED)))
     return (
         set(np.flatnonzero(again.subhistories.sizes).tolist())

@@ -59,12 +59,20 @@ class Line:
 
 def line_of(subhistories: Subhistories) -> Line:
     """Computes the positions of all operations. O(n log n)."""
-    a = subhistories.actions
+    actions = subhistories.actions
     key = subhistories.key
     ranks = np.empty((2, len(key)), np.int32)
     never = np.empty(len(subhistories), np.int32)
     run = kernels("containers", work=4 * len(key))
-    run.rank_times(key, a.start, a.end, order_by(key, a.start), order_by(key, a.end), ranks, never)
+    run.rank_times(
+        key,
+        actions.start,
+        actions.end,
+        order_by(key, actions.start),
+        order_by(key, actions.end),
+        ranks,
+        never,
+    )
     return Line(ranks[0], ranks[1], never)
 
 
@@ -206,9 +214,9 @@ def _find_anomalies(
     """Finds elements that were seen but never inserted, not yet inserted, or already removed."""
     subhistories = elements.subhistories
     line = elements.line
-    of = elements.seen[heads]
-    early = heads[line.end[heads] < line.start[elements.insert[of]]]
-    remove = elements.remove[of]
+    element_of = elements.seen[heads]
+    early = heads[line.end[heads] < line.start[elements.insert[element_of]]]
+    remove = elements.remove[element_of]
     is_other = remove != heads
     heads = heads[is_other]
     remove = remove[is_other]
@@ -228,7 +236,7 @@ def _find_anomalies(
 
 def _describe_anomaly(elements: Elements, entry: int, anomaly: str) -> Broken:
     history = elements.subhistories.history
-    of = elements.subhistories.actions.operation
+    operation_of = elements.subhistories.actions.operation
     element = int(elements.seen[entry])
     slots = {"insert": elements.insert, "remove": elements.remove}
     others = {
@@ -236,10 +244,10 @@ def _describe_anomaly(elements: Elements, entry: int, anomaly: str) -> Broken:
         for name, slot in slots.items()
         if element >= 0 and slot[element] >= 0
     }
-    who = {name: history.who(of[other]) for name, other in others.items()}
-    acknowledged = "remove" in others and history.call(of[others["remove"]]) == "ack"
+    who = {name: history.who(operation_of[other]) for name, other in others.items()}
+    acknowledged = "remove" in others and history.call(operation_of[others["remove"]]) == "ack"
     removed = "acknowledged it" if acknowledged else "removed it"
-    text = f"{history.did(of[entry])}, but {ANOMALIES[anomaly].format(**who, removed=removed)}."
+    text = f"{history.did(operation_of[entry])}, but {ANOMALIES[anomaly].format(**who, removed=removed)}."
     return broken_by(elements.subhistories, anomaly, text, {*others.values(), entry}, breaks=entry)
 
 

@@ -84,13 +84,13 @@ def _members(subhistories: Subhistories) -> _Members:
     calls = subhistories.calls
     line = line_of(subhistories)
     role = roles(subhistories)
-    named, of = factorize(subhistories.key * (len(calls.values) + 1) + calls.given)
+    named, member_of = factorize(subhistories.key * (len(calls.values) + 1) + calls.given)
 
     def best(chosen: Bool, by: Int32) -> Int64:
         slots = np.full(len(named), -1, np.int64)
         entries = np.flatnonzero(chosen)
         entries = entries[order_by(by[entries])]
-        slots[of[entries]] = entries
+        slots[member_of[entries]] = entries
         return slots
 
     start = line.start
@@ -99,7 +99,7 @@ def _members(subhistories: Subhistories) -> _Members:
         subhistories,
         line,
         role,
-        of,
+        member_of,
         named // (len(calls.values) + 1),
         best(role.adds, start),
         best(role.removes, start),

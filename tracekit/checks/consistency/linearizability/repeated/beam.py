@@ -55,14 +55,14 @@ class Sweep:
 
     def __init__(self, subhistories: Subhistories, key: int, budget: Budget) -> None:
         calls = subhistories.calls
-        a = subhistories.actions
+        actions = subhistories.actions
         self.subhistories = subhistories
         self.budget = budget
         self.function = [calls.functions[f] for f in calls.function.tolist()]
         self.given = calls.given.tolist()
         self.answer = calls.answered.tolist()
-        self.start = a.start.tolist()
-        self.end = a.end.tolist()
+        self.start = actions.start.tolist()
+        self.end = actions.end.tolist()
         self.entries: list[int] = np.flatnonzero(subhistories.key == key).tolist()
         ends = [(self.end[e], 1, e) for e in self.entries if self.end[e] != NEVER]
         self.events = sorted([(self.start[e], 0, e) for e in self.entries] + ends)
@@ -165,13 +165,13 @@ class Sweep:
         entry = self.events[place][2]
         for _, _, one in self.events[:place]:
             open_ ^= {one}
-        of = self.subhistories.actions.operation
+        operation_of = self.subhistories.actions.operation
         since = min(open_, key=lambda e: (self.start[e], e), default=entry)
         crashed = sum(self.end[e] == NEVER for e in open_)
         return Undecided(
             self.budget.spent,
-            int(of[entry]),
-            int(of[since]),
+            int(operation_of[entry]),
+            int(operation_of[since]),
             len(open_),
             crashed,
             place,

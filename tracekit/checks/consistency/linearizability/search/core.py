@@ -152,9 +152,10 @@ def _states_at(
 
 def _until(subhistories: Subhistories, stuck: Stuck) -> tuple[Subhistories, Int64]:
     """The operations on the key that began by the time of the violation."""
-    a = subhistories.actions
+    actions = subhistories.actions
     entries = np.flatnonzero(
-        (subhistories.key == subhistories.key[stuck.entry]) & (a.start <= a.end[stuck.entry])
+        (subhistories.key == subhistories.key[stuck.entry])
+        & (actions.start <= actions.end[stuck.entry])
     )
     return select_entries(subhistories, entries), entries
 
@@ -188,22 +189,22 @@ class _Window:
 
 def relax(subhistories: Subhistories, chosen: Bool) -> Subhistories:
     """Lets the chosen operations take effect at any time or never, with any response."""
-    a = subhistories.actions
-    observers = chosen & (a.effect == ANY)
-    argument = a.argument
-    if isinstance(a.values, States):
-        argument = np.where(chosen, a.values.without_result(argument), argument)
+    actions = subhistories.actions
+    observers = chosen & (actions.effect == ANY)
+    argument = actions.argument
+    if isinstance(actions.values, States):
+        argument = np.where(chosen, actions.values.without_result(argument), argument)
     loose = replace(
-        a,
+        actions,
         argument=argument,
-        start=np.where(chosen, BEGINNING, a.start),
-        end=np.where(chosen, NEVER, a.end),
+        start=np.where(chosen, BEGINNING, actions.start),
+        end=np.where(chosen, NEVER, actions.end),
     )
     kept = ~observers
     program = subhistories.program
     if program is not None:
         program = np.where(chosen[:, None], -1, program)
-    elif a.calls is None and not (chosen & (a.effect == COMPUTED)).any():
+    elif actions.calls is None and not (chosen & (actions.effect == COMPUTED)).any():
         kept &= ~_superfluous(subhistories, chosen & ~observers)
     return select_entries(replace(subhistories, actions=loose, program=program), kept)
 
@@ -214,11 +215,14 @@ def _superfluous(subhistories: Subhistories, chosen: Bool) -> Bool:
     Between two operations of the core, a shortest path from one value to another uses no assignment
     twice. So one copy of an assignment for each gap around the core's operations is enough.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     gaps = int((~chosen).sum()) + 1
     places = np.flatnonzero(chosen)
     kind = combine_codes(
-        *(column[places] for column in (a.equals, a.or_equals, a.differs, a.effect))
+        *(
+            column[places]
+            for column in (actions.equals, actions.or_equals, actions.differs, actions.effect)
+        )
     )
     order = order_by(kind)
     first = np.searchsorted(kind[order], kind[order])

@@ -61,7 +61,7 @@ def decide(
     scale: multiplies the work estimate that decides whether kernels are compiled. Tests set it.
     """
     memory = max(memory, min(int(memory * budget.seconds / 60), installed() // 2))
-    a = subhistories.actions
+    actions = subhistories.actions
     total = len(subhistories.key)
     findings = Findings()
     widest = 0
@@ -71,8 +71,8 @@ def decide(
     if (
         total >= 2 * SHARD
         and not subhistories.with_orders
-        and a.calls is None
-        and (a.argument == ANY).all()
+        and actions.calls is None
+        and (actions.argument == ANY).all()
     ):
         done = _search_shards(subhistories, budget)
         undecided = [key for one in done for key in one.undecided]
@@ -296,13 +296,17 @@ def _ties(subhistories: Subhistories, shown: Sequence[int]) -> list[Tie]:
     """The edges among a core's operations: program order, and real time from each one's nearest
     predecessors.
     """
-    a = subhistories.actions
-    of = subhistories.actions.operation
+    actions = subhistories.actions
+    operation_of = subhistories.actions.operation
     ties: list[Tie] = []
     for later in shown:
-        before = [e for e in shown if a.end[e] < a.start[later]]
-        latest = max((a.start[e] for e in before), default=0)
-        ties += [(of[e], of[later], BEFORE) for e in before if a.end[e] >= latest]
+        before = [e for e in shown if actions.end[e] < actions.start[later]]
+        latest = max((actions.start[e] for e in before), default=0)
+        ties += [
+            (operation_of[e], operation_of[later], BEFORE)
+            for e in before
+            if actions.end[e] >= latest
+        ]
     if subhistories.program is not None:
         calls = sorted(
             (tuple(subhistories.program[e].tolist()), e)
@@ -311,19 +315,21 @@ def _ties(subhistories: Subhistories, shown: Sequence[int]) -> list[Tie]:
         )
         pairs = itertools.pairwise(calls)
         ties += [
-            (of[one], of[other], SAME_PROCESS) for (x, one), (y, other) in pairs if x[0] == y[0]
+            (operation_of[one], operation_of[other], SAME_PROCESS)
+            for (x, one), (y, other) in pairs
+            if x[0] == y[0]
         ]
     return ties
 
 
 def _last_writes(subhistories: Subhistories, codes: list[int], entry: int, count: int) -> list[int]:
     """For each value, its last writes to the key that began before the entry completed."""
-    a = subhistories.actions
+    actions = subhistories.actions
     key = subhistories.key
     writes: list[int] = []
     for code in codes:
         places = np.flatnonzero(
-            (a.effect == code) & (key == key[entry]) & (a.start <= a.end[entry])
+            (actions.effect == code) & (key == key[entry]) & (actions.start <= actions.end[entry])
         )
-        writes += places[order_by(a.start[places])][-count:].tolist()
+        writes += places[order_by(actions.start[places])][-count:].tolist()
     return writes

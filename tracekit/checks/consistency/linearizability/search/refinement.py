@@ -217,9 +217,13 @@ class _Refinement:
         no more than two.
         """
         sweep = self._sweep
-        a = sweep.subhistories.actions
+        actions = sweep.subhistories.actions
         entry = sweep.events[obstacle] >> 1
-        expected = [int(value) for value in (a.equals[entry], a.or_equals[entry]) if value != ANY]
+        expected = [
+            int(value)
+            for value in (actions.equals[entry], actions.or_equals[entry])
+            if value != ANY
+        ]
         others = [state for state in states if state not in expected]
         if not expected or not others:
             return None
@@ -277,12 +281,12 @@ def _blur(subhistories: Subhistories, kept: Sequence[int], other: int) -> Subhis
     def rename(codes: Int64, new: int) -> Int64:
         return np.where((codes >= 0) & ~isin(codes, kept), new, codes)
 
-    a = subhistories.actions
+    actions = subhistories.actions
     blurred = replace(
-        a,
-        equals=rename(a.equals, other),
-        or_equals=rename(a.or_equals, other),
-        differs=rename(a.differs, ANY),
-        effect=rename(a.effect, other),
+        actions,
+        equals=rename(actions.equals, other),
+        or_equals=rename(actions.or_equals, other),
+        differs=rename(actions.differs, ANY),
+        effect=rename(actions.effect, other),
     )
     return replace(subhistories, actions=blurred)

@@ -206,10 +206,10 @@ class Sweep:
         """The initial states and every value that an operation assigns; None if operations compute
         values.
         """
-        a = self.subhistories.actions
-        if a.calls is not None or (a.effect == COMPUTED).any():
+        actions = self.subhistories.actions
+        if actions.calls is not None or (actions.effect == COMPUTED).any():
             return None
-        return sorted({*initial, *unique(a.effect[a.effect >= 0]).tolist()})
+        return sorted({*initial, *unique(actions.effect[actions.effect >= 0]).tolist()})
 
     def beginning(self, states: Sequence[int]) -> Checkpoint:
         """The checkpoint before the first event of the only key, if it may begin in any of these

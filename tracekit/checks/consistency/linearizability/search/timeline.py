@@ -14,12 +14,14 @@ def timeline(subhistories: Subhistories) -> Int64:
 
     An invocation is 2 * entry, a completion 2 * entry + 1.
     """
-    a = subhistories.actions
+    actions = subhistories.actions
     key = subhistories.key
-    ended = np.flatnonzero(a.end != NEVER)
+    ended = np.flatnonzero(actions.end != NEVER)
     event = np.concatenate([np.arange(0, 2 * len(key), 2), 2 * ended + 1])
     return event[
-        order_by(np.concatenate([key, key[ended]]), np.concatenate([a.start, a.end[ended]]))
+        order_by(
+            np.concatenate([key, key[ended]]), np.concatenate([actions.start, actions.end[ended]])
+        )
     ]
 
 
