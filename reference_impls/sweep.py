@@ -62,11 +62,8 @@ def _sweep(name: str, arguments: argparse.Namespace) -> int:
     events = 0
     began = time.perf_counter()
     with ProcessPoolExecutor(arguments.jobs) as pool:
-        runs = (
-            map(partial(judge, name), simulations)
-            if arguments.jobs == 1
-            else pool.map(partial(judge, name), simulations)
-        )
+        map_runs = map if arguments.jobs == 1 else pool.map
+        runs = map_runs(partial(judge, name), simulations)
         for simulation, (count, verdict, violated, unknown) in zip(simulations, runs, strict=True):
             events += count
             verdicts[verdict] += 1

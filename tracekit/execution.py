@@ -259,11 +259,9 @@ class Execution:
     def model_name(self) -> str | None:
         """The name of the requested or declared model, without its options."""
         model = self.options.model or self.trace.run.model
-        return (
-            f"<{model.name}>"
-            if isinstance(model, Model)
-            else model and model.partition(":")[0].strip()
-        )
+        if isinstance(model, Model):
+            return f"<{model.name}>"
+        return model and model.partition(":")[0].strip()
 
     def derive(self, function: Callable[[Execution], T]) -> T:
         """Returns ``function(self)``, computed only once, so that checks can share their work."""

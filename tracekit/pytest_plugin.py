@@ -66,11 +66,9 @@ def _fixture_name(member: Any) -> object:
     # before pytest 8.4
     if type(member) is FunctionType and (marker := vars(member).get("_pytestfixturefunction")):
         return marker.name or member.__name__
-    return (
-        getattr(member, "name", None)
-        if type(member).__name__ == "FixtureFunctionDefinition"
-        else None
-    )
+    if type(member).__name__ == "FixtureFunctionDefinition":
+        return getattr(member, "name", None)
+    return None
 
 
 def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> None:

@@ -160,9 +160,9 @@ class Violation:
 
         The one that breaks the rule, `culprit`, need not be the last.
         """
-        return (
-            steps_of(self.cause.events, self.cause.edges, self.rivals) if self.cause else self.steps
-        )
+        if not self.cause:
+            return self.steps
+        return steps_of(self.cause.events, self.cause.edges, self.rivals)
 
     @property
     def culprit(self) -> str | None:

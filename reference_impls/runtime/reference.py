@@ -107,13 +107,12 @@ def plan_of(design: Design, simulation: Simulation, progress: Progress | None = 
     defaults = {name: setting.default for name, setting in design.settings.items()}
     settings = {**defaults, **(bug.settings if bug else {}), **simulation.settings}
     provoked = bug is not None and simulation.faults is None and bug.faults is not None
-    schedule = (
-        Schedule(bug.faults or (), ambushes=bug.ambushes)
-        if bug and provoked
-        else schedule_of(
+    if bug and provoked:
+        schedule = Schedule(bug.faults or (), ambushes=bug.ambushes)
+    else:
+        schedule = schedule_of(
             simulation, possible_faults(simulation.transport, design.tolerated(settings))
         )
-    )
     _refuse_impossible(simulation.transport, schedule)
     return Plan(design, replace(simulation, settings=settings), bug, schedule, progress)
 

@@ -112,9 +112,10 @@ class KvClient:
         self.name = name
         self.servers = servers
         self.asks = asks
-        self.server = (
-            servers[quota.index % len(servers)] if asks == "home" else random.choice(servers)
-        )
+        if asks == "home":
+            self.server = servers[quota.index % len(servers)]
+        else:
+            self.server = random.choice(servers)
         self.quota = quota
         self.request = request
         self.random = random

@@ -44,11 +44,9 @@ def unescape(cells: pa.Array) -> pa.Array:
 
 def _starts_formula(cells: pa.Array) -> pa.Array:
     starts = pc.match_substring_regex(cells, f"^{FORMULA}")
-    return (
-        pc.and_not(starts, pc.match_substring_regex(cells, NUMBER))
-        if pc.any(starts).as_py()
-        else starts
-    )
+    if not pc.any(starts).as_py():
+        return starts
+    return pc.and_not(starts, pc.match_substring_regex(cells, NUMBER))
 
 
 def _replace(cells: pa.Array, where: pa.Array, pattern: str, replacement: str) -> pa.Array:

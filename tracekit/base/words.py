@@ -26,11 +26,9 @@ def listed(names: Sequence[str], last: str = "and") -> str:
 
 def both(names: Sequence[str]) -> str:
     """``n1 and n2``, or ``n1, at two different times,`` if the two names are the same."""
-    return (
-        f"{names[0]} and {names[1]}"
-        if names[0] != names[1]
-        else f"{names[0]}, at two different times,"
-    )
+    if names[0] != names[1]:
+        return f"{names[0]} and {names[1]}"
+    return f"{names[0]}, at two different times,"
 
 
 def with_subjects(text: str, processes: Container[str]) -> str:
@@ -125,11 +123,10 @@ def parse_duration(text: str) -> float:
     except (ValueError, KeyError):
         seconds = -1.0
     if not 0 <= seconds < 1e9:
-        units = (
-            f"{number}ms, {number}s or {number}m"
-            if number == text
-            else "60s, 10m or 5ms, for example"
-        )
+        if number == text:
+            units = f"{number}ms, {number}s or {number}m"
+        else:
+            units = "60s, 10m or 5ms, for example"
         raise ValueError(
             f"{text!r} {'has no unit' if number == text else 'is not a valid duration'}; "
             f"write {units}"

@@ -222,11 +222,10 @@ class Partitions(Timeline):
             if f is None or f.texts is None
             else [text in REFUSABLE for text in f.texts.to_pylist()]
         )
-        may_fail = (
-            np.zeros(len(operations), np.bool_)
-            if f is None
-            else np.array([*by_rule, False])[f.values]
-        )
+        if f is None:
+            may_fail = np.zeros(len(operations), np.bool_)
+        else:
+            may_fail = np.array([*by_rule, False])[f.values]
         refused: Bool = (operations.outcome == Outcome.FAIL) & ~may_fail
         return refused
 
@@ -286,11 +285,10 @@ class Partitions(Timeline):
             self.responder[operation],
             self.process[self.invoked[operation]],
         )
-        side = (
-            np.where((by >= 0) & (split >= 0), self.side[split, by], -1)
-            if len(self.splits)
-            else split
-        )
+        if len(self.splits):
+            side = np.where((by >= 0) & (split >= 0), self.side[split, by], -1)
+        else:
+            side = split
         return Requests(self.ended[operation], operation, split, side)
 
 
@@ -395,11 +393,10 @@ def _remark(p: Partitions, without: Requests, waiting: int, behind: Requests | N
     first = f" (first: {p.event(p.in_file_order(without).at[0])})" if len(without) else ""
     answers = f"{len(without):,} of {count(asked, 'request')} got no response{first}"
     if not len(without):
-        answers = (
-            f"{asked:,} of {asked:,} requests got a response"
-            if asked != 1
-            else "the only request got a response"
-        )
+        if asked != 1:
+            answers = f"{asked:,} of {asked:,} requests got a response"
+        else:
+            answers = "the only request got a response"
     if waiting and not len(without):
         answers = f"{waiting:,} of {count(asked, 'request')} had no response yet when the run ended"
     if not asked:
@@ -410,11 +407,10 @@ def _remark(p: Partitions, without: Requests, waiting: int, behind: Requests | N
         stale = f"{count(len(behind), 'read')} {'was' if len(behind) == 1 else 'were'} stale"
         reads = f" and {stale} (first: {p.event(p.in_file_order(behind).at[0])})"
     else:
-        reads = (
-            " and no reads were stale"
-            if p.execution.derive(staleness_of).rules_out_stale_reads
-            else ""
-        )
+        if p.execution.derive(staleness_of).rules_out_stale_reads:
+            reads = " and no reads were stale"
+        else:
+            reads = ""
     lost = _given_up(without, behind)
     ends = f", so the system gave up {listed(lost)}" if lost else ""
     return f"during {count(len(p.splits), 'partition')}, {answers}{reads}{ends}"

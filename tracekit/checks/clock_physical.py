@@ -201,11 +201,10 @@ def _measure(times: Times) -> tuple[dict[str, Any], str]:
         "bounds": [_bounds(readings, pair) for pair in islice(chain(nonlinear, linear), MAX_NAMED)],
     }
     differ = f"clock skew of at least {duration(most)}" if most else "no clock skew detected"
-    left = (
-        f" ({count(len(drifting) - MAX_FITTED_PAIRS, 'pair')} not examined)"
-        if len(drifting) > MAX_FITTED_PAIRS
-        else ""
-    )
+    if len(drifting) > MAX_FITTED_PAIRS:
+        left = f" ({count(len(drifting) - MAX_FITTED_PAIRS, 'pair')} not examined)"
+    else:
+        left = ""
     jumps = _describe_nonlinear(readings, nonlinear) or (
         ", no clock jumps detected" if most else ""
     )

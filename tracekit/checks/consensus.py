@@ -71,11 +71,9 @@ class Consensus(Timeline):
 
     def instance(self, at: int) -> str:
         """The phrase `` in instance 3``; empty if the event names no instance."""
-        return (
-            f" in instance {self.value('consensus.instance', at)}"
-            if self.present("consensus.instance")[at]
-            else ""
-        )
+        if not self.present("consensus.instance")[at]:
+            return ""
+        return f" in instance {self.value('consensus.instance', at)}"
 
     def picture(
         self, positions: Sequence[int], facts: Mapping[str, Any]
@@ -220,11 +218,10 @@ def _remarks(c: Consensus, first: Values, open_: Values, crashed: int) -> list[s
     elif len(first):
         mean = first.round.mean()
         most = first.round.max()
-        after = (
-            f"after {mean:.2g} rounds on average, {most} at most"
-            if most > 1
-            else "each in the first round"
-        )
+        if most > 1:
+            after = f"after {mean:.2g} rounds on average, {most} at most"
+        else:
+            after = "each in the first round"
         phrases.append(f"{count(len(first), 'decision')}, {after}")
     if len(open_) and not len(first):
         last = open_[::-1].first("process")

@@ -63,22 +63,18 @@ class Generals(Timeline):
         """
         again = len(self.given) > 1 or len(unique(self.process[self.obeyed.at])) < len(self.obeyed)
         unnamed = again and not self.present("generals.battle").any()
-        return (
-            Statement(
-                Why.AMBIGUOUS,
-                "orders are given or obeyed several times, and generals.battle is not recorded",
-            )
-            if unnamed
-            else None
+        if not unnamed:
+            return None
+        return Statement(
+            Why.AMBIGUOUS,
+            "orders are given or obeyed several times, and generals.battle is not recorded",
         )
 
     def battle(self, at: int) -> str:
         """The phrase `` in battle 3``; empty if there is only one."""
-        return (
-            f" in battle {self.value('generals.battle', at)}"
-            if self.present("generals.battle")[at]
-            else ""
-        )
+        if not self.present("generals.battle")[at]:
+            return ""
+        return f" in battle {self.value('generals.battle', at)}"
 
     def picture(
         self, positions: Sequence[int], facts: Mapping[str, Any]

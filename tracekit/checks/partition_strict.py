@@ -68,11 +68,10 @@ def _gaps(p: Partitions) -> Finding:
         at = int(got.at[row])
         earlier = int(before[row])
         proof = int(known.at[skipped[row]])
-        did = (
-            f"got {p.offset(at)} twice in a row"
-            if repeats[row]
-            else f"skipped the record at {p.offset(proof)}"
-        )
+        if repeats[row]:
+            did = f"got {p.offset(at)} twice in a row"
+        else:
+            did = f"skipped the record at {p.offset(proof)}"
         return p.violation(
             "record-repeated" if repeats[row] else "record-skipped",
             f"{p.name(at)} {did}. A consumer must get each record of its partitions once, "

@@ -116,11 +116,9 @@ def _quote(reason: str, sentence: str) -> Statement:
 
     `Detection` declares its reason as a plain string.
     """
-    return (
-        reason.reworded(sentence)
-        if isinstance(reason, Statement)
-        else Statement(Why.UNSUPPORTED, sentence)
-    )
+    if isinstance(reason, Statement):
+        return reason.reworded(sentence)
+    return Statement(Why.UNSUPPORTED, sentence)
 
 
 def _result(detections: Mapping[str, Detection], violations: Sequence[Violation]) -> CheckResult:

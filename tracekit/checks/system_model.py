@@ -126,7 +126,8 @@ def _remark(facts: Mapping[str, Any]) -> str:
     ]
     if ways.get("crashed", 0) > 1 and facts["most_down"]:
         how[0] += f" (at most {facts['most_down']} at a time)"
-    tolerance = (
-        "" if facts["tolerated"] is None else f"; the protocol tolerates {facts['tolerated']}"
-    )
+    if facts["tolerated"] is None:
+        tolerance = ""
+    else:
+        tolerance = f"; the protocol tolerates {facts['tolerated']}"
     return f"{prefix}{listed(how)}{tolerance}"

@@ -91,11 +91,9 @@ class Delays(Channels):
     @cached_property
     def skew(self) -> Skew:
         """How far simultaneous readings of two processes may differ."""
-        return (
-            Skew.uniform(self.trace, 0)
-            if self.clock == "true_time_ns"
-            else Skew.declared(self.trace)
-        )
+        if self.clock == "true_time_ns":
+            return Skew.uniform(self.trace, 0)
+        return Skew.declared(self.trace)
 
     @cached_property
     def last_seen(self) -> Int64:
@@ -139,9 +137,10 @@ def synchrony(d: Delays) -> Finding:
     measured = fit(d) if len(d.arrivals) else {}
     phrases = [_describe_fit(measured)] if measured else []
     if guesses:
-        more = (
-            f" ({count(len(guesses) - 1, 'more guess')} in the report)" if len(guesses) > 1 else ""
-        )
+        if len(guesses) > 1:
+            more = f" ({count(len(guesses) - 1, 'more guess')} in the report)"
+        else:
+            more = ""
         phrases.append(f"guess: {guesses[0]}{more}")
     shown: dict[str, Any] = {
         "facts": {"hints": guesses, **measured},
@@ -314,11 +313,10 @@ def _unexplained(d: Delays, sends: Int64) -> Int64:
     longest = int(d.arrivals.delay.max(initial=0))
     for episode in episodes(trace, faults[order_by(d.time[faults])].tolist()):
         begin = int(d.time[episode.start]) - longest
-        end = (
-            len(sent)
-            if episode.end is None
-            else np.searchsorted(sent, d.time[episode.end], side="right")
-        )
+        if episode.end is None:
+            end = len(sent)
+        else:
+            end = np.searchsorted(sent, d.time[episode.end], side="right")
         during = slice(np.searchsorted(sent, max(begin, NO_READING)), end)
         sender = trace.process[sends[during]]
         receiver = d.peer[sends[during]]

@@ -244,11 +244,10 @@ def ordered(w: Watches) -> Finding:
         name = w.name(watch.at[step])
         revision = watch.revision[step]
         saw = "saw revision" if watch.event[step] else "got a progress notification for revision"
-        how = (
-            "after a progress notification for"
-            if watch.progress[ahead]
-            else "in a watch that starts at"
-        )
+        if watch.progress[ahead]:
+            how = "after a progress notification for"
+        else:
+            how = "in a watch that starts at"
         return w.violation(
             "watch-event-out-of-order" if watch.event[step] else "watch-progress-out-of-order",
             f"{name} {saw} {revision} {'after' if watch.event[ahead] else how} revision "
@@ -365,9 +364,10 @@ def complete(w: Watches) -> Finding:
         revision = missed.revision[0]
         passed = int(np.argmax(watch.done >= revision))
         proof = missed.at[0]
-        change = (
-            f"writes to {key} at revision {revision}" if w.kind(Kind.OK)[proof] else w.text(proof)
-        )
+        if w.kind(Kind.OK)[proof]:
+            change = f"writes to {key} at revision {revision}"
+        else:
+            change = w.text(proof)
         others = f" It missed {count(more, 'more change')}." if more else ""
         return w.violation(
             "watch-event-missing",

@@ -254,11 +254,10 @@ def previous(w: Contents) -> Finding:
             says = "created the key" if w.flags("watch.created")[at] else "did not create the key"
         else:
             says = f"came after it was {w.spell(int(value[row]))} at revision {revision[row]}"
-        fact = (
-            "did not exist"
-            if before < 0
-            else f"was last {w.holds(before)} at revision {last.revision[row]}"
-        )
+        if before < 0:
+            fact = "did not exist"
+        else:
+            fact = f"was last {w.holds(before)} at revision {last.revision[row]}"
         return w.violation(
             "watch-wrong-creation" if misflagged[row] else "watch-wrong-previous",
             f"{w.name(at)} was told that the change of {key} at revision {events.revision[row]} "

@@ -158,9 +158,10 @@ def _family_page(family: str) -> str:
     from tracekit.registry import checks
 
     path = page_file(family)
-    introduction = (
-        path.read_text("utf-8").partition("\n## ")[0].lstrip("# ") if path.is_file() else family
-    )
+    if path.is_file():
+        introduction = path.read_text("utf-8").partition("\n## ")[0].lstrip("# ")
+    else:
+        introduction = family
     members = [check for check in checks().values() if check.family == family]
     listing = "".join(_section(check.name, _formatted(check.summary, INDENT)) for check in members)
     return _formatted(introduction.rstrip()) + "\n" + listing + _next("explain", members[0].name)

@@ -365,10 +365,10 @@ def _open_log(log: Log, formats: Sequence[str], max_text: float) -> Input:
     path = _path_of(log.name)
     if log.name == "-":
         return Input(path, Feed.of_pipe(None), formats, None, max_text)
-    source = (
-        Feed.of_pipe(path) if is_pipe(path) else Tail(path, log.position and log.position["source"])
-    )
-    return Input(path, source, formats, log.position, max_text)
+    if is_pipe(path):
+        return Input(path, Feed.of_pipe(path), formats, log.position, max_text)
+    tail = Tail(path, log.position and log.position["source"])
+    return Input(path, tail, formats, log.position, max_text)
 
 
 @contextmanager

@@ -369,11 +369,10 @@ def row_of(execution: Execution, event: str, option: str = "--around") -> int:
     near = nearest(name, trace.processes)
     code = trace.process_code(near[0]) if near else -1
     rows = (trace.process == code).nonzero()[0] if code >= 0 else []
-    want = (
-        f"{trace.event(int(rows[0]))} to {trace.event(int(rows[-1]))}"
-        if len(rows)
-        else "process:seq"
-    )
+    if len(rows):
+        want = f"{trace.event(int(rows[0]))} to {trace.event(int(rows[-1]))}"
+    else:
+        want = "process:seq"
     raise TracekitError(
         "TK310",
         f"the trace has no event {event}",

@@ -255,11 +255,9 @@ def _run(
     }
     chosen = {name: value for name, value in settings.items() if value is not None}
     simulation = Simulation(faults=wanted, settings=chosen, **values)
-    return (
-        _run_once(protocol, simulation, output)
-        if runs is None
-        else _run_seeds(protocol, simulation, runs, output)
-    )
+    if runs is None:
+        return _run_once(protocol, simulation, output)
+    return _run_seeds(protocol, simulation, runs, output)
 
 
 def _run_once(protocol: Protocol, simulation: Simulation, output: str) -> int:
@@ -290,8 +288,8 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
         for seed in range(simulation.seed, simulation.seed + runs):
             trace = protocol.simulate(replace(simulation, seed=seed), None)
             result = analyze(trace)
-            done = done + 1
-            events = events + len(trace)
+            done += 1
+            events += len(trace)
             if result.exit_code:
                 break
             say(f"{protocol.name}: {done} of {runs} runs hold, {events:,} events")

@@ -59,11 +59,10 @@ class _Spans:
 def write(trace: Trace, path: Path) -> tuple[str, ...]:
     """Writes lines that can each be posted to a collector's ``/v1/traces``. O(n log n)."""
     table = SpanTable(trace)
-    spans = (
-        _of_spans(table)
-        if len(table) and "span.id" in trace and "time_ns" in trace
-        else _of_events(Window(trace))
-    )
+    if len(table) and "span.id" in trace and "time_ns" in trace:
+        spans = _of_spans(table)
+    else:
+        spans = _of_events(Window(trace))
 
     def lines(file: BinaryIO) -> None:
         for start in range(0, len(spans.members["spanId"]), REQUEST):
@@ -96,11 +95,10 @@ def _request(spans: _Spans, some: slice) -> str:
 def _attributes(columns: dict[str, pa.Array], some: slice, size: int) -> pa.Array:
     pairs = []
     for name, values in columns.items():
-        text = (
-            concatenate('"', values[some], '"')
-            if values.type == pa.int64()
-            else as_json(values[some])
-        )
+        if values.type == pa.int64():
+            text = concatenate('"', values[some], '"')
+        else:
+            text = as_json(values[some])
         head = f'{{"key":{orjson.dumps(name).decode()},"value":{{"{VALUES.get(values.type, "intValue")}":'
         pairs.append(concatenate(head, text, "}}"))
     return concatenate("[", comma_separated(pairs, size), "]")

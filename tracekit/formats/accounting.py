@@ -137,19 +137,15 @@ class Ledger(Rejects):
     @property
     def _lazy_text(self) -> Text | None:
         """The text, if single lines can be taken from it."""
-        return (
-            self._text
-            if isinstance(self._text, Text) and self._text.lines > 1 and self.places is None
-            else None
-        )
+        if isinstance(self._text, Text) and self._text.lines > 1 and self.places is None:
+            return self._text
+        return None
 
     def take(self, places: Int64) -> pa.Array:
         """Returns the texts of some lines or records, counting from 0."""
-        return (
-            self._spell_rows(places)
-            if self._spell_rows
-            else (self._lazy_text or self.texts).take(places)
-        )
+        if self._spell_rows:
+            return self._spell_rows(places)
+        return (self._lazy_text or self.texts).take(places)
 
     def in_rows(self, numbers: Int64, spell: Callable[[Int64], pa.Array]) -> None:
         """Counts the rows of a table that has no text.
@@ -362,11 +358,10 @@ class Ledger(Rejects):
                 field == ANY_FIELD or field in trace for field in group.fields
             ):
                 relabelled[group.lines[self.status[group.lines] == UNEXPLAINED]] = HARMLESS
-        status = (
-            self.status
-            if self.scope.is_whole
-            else self.status[self._are_new(np.arange(len(self.status)))]
-        )
+        if self.scope.is_whole:
+            status = self.status
+        else:
+            status = self.status[self._are_new(np.arange(len(self.status)))]
         account = Account(
             self.source,
             self.reader,

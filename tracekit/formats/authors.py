@@ -61,9 +61,9 @@ another server."""
 def name_of_file(path: Path) -> str:
     """What to call a server that only its file identifies."""
     name = re.sub(r"(?<=.)(\.(log|txt|out|err|jsonl?|ndjson|gz|zst|xz|bz2))+$", "", path.name)
-    return (
-        f"{path.parent.name}/{name}" if COMMON_NAME.fullmatch(name) and path.parent.name else name
-    )
+    if COMMON_NAME.fullmatch(name) and path.parent.name:
+        return f"{path.parent.name}/{name}"
+    return name
 
 
 def captions_in(lines: pa.Array) -> dict[int, str]:

@@ -324,11 +324,9 @@ def _message(packet: Any, sender: str, receiver: str) -> Message | None:
             reject=reject,
         )
     if name == VOTE:
-        return (
-            Message(name, sender, receiver, term, reject=False)
-            if typed(packet["vote_granted"], bool)
-            else None
-        )
+        if not typed(packet["vote_granted"], bool):
+            return None
+        return Message(name, sender, receiver, term, reject=False)
     index = natural(packet["last_committable_idx"])
     log_term = natural(packet["term_of_last_committable_idx"])
     return Message(name, sender, receiver, term, index, log_term)

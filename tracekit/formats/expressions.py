@@ -101,9 +101,10 @@ def compile_expression(
         groups = ["_0"]
         written = f"(?P<_0>{written})"
     expression = Expression(f"(?m){written}", tuple(groups))
-    problem = (
-        f"at most {MAX_LENGTH} characters" if len(text) > MAX_LENGTH else re2_problem(expression)
-    )
+    if len(text) > MAX_LENGTH:
+        problem = f"at most {MAX_LENGTH} characters"
+    else:
+        problem = re2_problem(expression)
     if problem:
         missing = NOT_IN_RE2.search(text)
         advice = (

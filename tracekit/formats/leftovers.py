@@ -151,11 +151,10 @@ class Judge:
             sign for sign in _signs() if not sign.if_recorded or _records(trace, sign.fields[0])
         ]
         column = trace.get("key") if trace is not None else None
-        keys = (
-            pa.array([], pa.string())
-            if column is None or column.texts is None
-            else column.texts[:MAX_KEYS]
-        )
+        if column is None or column.texts is None:
+            keys = pa.array([], pa.string())
+        else:
+            keys = column.texts[:MAX_KEYS]
         shapes = mask(models)
         first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_MODELS]
         self.models = [_plain(text) for text in models.take(first).to_pylist()]

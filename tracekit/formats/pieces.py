@@ -67,9 +67,9 @@ class Piece(NamedTuple):
 
     def with_data(self, data: bytes) -> Piece:
         """Returns the piece with other contents, which must have as many lines."""
-        return (
-            self if data is self.data else self._replace(data=data, feeds=offsets_of(b"\n", data))
-        )
+        if data is self.data:
+            return self
+        return self._replace(data=data, feeds=offsets_of(b"\n", data))
 
 
 def after_last_line(data: bytes) -> int:

@@ -83,11 +83,9 @@ def compile_search(expression: str) -> Program | None:
     """
     parser = _Parser(expression)
     try:
-        return (
-            parser.program(parser.group("", ignore_case=False).code)
-            if expression.isascii()
-            else None
-        )
+        if not expression.isascii():
+            return None
+        return parser.program(parser.group("", ignore_case=False).code)
     except (_Unsupported, RecursionError):
         return None
 

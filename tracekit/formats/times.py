@@ -106,11 +106,9 @@ def nanoseconds(values: Values, unit: str, zone: int | None = None) -> pa.Array:
         ]
         return pc.replace_with_mask(times, others, pa.array(durations, pa.int64()))
     times = _scale_column(values.distinct, UNITS[unit]) if unit in UNITS else None
-    return (
-        pa.array([_convert(item, unit) for item in values.items], pa.int64())
-        if times is None
-        else times
-    )
+    if times is not None:
+        return times
+    return pa.array([_convert(item, unit) for item in values.items], pa.int64())
 
 
 def as_typed(values: Values, notation: Notation | None) -> Values:
@@ -385,11 +383,9 @@ def _scale_column(distinct: pa.Array | list[Any], factor: int) -> pa.Array | Non
         if factor == 1:
             return distinct
         limits = pc.min_max(distinct).as_py()
-        return (
-            pc.multiply(distinct, factor)
-            if are_int64([n * factor for n in limits.values()])
-            else None
-        )
+        if not are_int64([n * factor for n in limits.values()]):
+            return None
+        return pc.multiply(distinct, factor)
     if pa.types.is_floating(distinct.type):
         return _scale_floats(numbers_of(distinct), factor)
     try:

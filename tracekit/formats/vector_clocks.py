@@ -139,11 +139,9 @@ def _parse(text: str) -> dict[str, int] | None:
         numbers = isinstance(clock, dict) and all(
             type(n) is int and -(2**63) <= n < 2**63 for n in clock.values()
         )
-        return (
-            {name.encode("utf-8", "replace").decode(): n for name, n in clock.items()}
-            if numbers
-            else None
-        )
+        if not numbers:
+            return None
+        return {name.encode("utf-8", "replace").decode(): n for name, n in clock.items()}
     return None
 
 
@@ -169,11 +167,9 @@ def parse_clock(value: Any) -> list[int] | dict[str, int]:
         ):
             raise ValueError(value)
         value = entries or ({} if text == "{}" else re.findall(r"\d+", text))
-    return (
-        dict(zip(map(str, value), _counts(value.values()), strict=True))
-        if isinstance(value, dict)
-        else _counts(value)
-    )
+    if isinstance(value, dict):
+        return dict(zip(map(str, value), _counts(value.values()), strict=True))
+    return _counts(value)
 
 
 def _counts(value: Any) -> list[int]:
@@ -285,11 +281,10 @@ def _describe_convention(
     first = np.full(len(names), np.iinfo(np.int64).max)
     np.minimum.at(first, process, own)
     starts = np.unique(first[np.unique(process)]).tolist()
-    what = (
-        f"{starts[0]}"
-        if len(starts) == 1
-        else f"{starts[0]} to {starts[-1]}, depending on the process"
-    )
+    if len(starts) == 1:
+        what = f"{starts[0]}"
+    else:
+        what = f"{starts[0]} to {starts[-1]}, depending on the process"
     return (
         "each process's events are ordered by its own clock component",
         f"vector clocks start at {what}",

@@ -162,11 +162,9 @@ def _uses_in_steps(trace: Trace, steps: ListColumn, partner: Int64) -> Uses:
 
 
 def _key_numbers(key: Column | None, rows: int) -> Int64:
-    return (
-        np.zeros(rows, np.int64)
-        if key is None
-        else np.where(key.present, key.values, -1).astype(np.int64)
-    )
+    if key is None:
+        return np.zeros(rows, np.int64)
+    return np.where(key.present, key.values, -1).astype(np.int64)
 
 
 def _canonical_column(column: Column) -> Column:

@@ -148,9 +148,9 @@ class Operations:
     def row(self) -> Int64:
         """Shape (m,): the invocation's row, or the completion's where there is no invocation."""
         is_invoked = self.invoke >= 0
-        return (
-            self.invoke if is_invoked.all() else np.where(is_invoked, self.invoke, self.completion)
-        )
+        if is_invoked.all():
+            return self.invoke
+        return np.where(is_invoked, self.invoke, self.completion)
 
     @cached_property
     def keys(self) -> tuple[Int64, list[str | int | None]]:
@@ -319,9 +319,10 @@ def _group_by_op(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
     process = trace.process[rows]
     op = trace.get("op")
     with_op = np.zeros(len(rows), np.bool_) if op is None else op.has(rows)
-    number = (
-        np.full(len(rows), -1, np.int64) if op is None else np.where(with_op, op.values[rows], -1)
-    )
+    if op is None:
+        number = np.full(len(rows), -1, np.int64)
+    else:
+        number = np.where(with_op, op.values[rows], -1)
     same = process[1:] == process[:-1]
     if bool((same & ((number[1:] < number[:-1]) | (with_op[1:] & ~with_op[:-1]))).any()):
         order = order_by(process, with_op, number)

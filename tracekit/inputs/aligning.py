@@ -121,9 +121,9 @@ def _shifted(log: Trace, ns: Any) -> Trace:
 
 def _in_leap_year(log: Trace) -> Trace:
     time = log.get("time_ns")
-    return (
-        log if time is None else _shifted(log, rollovers.to_leap_year(time.values.astype(np.int64)))
-    )
+    if time is None:
+        return log
+    return _shifted(log, rollovers.to_leap_year(time.values.astype(np.int64)))
 
 
 def _in_winter_time(log: Trace, hour: int) -> Trace:
@@ -140,11 +140,9 @@ def _in_winter_time(log: Trace, hour: int) -> Trace:
         )
         return _shifted(log, shifts)
 
-    return (
-        in_every_reading(shift, log)
-        if _fact(log, "local_times") and not _fact(log, "repeated_hour")
-        else log
-    )
+    if _fact(log, "local_times") and not _fact(log, "repeated_hour"):
+        return in_every_reading(shift, log)
+    return log
 
 
 def _move_near(

@@ -403,11 +403,9 @@ class _Parser:
 
     def at(self, key: str) -> str:
         location = self.find(rf"""^([^#]*[\[.{{,])?\s*["']?{re.escape(key)}["']?\s*[=.\]]""")
-        return (
-            f"{self.path}, line {location[0] + 1}:  {self.lines[location[0]].strip()}"
-            if location
-            else str(self.path)
-        )
+        if location:
+            return f"{self.path}, line {location[0] + 1}:  {self.lines[location[0]].strip()}"
+        return str(self.path)
 
     def find(self, pattern: str) -> list[int]:
         return [k for k in range(self.start, len(self.lines)) if re.search(pattern, self.lines[k])]

@@ -50,11 +50,9 @@ def _read_as(reader: Logs, files: Mapping[str, Path], names: Mapping[str, str]) 
 
 
 def _in_folder(place: str, file: Path) -> str:
-    return (
-        f"{file.parent.name}/{place}"
-        if file.parent.name and place.startswith(f"{file.name}:")
-        else place
-    )
+    if file.parent.name and place.startswith(f"{file.name}:"):
+        return f"{file.parent.name}/{place}"
+    return place
 
 
 def _with_folder(log: Trace, file: Path) -> Trace:

@@ -17,16 +17,17 @@ from tracekit.inputs.memory_files import with_origin
 from tracekit.inputs.readers import Choice, choose_reader, is_mapping, mapping_in, read_log
 from tracekit.inputs.tables import as_json_lines, first_rows
 from tracekit.mappings.mapped import read_with
+from tracekit.mappings.mapping import MappingFile
 from tracekit.trace.trace import Trace
 
 
 def read_rows(path: Path, table: pa.Table, format: str | None) -> list[Trace]:
     """Reads a table. A mapping for CSV fits it as well as one for JSON Lines."""
-    mapping = (
-        mapping_in(format)
-        if format and is_mapping(format)
-        else _choose(path, table, format).mapping
-    )
+    mapping: MappingFile | None
+    if format and is_mapping(format):
+        mapping = mapping_in(format)
+    else:
+        mapping = _choose(path, table, format).mapping
     if mapping and mapping.layout.kind in ("csv", "jsonl"):
         return [
             read_with(path, replace(mapping, layout=replace(mapping.layout, kind="jsonl")), table)

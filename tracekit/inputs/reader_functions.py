@@ -87,9 +87,10 @@ def _load(reader: str) -> Callable[[Path], Any]:
         for key, value in defined.items()
         if isfunction(value) and value.__module__ == defined["__name__"]
     ]
-    summary = (
-        f"the file has no function {name}" if name else "the name of the reader function is missing"
-    )
+    if name:
+        summary = f"the file has no function {name}"
+    else:
+        summary = "the name of the reader function is missing"
     raise _error(summary, reader, want=listed([f"{file}:{one}" for one in names or ["NAME"]], "or"))
 
 

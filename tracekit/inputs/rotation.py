@@ -134,11 +134,9 @@ class JoinedPath(MemoryPath):
 
     def absolute(self) -> JoinedPath:
         """Returns the same log with absolute paths."""
-        return (
-            self.of(self.live.absolute(), [file.absolute() for file in self.files])
-            if self.files
-            else super().absolute()
-        )
+        if self.files:
+            return self.of(self.live.absolute(), [file.absolute() for file in self.files])
+        return super().absolute()
 
     def __reduce__(self) -> tuple[Any, ...]:
         return JoinedPath.of, (self.live, self.files)
@@ -178,11 +176,9 @@ class JoinedPath(MemoryPath):
 def _names_of(files: Sequence[Path]) -> list[str]:
     """Adds the folders if two files have the same name."""
     names = [file.name for file in files]
-    return (
-        names
-        if len(set(names)) == len(names)
-        else [f"{file.parent.name}/{file.name}" for file in files]
-    )
+    if len(set(names)) == len(names):
+        return names
+    return [f"{file.parent.name}/{file.name}" for file in files]
 
 
 def _is_foreign_binary(file: Path) -> bool:
@@ -386,8 +382,6 @@ def _can_append(*logs: Rotated) -> bool:
 
 def _dated_range(log: Trace) -> tuple[int, int] | None:
     """Times without a date or a year cannot be compared between files."""
-    return (
-        None
-        if any(facts_of(phrase).get("period_ns") for phrase in log.inferred)
-        else time_range(log)
-    )
+    if any(facts_of(phrase).get("period_ns") for phrase in log.inferred):
+        return None
+    return time_range(log)

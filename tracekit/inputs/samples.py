@@ -39,11 +39,9 @@ def find_schedule(path: Path) -> Path:
     The samples name theirs as ``sample_traces/NAME.toml``, which works anywhere.
     """
     own = shipped("sample_traces") / path.name
-    return (
-        own
-        if path.parent == Path("sample_traces") and not path.exists() and own.is_file()
-        else path
-    )
+    if path.parent == Path("sample_traces") and not path.exists() and own.is_file():
+        return own
+    return path
 
 
 def samples() -> list[dict[str, Any]]:

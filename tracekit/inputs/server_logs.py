@@ -51,11 +51,9 @@ def of_clients(logs: Sequence[Path]) -> list[Path]:
         re.search(REPLICATION, data) for data in servers.values()
     ):
         return list(logs)
-    return (
-        [log for log in logs if log not in servers]
-        if all(map(_only_messages, servers.values()))
-        else list(logs)
-    )
+    if not all(map(_only_messages, servers.values())):
+        return list(logs)
+    return [log for log in logs if log not in servers]
 
 
 def is_server_log(path: Path, logs: Collection[Trace]) -> bool:

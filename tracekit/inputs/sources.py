@@ -88,9 +88,10 @@ def _by_content(unwrapped: Unwrapped, format: str | None) -> list[Trace]:
             ]
         )
     if format == INFER and unknown:
-        drafted = (
-            format if isinstance(format, Drafted) else draft_by_kind(unknown_sources(unwrapped))
-        )
+        if isinstance(format, Drafted):
+            drafted = format
+        else:
+            drafted = draft_by_kind(unknown_sources(unwrapped))
         by_draft = defaultdict(list)
         for source in unknown:
             by_draft[drafted.drafts.get(unwrapped.path_of([source]))].append(source)
@@ -182,11 +183,9 @@ def _as_it_is(path: Path, mapping: MappingFile) -> list[Trace]:
 
 
 def _score(outcome: list[Trace] | TracekitError) -> tuple[int, int]:
-    return (
-        (0, 0)
-        if isinstance(outcome, TracekitError)
-        else (sum(map(len, outcome)), -skipped_rows(outcome))
-    )
+    if isinstance(outcome, TracekitError):
+        return (0, 0)
+    return (sum(map(len, outcome)), -skipped_rows(outcome))
 
 
 def _best(readings: Sequence[Callable[[], list[Trace]]]) -> list[Trace]:

@@ -291,11 +291,9 @@ def _name_programs(fields: Fields) -> pa.Array:
 def _as_file_names(sources: Sequence[str]) -> list[str]:
     """Makes distinct names without the dots and slashes at which a file's name would be cut."""
     names = [re.sub(r"[^\w@-]+", "-", source).strip("-") for source in sources]
-    return (
-        names
-        if len(set(names)) == len(names)
-        else [f"{name}-{k}" for k, name in enumerate(names, 1)]
-    )
+    if len(set(names)) == len(names):
+        return names
+    return [f"{name}-{k}" for k, name in enumerate(names, 1)]
 
 
 def _split_messages(lines: Lines) -> Lines:

@@ -238,11 +238,9 @@ def _as_field(name: str, values: Values) -> pa.Array:
             values = pa.array(values)
         if wanted in (Type.INT, Type.TEXT_OR_INT) and pa.types.is_floating(values.type):
             return values.cast(pa.int64())
-        return (
-            values.cast(pa.string())
-            if wanted is Type.TEXT and pa.types.is_integer(values.type)
-            else values
-        )
+        if wanted is Type.TEXT and pa.types.is_integer(values.type):
+            return values.cast(pa.string())
+        return values
     except (pa.ArrowException, TypeError, OverflowError) as error:
         want = str(wanted or "values of one type")
         raise TracekitError(

@@ -189,7 +189,7 @@ def search(program: Int64, sets: Bool, text: Bytes, slots_out: Int64) -> int:
             return -1
         if outcome == MATCH and slots_out[count, 1] > at:
             at = slots_out[count, 1]
-            count = count + 1
+            count += 1
         else:
             slots_out[count, :] = 0
             at += 1

@@ -45,11 +45,8 @@ def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array)
         elif c <= RETURN and (c in (NEWLINE, RETURN)):
             line += int(c == NEWLINE)
             if not quoted:
-                count = (
-                    add_row(lines_out, count, first, line - int(c == NEWLINE))
-                    if i > begin
-                    else count
-                )
+                if i > begin:
+                    count = add_row(lines_out, count, first, line - int(c == NEWLINE))
                 begin = i + 1
                 first = line
                 cut = i + 1 if c == NEWLINE else cut

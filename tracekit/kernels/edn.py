@@ -120,7 +120,7 @@ def skip_blank(text: Array, i: int, end: int, json: int) -> int:
 @kernel
 def skip_atom(text: Array, i: int, end: int, json: int) -> int:
     """The offset after a number, symbol or keyword. It consumes at least one byte."""
-    i = i + 1
+    i += 1
     bit = 1 << json
     while i < end and not ENDS_ATOM[text[i & UNSIGNED]] & bit:
         i += 1
@@ -240,14 +240,14 @@ def same_bytes(text: Array, words: Array, a: int, b: int, length: int) -> bool:
     """
     if length < 8:
         while length and text[a & UNSIGNED] == text[b & UNSIGNED]:
-            a = a + 1
-            b = b + 1
-            length = length - 1
+            a += 1
+            b += 1
+            length -= 1
         return length == 0
     while length > 8 and words[a] == words[b]:
-        a = a + 8
-        b = b + 8
-        length = length - 8
+        a += 8
+        b += 8
+        length -= 8
     return length <= 8 and bool(words[a + length - 8] == words[b + length - 8])
 
 
@@ -596,11 +596,11 @@ def write_escaped(
         if c >= SPACE and c != BACKSLASH:
             out[o & UNSIGNED] = c
             i = i + 1
-            o = o + 1
+            o += 1
         elif escaped == SLASH and json:
             out[o] = SLASH
             i = i + 2
-            o = o + 1
+            o += 1
         elif (
             escaped in (QUOTE, BACKSLASH, LETTER_B, LETTER_F, LETTER_N, LETTER_R, LETTER_T)
             and not is_key
@@ -1009,17 +1009,16 @@ def elements(
             return count
         if count == most or (text[i] == HASH and text[i + 1] == UNDERSCORE):
             return -1
-        stop = (
-            skip_atom(text, i, end - 1, json)
-            if is_plain(text[i])
-            else skip_form(text, i, end - 1, json, stack)
-        )
+        if is_plain(text[i]):
+            stop = skip_atom(text, i, end - 1, json)
+        else:
+            stop = skip_form(text, i, end - 1, json, stack)
         if stop < 0:
             return -1
         out[at + count, 0] = i
         out[at + count, 1] = stop
         i = stop
-        count = count + 1
+        count += 1
 
 
 @kernel

@@ -117,8 +117,8 @@ def components(first: Narrow, head: Narrow, component_out: Narrow) -> None:
             if number[node] < 0:
                 number[node] = low[node] = visited
                 stack[height] = node
-                visited = visited + 1
-                height = height + 1
+                visited += 1
+                height += 1
             if cursor[node] == first[node + 1]:
                 depth -= 1
                 if low[node] == number[node]:

@@ -323,7 +323,7 @@ def run(
                 if u < 0:
                     break
                 above = rank[u]
-                looked = looked + 1
+                looked += 1
                 if is_open_key[steps[u, KEY]]:
                     continue
                 put(u, nodes, steps, cursor, current, hidden, order, count)

@@ -99,12 +99,12 @@ def digits(text: Array, i: int, end: int) -> tuple[int, int]:
     safe = min(end, i + 18)
     while i < safe and ZERO <= text[i & UNSIGNED] <= NINE:
         number = number * 10 + (int(text[i & UNSIGNED]) - ZERO)
-        i = i + 1
+        i += 1
     while i < end and ZERO <= text[i] <= NINE:
         digit = int(text[i]) - ZERO
         fits = 0 <= number < 922337203685477580 or (number == 922337203685477580 and digit < 8)
         number = number * 10 + digit if fits else -1
-        i = i + 1
+        i += 1
     return i, number
 
 
@@ -176,8 +176,8 @@ def nested_end(text: Array, i: int, end: int, stack: Array) -> int:
         is_first = False
         if c in (OPEN_BRACKET, OPEN_BRACE):
             stack[depth] = c + 2
-            i = i + 1
-            depth = depth + 1
+            i += 1
+            depth += 1
             is_first = True
         else:
             i, kind, _ = scalar_at(text, i, end)
@@ -188,7 +188,7 @@ def nested_end(text: Array, i: int, end: int, stack: Array) -> int:
             if depth == 1:
                 return i + 1
             i = blank(text, i + 1, end)
-            depth = depth - 1
+            depth -= 1
             is_first = False
         if not is_first:
             if byte(text, i, end) != COMMA:
@@ -325,6 +325,6 @@ def elements(
             cells_out[total, 1] = i
             cells_out[total, 2] = number
             start = blank(text, after + 1, end) if listed else end
-            total = total + 1
+            total += 1
         count_out[row] = total - first
     return total

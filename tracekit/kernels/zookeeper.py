@@ -88,7 +88,7 @@ def records(data: Array, offsets: Array, digests: Array) -> int:
         digests[count] = (
             digest(data, start, end) if adler32(data, start, end) == uint32(data, at + 4) else -1
         )
-        count = count + 1
+        count += 1
         at = end + 1
         offsets[count] = at
     return count

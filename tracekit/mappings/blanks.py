@@ -173,11 +173,10 @@ class Blanks:
         for part, (default, names) in SYNONYMS.items():
             for name in [name for name in names if name in columns and part not in columns][:1]:
                 words = columns[name].labels[:100]
-                telling = (
-                    [word for word in words if TROUBLE.search(word)]
-                    if part == "outcome"
-                    else words[1:]
-                )
+                if part == "outcome":
+                    telling = [word for word in words if TROUBLE.search(word)]
+                else:
+                    telling = words[1:]
                 if telling:
                     other = self.guesses.other(
                         f"`{name}` is the {part}",

@@ -244,11 +244,10 @@ class ColumnReader:
     def convert_times(self, source: Source, values: Values) -> Values:
         target = source.target
         unit = source.unit or "ns"
-        values = (
-            written_times(values, self.table, self.guesses)
-            if UNITS.get(unit)
-            else as_typed(values, None)
-        )
+        if UNITS.get(unit):
+            values = written_times(values, self.table, self.guesses)
+        else:
+            values = as_typed(values, None)
         if self.guesses and target in INSTANTS:
             doubt_rounded_times(source, values, self.guesses)
         if self.guesses and _ends_call(source, self.guesses.mapping):

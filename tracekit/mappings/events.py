@@ -135,9 +135,10 @@ def operations_as_events(
     if "transaction" in columns:
         rows, columns = transactions(columns, columns["outcome"])
         table = table.take(rows)
-    events = (
-        _calls(columns, table, rejects) if "start" in columns else _completions(columns, len(table))
-    )
+    if "start" in columns:
+        events = _calls(columns, table, rejects)
+    else:
+        events = _completions(columns, len(table))
     sentence = f"operation times computed from durations are accurate to {duration(error_ns)}"
     assumed = [Statement(Assumed.READER, sentence, error_ns=error_ns)] if error_ns else []
     return Events(rows[events.rows], events.columns, tuple(assumed), error_ns)

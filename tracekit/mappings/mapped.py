@@ -218,11 +218,10 @@ def _events(columns: dict[str, Values], sources: Sequence[Source], *, alone: boo
 
     Unless it is `alone`, rows without a process or kind are omitted.
     """
-    places = (
-        np.arange(len(columns["kind"]))
-        if alone
-        else np.flatnonzero(columns["process"].present & columns["kind"].present)
-    )
+    if alone:
+        places = np.arange(len(columns["kind"]))
+    else:
+        places = np.flatnonzero(columns["process"].present & columns["kind"].present)
     events = Events(
         places,
         {target: values if alone else values.take(places) for target, values in columns.items()},
@@ -313,9 +312,10 @@ def _suggest_kind_column(table: LogTable, name: str) -> str | None:
     held = Counter[str]()
     for key in table.names():
         values = table.column(key)
-        words = (
-            count_values(values) if key != name and len(values.distinct) <= 50 else Counter[str]()
-        )
+        if key != name and len(values.distinct) <= 50:
+            words = count_values(values)
+        else:
+            words = Counter[str]()
         hits = sum(number for word, number in words.items() if kind_like(word))
         if hits > most:
             best = key

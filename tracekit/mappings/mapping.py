@@ -172,9 +172,9 @@ class OtherReading:
     @property
     def key(self) -> str:
         """The key of the line in the mapping."""
-        return (
-            f'{self.sort}."{self.target}"' if "." in self.target else f"{self.sort}.{self.target}"
-        )
+        if "." in self.target:
+            return f'{self.sort}."{self.target}"'
+        return f"{self.sort}.{self.target}"
 
 
 @immutable_value
@@ -565,9 +565,10 @@ class _Parser:
             if not isinstance(meaning, str):
                 raise self.invalid(template, meaning, 'a verb in quotes, such as "leader"')
             if meaning:
-                place = (
-                    self.at(template) if self.place(template)[0] else f"{self.path}:  {template!r}"
-                )
+                if self.place(template)[0]:
+                    place = self.at(template)
+                else:
+                    place = f"{self.path}:  {template!r}"
                 places[f"{template} => {meaning}"] = place
         if not places:
             advice = (
@@ -852,11 +853,9 @@ class _Parser:
             for choice in (value or [None] if isinstance(value, list) else [value])
         )
         # A log need not have any of the selected rows, nor their columns.
-        return (
-            tuple(replace(source, only=only, optional=True) for source in sources)
-            if only
-            else sources
-        )
+        if not only:
+            return sources
+        return tuple(replace(source, only=only, optional=True) for source in sources)
 
     def source(self, target: str, value: Any) -> Source:
         number, text = self.place(target)
@@ -963,11 +962,9 @@ def _about_table(question: str, table: Mapping[str, Any]) -> str:
 
 def _almost_key(name: str, missing: Sequence[str]) -> str | None:
     """Finds a slip in the word `key`, which is too short for `near_miss`."""
-    return (
-        "key"
-        if "key" in missing and len(name) <= 4 and get_close_matches(name.lower(), ["key"], 1, 0.65)
-        else None
-    )
+    if "key" in missing and len(name) <= 4 and get_close_matches(name.lower(), ["key"], 1, 0.65):
+        return "key"
+    return None
 
 
 def _has_invocations(sources: Sequence[Source]) -> bool:

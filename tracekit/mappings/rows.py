@@ -85,11 +85,10 @@ def add_templates(table: LogTable, path: str, templates: Sequence[Template]) -> 
     extracted = apply_templates(templates, table.column(path))
     table.columns[UNFITTED] = extracted.pop(UNFITTED)
     for name, values in extracted.items():
-        typed = (
-            values.map(partial(number_or_text, exact=name in table.needs.verbatim))
-            if table.typed
-            else values
-        )
+        if table.typed:
+            typed = values.map(partial(number_or_text, exact=name in table.needs.verbatim))
+        else:
+            typed = values
         table.columns[name] = typed.or_else(table.column(name))
     return list(extracted)
 
@@ -165,11 +164,9 @@ def _read_arrow(rows: pa.Table, layout: Layout, needs: Needs, rejects: Rejects) 
     table = ArrowTable(rows, rejects.source, needs)
     if isinstance(rejects, Ledger):
         rejects.in_rows(table.lines, table.texts_at)
-    return (
-        keep_rows(table, _pass_filters(table.texts, layout), rejects, IGNORED)
-        if _filters_lines(layout)
-        else table
-    )
+    if not _filters_lines(layout):
+        return table
+    return keep_rows(table, _pass_filters(table.texts, layout), rejects, IGNORED)
 
 
 def _read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> LogTable:

@@ -69,11 +69,9 @@ def separate_tests(
             Guess(Assumed.READER, chosen, "inferred from the test runner's headers", declare)
         )
     # A later piece may have another test.
-    return (
-        _name_after(events, tests.test, with_keys=False)
-        if is_several or not scope.is_whole
-        else events
-    )
+    if is_several or not scope.is_whole:
+        return _name_after(events, tests.test, with_keys=False)
+    return events
 
 
 def _find_tests(lines: Int64, headers: Sequence[Header], scope: ChunkScope) -> Tests:
@@ -120,11 +118,10 @@ def _find_weak_sign(tests: Tests, scope: ChunkScope, *, has_calls: bool) -> str:
 def _guess_shared(evidence: str, guesses: Guesses, *, can_try: bool) -> Guess:
     reread = partial(guesses.read, replace(guesses.mapping, subtests=True)) if can_try else None
     other = Alternative("each has its own", evidence, ONE_AT_A_TIME, reread, reverses=(VIOLATION,))
-    shared = (
-        "all tests use one store"
-        if "calls" in evidence
-        else "subtests and parallel tests share their servers"
-    )
+    if "calls" in evidence:
+        shared = "all tests use one store"
+    else:
+        shared = "subtests and parallel tests share their servers"
     return Guess(Assumed.READER, shared, "assumed", ONE_AT_A_TIME, [other])
 
 

@@ -139,7 +139,7 @@ def _spread(messages: Values, parts: list[tuple[Int64, pa.Array]]) -> Values:
     count = 0
     for owners, strings in parts:
         position[owners] = np.arange(count, count + len(strings))
-        count = count + len(strings)
+        count += len(strings)
     rows = position[messages.codes]
     every = pa.concat_arrays([pa.array([], pa.string()), *(strings for _, strings in parts)])
     return Values.of_texts(every.take(pa.array(rows, mask=rows < 0)))

@@ -63,9 +63,10 @@ def require_events(path: Path, mapping: MappingFile, table: LogTable, data: byte
         return
     from tracekit.formats.words import WORDS, split_words
 
-    verbs = (
-        {word for words in WORDS["calls"].values() for word in words.split()} if calls else set()
-    )
+    if calls:
+        verbs = {word for words in WORDS["calls"].values() for word in words.split()}
+    else:
+        verbs = set()
     ledger = Ledger("", "", data if table.has_lines else joined_lines(table.texts))
     for rule in mapping.layout.filters:
         if rule.expression is not None and not rule.keep:
@@ -115,9 +116,10 @@ def keep_understood(
     if content.all() and UNFITTED not in table.columns and _rows_with(events.rows, size).all():
         ledger.use(table.lines)
         return events
-    unfitted = (
-        table.columns[UNFITTED].present if UNFITTED in table.columns else np.zeros(size, np.bool_)
-    )
+    if UNFITTED in table.columns:
+        unfitted = table.columns[UNFITTED].present
+    else:
+        unfitted = np.zeros(size, np.bool_)
     has_event = _rows_with(events.rows[valid], size)
     has_content = _rows_with(events.rows[content], size)
     if any(source.target == "transaction" for source in mapping.operation):

@@ -130,11 +130,10 @@ class Search:
         self._waiting += len(moves)
         self.budget.take(STEPS_PER_CHAIN * len(cut))
         for number in reversed(moves):
-            add = (
-                level.moves.appendleft
-                if 0 <= number < self.schedule.certain
-                else level.moves.append
-            )
+            if 0 <= number < self.schedule.certain:
+                add = level.moves.appendleft
+            else:
+                add = level.moves.append
             add((number, cut, state, trail))
 
     def _take_hidden(self, depth: int, cut: Cut, state: Specification, trail: Trail) -> None:

@@ -234,11 +234,10 @@ class Binder:
             names = [name for name in self.trace.columns if self.trace.get(name) is not None]
             near = nearest(field.name, names)
             some = ", ".join(sorted(names)[:8])
-            quotes = (
-                ""
-                if "." in field.name
-                else f'if this is a string, put it in quotes: "{field.name}"'
-            )
+            if "." in field.name:
+                quotes = ""
+            else:
+                quotes = f'if this is a string, put it in quotes: "{field.name}"'
             raise_error(
                 self.text,
                 field.at,
@@ -254,11 +253,10 @@ class Binder:
         column = self.column(field)
         rows = self.order.program.of_process(process)
         present = column.present[rows]
-        latest = (
-            np.maximum.accumulate(np.where(present, np.arange(len(rows)), -1))
-            if len(rows)
-            else rows
-        )
+        if len(rows):
+            latest = np.maximum.accumulate(np.where(present, np.arange(len(rows)), -1))
+        else:
+            latest = rows
         known = np.concatenate([[False], latest >= 0])
         values = np.concatenate(
             [column.values[:0], [0], column.values[rows[np.maximum(latest, 0)]]]

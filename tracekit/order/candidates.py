@@ -109,7 +109,8 @@ class Ends:
         sends_before_group = np.searchsorted(self.sort_keys, group_start)
 
         def count_below(rank: Any) -> Int64:
-            return np.searchsorted(self.sort_keys, group_start + rank) - sends_before_group
+            sends: Int64 = np.searchsorted(self.sort_keys, group_start + rank)
+            return sends - sends_before_group
 
         # Sends without a timestamp rank lowest, and are never excluded.
         addressed = count_below(self.width)
@@ -122,8 +123,6 @@ class Ends:
         return counts
 
     def _group(self, sender: NDArray[Any] | None, receiver: Int64) -> Int64:
-        return (
-            receiver
-            if sender is None
-            else sender.astype(np.int64) * (self.processes + 2) + receiver
-        )
+        if sender is None:
+            return receiver
+        return sender.astype(np.int64) * (self.processes + 2) + receiver

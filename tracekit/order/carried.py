@@ -29,11 +29,10 @@ def find_sends(trace: Trace) -> Int64 | None:
         return None
     sends, receives, stamp = stamped
     column = trace.get("peer")
-    peer = (
-        np.full(len(trace), NOBODY)
-        if column is None
-        else trace.process_codes(column).astype(np.int64)
-    )
+    if column is None:
+        peer = np.full(len(trace), NOBODY)
+    else:
+        peer = trace.process_codes(column).astype(np.int64)
     receives = receives[peer[receives] != UNKNOWN]
     fitting, row_sum = _fitting_sends(trace.process.astype(np.int64), peer, stamp, sends, receives)
     is_unique = fitting == 1

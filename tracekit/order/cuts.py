@@ -161,11 +161,10 @@ class Cut:
 
         They were lost or are still in flight.
         """
-        rows = (
-            self.order.messages.undelivered
-            if self.order.recovered is None
-            else np.empty(0, np.int64)
-        )
+        if self.order.recovered is None:
+            rows = self.order.messages.undelivered
+        else:
+            rows = np.empty(0, np.int64)
         inside: Int64 = rows[self._holds(rows)]
         return inside
 

@@ -259,9 +259,10 @@ class HappensBefore:
             return "message ids" + (
                 f" ({unknown:,} receives have no recorded send)" if unknown else ""
             )
-        left_out = (
-            f"; {doubtful:,} left out, because earlier ones may be missing" if doubtful else ""
-        )
+        if doubtful:
+            left_out = f"; {doubtful:,} left out, because earlier ones may be missing"
+        else:
+            left_out = ""
         return f"k-th send and k-th receive of each channel (declared FIFO and reliable{left_out})"
 
     @cached_property
@@ -500,11 +501,9 @@ class HappensBefore:
         if first in self.senders(second).tolist():
             return self._edge_reason(second)
         if bool(self.precedes(first, second)):
-            return (
-                SAME_PROCESS
-                if self.trace.process[first] == self.trace.process[second]
-                else HAPPENS_BEFORE
-            )
+            if self.trace.process[first] == self.trace.process[second]:
+                return SAME_PROCESS
+            return HAPPENS_BEFORE
         if bool(self.precedes(second, first)):
             return "after"
         return "concurrent" if bool(self.concurrent(first, second)) else "order unknown"

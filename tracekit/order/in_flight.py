@@ -47,11 +47,10 @@ def flights(order: HappensBefore) -> Flights:
     joined[messages.send_of[messages.send_of >= 0]] = True
     lost = np.flatnonzero((trace.kind == Kind.SEND) & ~joined)
     peer = trace.get("peer")
-    to = (
-        np.full(len(trace), -1, np.int64)
-        if peer is None
-        else trace.process_codes(peer).astype(np.int64)
-    )
+    if peer is None:
+        to = np.full(len(trace), -1, np.int64)
+    else:
+        to = trace.process_codes(peer).astype(np.int64)
     lost = np.setdiff1d(lost, _sent_again(order, to), assume_unique=True)
     return Flights(
         np.concatenate([messages.send_of[receives], lost]),

@@ -85,9 +85,10 @@ class Messages:
     @cached_property
     def sent_above(self) -> bool:
         """Whether the file lists every matched send before its receives."""
-        rows = (
-            self.receives if self.origin is Origin.DECLARED else np.flatnonzero(self.send_of >= 0)
-        )
+        if self.origin is Origin.DECLARED:
+            rows = self.receives
+        else:
+            rows = np.flatnonzero(self.send_of >= 0)
         return bool((self.send_of[rows] < rows).all())
 
     @cached_property
@@ -151,11 +152,10 @@ class Messages:
         if not len(rows):
             return rows
         peer = self.trace.get("peer")
-        to = (
-            self.trace.process_codes(peer)
-            if peer is not None
-            else np.full(len(self.trace), -1, np.int32)
-        )
+        if peer is not None:
+            to = self.trace.process_codes(peer)
+        else:
+            to = np.full(len(self.trace), -1, np.int32)
         wide = len(self.trace.processes) + 2
         codes, counts = np.unique(
             self.identity[self.sends] * wide + to[self.sends] + 2, return_counts=True
@@ -284,11 +284,9 @@ def _match_by_timestamp(trace: Trace) -> Messages | None:
 
     send_of = find_sends(trace)
     none = np.empty(0, np.int64)
-    return (
-        None
-        if send_of is None
-        else Messages(trace, send_of, np.full(len(trace), -1), none, none, Origin.STAMPED)
-    )
+    if send_of is None:
+        return None
+    return Messages(trace, send_of, np.full(len(trace), -1), none, none, Origin.STAMPED)
 
 
 def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:

@@ -265,9 +265,9 @@ def _possibly(scope: Scope, condition: Condition) -> Detection:
         return _any([_possibly(scope, part) for part in condition.parts])
     if reason := doubt(condition):
         return Detection(None, ALL_CUTS, reason=reason)
-    return (
-        _decide_total(scope, condition) if isinstance(condition, Sum) else _search(scope, condition)
-    )
+    if isinstance(condition, Sum):
+        return _decide_total(scope, condition)
+    return _search(scope, condition)
 
 
 def _any(detections: list[Detection]) -> Detection:
@@ -300,11 +300,9 @@ def _conjunctive(scope: Scope, condition: Condition, conjunctions: list[Conjunct
         if cut is not None and not len(cut.doubtful):
             return Detection(True, method, cut)
         unsure = unsure if cut is None else cut
-    return (
-        Detection(None, method, reason=_why_order_unknown(unsure))
-        if unsure is not None
-        else Detection(False, method)
-    )
+    if unsure is not None:
+        return Detection(None, method, reason=_why_order_unknown(unsure))
+    return Detection(False, method)
 
 
 def _inside(scope: Scope, conjunction: Conjunction) -> Conjunction:
@@ -400,11 +398,9 @@ def _unless_doubtful(scope: Scope, no: Detection) -> Detection:
     """Makes a negative result undecided if the order of some events is unknown, since its
     observation may not exist.
     """
-    return (
-        replace(no, answer=None, reason=_why_order_unknown(scope.high))
-        if len(scope.high.doubtful)
-        else no
-    )
+    if not len(scope.high.doubtful):
+        return no
+    return replace(no, answer=None, reason=_why_order_unknown(scope.high))
 
 
 def _out_of_time(done: int, total: int) -> Statement:

@@ -128,11 +128,10 @@ class Scope:
         for p, (low, high) in enumerate(
             zip(self.low.counts.tolist(), self.high.counts.tolist(), strict=True)
         ):
-            at = (
-                low + 1 + np.flatnonzero(changes[p][low + 1 : high + 1])
-                if p in changes
-                else np.empty(0, np.int64)
-            )
+            if p in changes:
+                at = low + 1 + np.flatnonzero(changes[p][low + 1 : high + 1])
+            else:
+                at = np.empty(0, np.int64)
             states.append(np.concatenate([[low], at]).astype(np.int64))
             rows.append(self.order.program.of_process(p)[at - 1])
         every = np.concatenate(rows)

@@ -45,11 +45,9 @@ class Skew:
         """The bounds from ``bounds.skew_ns`` and ``clocks``, capped at `most`."""
 
         def bound(declaration: Any) -> int:
-            return (
-                int(np.clip(declaration["skew_ns"], 0, most))
-                if "skew_ns" in declaration
-                else UNDECLARED
-            )
+            if "skew_ns" not in declaration:
+                return UNDECLARED
+            return int(np.clip(declaration["skew_ns"], 0, most))
 
         skew = cls.uniform(trace, bound(trace.run.bounds))
         domains: dict[str, int] = {}

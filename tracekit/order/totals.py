@@ -60,9 +60,11 @@ def extreme(scope: Scope, levels: Levels, largest: bool) -> Extreme:
     and are undecided after 30 s for 1M.
     """
     signed = levels if largest else {p: -level for p, level in levels.items()}
-    network = (
-        _of_events(scope, signed) if scope.clocks is None else _of_relevant_events(scope, signed)
-    )
+    network: _Network | Statement
+    if scope.clocks is None:
+        network = _of_events(scope, signed)
+    else:
+        network = _of_relevant_events(scope, signed)
     if isinstance(network, str):
         return Extreme(None, None, network)
     chosen = network.closure()

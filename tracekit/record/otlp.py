@@ -200,11 +200,10 @@ class _Handler(LocalHandler):
     def _respond(self, status: int, message: Message) -> None:
         """Responds in the encoding of the request, or in protobuf if that is unknown."""
         as_json = hasattr(self, "headers") and self.headers.get_content_type() == JSON
-        body = (
-            json_format.MessageToJson(message, indent=None).encode()
-            if as_json
-            else message.SerializeToString()
-        )
+        if as_json:
+            body = json_format.MessageToJson(message, indent=None).encode()
+        else:
+            body = message.SerializeToString()
         self.send_response(status)
         self.send_header("Content-Type", JSON if as_json else PROTOBUF)
         self.send_header("Content-Length", str(len(body)))

@@ -85,11 +85,10 @@ def read_back(
         tasks = [Task(partial(reader.read_all, stop)) for reader in readers]
         while not all(task.wait(POLL_S) for task in tasks):
             silence_s = time.monotonic() - max(reader.last_response for reader in readers)
-            patience_s = (
-                STRAGGLER_S
-                if len(history.keys_read_back) == len(history.attempted_writes)
-                else PATIENCE_S
-            )
+            if len(history.keys_read_back) == len(history.attempted_writes):
+                patience_s = STRAGGLER_S
+            else:
+                patience_s = PATIENCE_S
             if silence_s > patience_s + STALL_TIMEOUTS * timeout:
                 break
     except KeyboardInterrupt:

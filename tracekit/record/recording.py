@@ -161,11 +161,10 @@ def _clean_up(
     """Deletes the recording's keys through every endpoint, because the servers need not share their
     data.
     """
-    keys = (
-        name_accounts(plan.load.keys)
-        if plan.load.workload.model == "bank"
-        else sorted(history.keys)
-    )
+    if plan.load.workload.model == "bank":
+        keys = name_accounts(plan.load.keys)
+    else:
+        keys = sorted(history.keys)
 
     def delete(target: Target) -> str | None:
         try:
@@ -180,9 +179,10 @@ def _clean_up(
     with uninterrupted():
         deadline = time.monotonic() + CLEAN_UP_S
         for target, task in [(target, Task(partial(delete, target))) for target in targets]:
-            problem = (
-                task.result() if task.wait(max(deadline - time.monotonic(), 0)) else "timed out"
-            )
+            if task.wait(max(deadline - time.monotonic(), 0)):
+                problem = task.result()
+            else:
+                problem = "timed out"
             if problem:
                 say(
                     f"the keys {history.prefix}* may remain on "

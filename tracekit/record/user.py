@@ -118,11 +118,10 @@ def _choose_client(text: str, defined: Mapping[str, Any]) -> type:
 
     client = defined.get(name)
     if not isinstance(client, type):
-        problem = (
-            f"the file has no class {name}"
-            if name
-            else f"the file has {len(candidates) or 'no'} client classes"
-        )
+        if name:
+            problem = f"the file has no class {name}"
+        else:
+            problem = f"the file has {len(candidates) or 'no'} client classes"
         raise _unusable(
             text, problem, listed([f"{file}:{one}" for one in candidates or ["NAME"]], "or")
         )

@@ -106,11 +106,9 @@ def tally(required: Sequence[CheckResult]) -> str:
     checks = count(len(judged), "required check")
     if violated:
         return f"{violated} of {checks} violated" + (f", {undecided} unknown" if undecided else "")
-    return (
-        f"{undecided} of {checks} unknown"
-        if undecided
-        else what_holds([check.check for check in judged])
-    )
+    if undecided:
+        return f"{undecided} of {checks} unknown"
+    return what_holds([check.check for check in judged])
 
 
 def what_holds(

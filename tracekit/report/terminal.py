@@ -86,11 +86,9 @@ def gist(check: CheckResult) -> str:
     """One sentence: the first violation, or else why the verdict is unknown, or else the
     measurement.
     """
-    return (
-        sentences(check.violations[0].summary)[0]
-        if check.violations
-        else next(iter(check.reasons), check.remark)
-    )
+    if check.violations:
+        return sentences(check.violations[0].summary)[0]
+    return next(iter(check.reasons), check.remark)
 
 
 def _failed_checks(result: RunResult) -> list[CheckResult]:
@@ -106,9 +104,10 @@ def _failed_checks(result: RunResult) -> list[CheckResult]:
 def explain(check: CheckResult, result: RunResult) -> str:
     """Renders one violated or unknown check as self-contained plain text."""
     violated = check.verdict is Verdict.VIOLATED
-    text = (
-        _violated_block(check, plain, WIDTH, 1) if violated else _unknown_block(check, plain, WIDTH)
-    )
+    if violated:
+        text = _violated_block(check, plain, WIDTH, 1)
+    else:
+        text = _unknown_block(check, plain, WIDTH)
     return f"{text}\n\n{_assumptions_block(result, False, WIDTH)}"
 
 
@@ -395,9 +394,9 @@ def _assumptions(result: RunResult, verbose: bool, is_quiet: bool) -> list[str]:
     phrases = [one for one in phrases if not (is_quiet and _is_recorded(one))]
     drafted = {guess: guess.chosen for guess in guesses_among(phrases) if "drafted" in guess.facts}
     others = [phrase for phrase in phrases if phrase not in drafted]
-    return (
-        [f"in the drafted mapping, {', '.join(drafted.values())}", *others] if drafted else others
-    )
+    if not drafted:
+        return others
+    return [f"in the drafted mapping, {', '.join(drafted.values())}", *others]
 
 
 def _is_recorded(assumption: str) -> bool:

@@ -58,8 +58,6 @@ def waterfall(picture: Mapping[str, Any], width: int, style: Style = plain) -> l
 
 
 def _shorten_name(name: str) -> str:
-    return (
-        name
-        if len(name) <= MAX_NAME_WIDTH
-        else f"{name[: MAX_NAME_WIDTH // 2 + 1]}…{name[2 - MAX_NAME_WIDTH // 2 :]}"
-    )
+    if len(name) <= MAX_NAME_WIDTH:
+        return name
+    return f"{name[: MAX_NAME_WIDTH // 2 + 1]}…{name[2 - MAX_NAME_WIDTH // 2 :]}"

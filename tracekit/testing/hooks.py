@@ -109,8 +109,6 @@ def _folder(config: pytest.Config) -> Path:
         folder = junit_file.parent
         folder.mkdir(parents=True, exist_ok=True)
         return folder
-    return (
-        config.cache.mkdir("tracekit")
-        if hasattr(config, "cache")
-        else Path(tempfile.mkdtemp(prefix="tracekit-"))
-    )
+    if hasattr(config, "cache"):
+        return config.cache.mkdir("tracekit")
+    return Path(tempfile.mkdtemp(prefix="tracekit-"))

@@ -138,11 +138,9 @@ def _store_of(target: Any) -> str:
     if all(hasattr(target, name) for name in ("execute_command", "setnx")):
         return REDIS
     of_sets = any(hasattr(target, name) for name in ("setnx", "remove", "discard", "contains"))
-    return (
-        MEMCACHED
-        if all(hasattr(target, name) for name in ("get", "set", "add")) and not of_sets
-        else ""
-    )
+    if all(hasattr(target, name) for name in ("get", "set", "add")) and not of_sets:
+        return MEMCACHED
+    return ""
 
 
 def _skips_replies(target: Any) -> bool:

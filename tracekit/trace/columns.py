@@ -218,11 +218,11 @@ class ListColumn:
             np.cumsum(lengths, out=offsets[1:])
             members = np.repeat(starts[rows] - offsets[:-1], lengths)
             members += np.arange(offsets[-1])
-        items = (
-            self.items.take(members)
-            if isinstance(self.items, Column)
-            else {name: column.take(members) for name, column in self.items.items()}
-        )
+        items: Column | dict[str, Column]
+        if isinstance(self.items, Column):
+            items = self.items.take(members)
+        else:
+            items = {name: column.take(members) for name, column in self.items.items()}
         return ListColumn(offsets, items, None if self.stored_valid is None else self.present[rows])
 
     def to_arrow(self) -> pa.Array:
@@ -335,11 +335,10 @@ class ColumnReader:
         batch's.
         """
         assert self.values is not None
-        encoded = (
-            batch
-            if isinstance(batch, pa.DictionaryArray)
-            else call_function("dictionary_encode", [batch])
-        )
+        if isinstance(batch, pa.DictionaryArray):
+            encoded = batch
+        else:
+            encoded = call_function("dictionary_encode", [batch])
         self.values[rows] = _fill_nulls(encoded.indices, -1)
         texts = encoded.dictionary
         texts = cast(texts, pa.string())
@@ -435,11 +434,9 @@ def _flat(array: pa.ChunkedArray) -> Column:
 
 def _take(values: NDArray[Any], rows: NDArray[Any] | slice) -> NDArray[Any]:
     """Does what indexing does. `take` is faster where it applies."""
-    return (
-        values.take(rows)
-        if isinstance(rows, np.ndarray) and rows.dtype == np.intp
-        else values[rows]
-    )
+    if isinstance(rows, np.ndarray) and rows.dtype == np.intp:
+        return values.take(rows)
+    return values[rows]
 
 
 def concatenate_alike(columns: Sequence[Column]) -> Column:

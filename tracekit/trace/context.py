@@ -48,9 +48,9 @@ class Context:
                 "vclock": self.vclock,
             }
         )
-        return (
-            entry.decode() if entry.isascii() else json.dumps(asdict(self), separators=(",", ":"))
-        )
+        if entry.isascii():
+            return entry.decode()
+        return json.dumps(asdict(self), separators=(",", ":"))
 
 
 def parse_context(text: object) -> Context | str:

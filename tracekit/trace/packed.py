@@ -88,11 +88,10 @@ class Packed:
         """Returns the full array, which is read-only and shared by all its current users. O(n)."""
         array = self._latest() if self._latest else None
         if array is None:
-            array = (
-                self.cells.astype(self.dtype)
-                if self.rows is None
-                else self._spread(self.rows, self.dtype)
-            )
+            if self.rows is None:
+                array = self.cells.astype(self.dtype)
+            else:
+                array = self._spread(self.rows, self.dtype)
             array.flags.writeable = False  # A change would be lost without a word.
             self._latest = weakref.ref(array)
             self._expansions += 1

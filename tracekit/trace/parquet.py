@@ -400,11 +400,9 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
 
 
 def _source(path: Path) -> pa.NativeFile:
-    return (
-        pa.PythonFile(path.open("rb"), "r")
-        if isinstance(path, RemotePath)
-        else pa.OSFile(os.fspath(path))
-    )
+    if isinstance(path, RemotePath):
+        return pa.PythonFile(path.open("rb"), "r")
+    return pa.OSFile(os.fspath(path))
 
 
 def _validate_chunks(source: pa.NativeFile, meta: pq.FileMetaData) -> None:

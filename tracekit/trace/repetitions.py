@@ -126,11 +126,10 @@ def _counts_lines(trace: Trace) -> bool:
 
 def _sharing(trace: Trace, place: Int64) -> Pairs:
     """The neighbors among the rows of one process that have the same place."""
-    in_order = (
-        np.array_equal(place, file_order(trace.process, len(trace.processes)))
-        if place is trace.seq
-        else False
-    )
+    if place is trace.seq:
+        in_order = np.array_equal(place, file_order(trace.process, len(trace.processes)))
+    else:
+        in_order = False
     if in_order or (place[1:] > place[:-1]).all():
         return np.empty(0, np.int64), np.empty(0, np.int64)
     order = order_by(trace.process, place)

@@ -192,9 +192,10 @@ def _read_groups(
     """
     is_text = isinstance(reader, ColumnReader) and reader.text and count > BATCH
     # Codes into a small dictionary take under two bytes a row.
-    size = (
-        TEXT_BATCH if is_text and _stored_bytes(file.metadata, name, groups) > 2 * count else BATCH
-    )
+    if is_text and _stored_bytes(file.metadata, name, groups) > 2 * count:
+        size = TEXT_BATCH
+    else:
+        size = BATCH
     row = first
     member = 0 if room is None else room.start
     for batch in file.iter_batches(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 import pyarrow as pa
@@ -162,8 +162,6 @@ def _step(step: Any) -> dict[str, Any]:
         step = [step.get(name) for name in STEP.names] if step.keys() <= set(STEP.names) else None
     step = micro_operation(step)
     version = step.get("version", 0) if isinstance(step, dict) else None
-    return (
-        step
-        if isinstance(version, int) and not isinstance(version, bool) and abs(version) < 2**63
-        else {"f": "?"}
-    )
+    if isinstance(version, int) and not isinstance(version, bool) and abs(version) < 2**63:
+        return cast("dict[str, Any]", step)
+    return {"f": "?"}

@@ -55,11 +55,9 @@ def joint_claims(logs: Sequence[Trace]) -> tuple[str, ...] | None:
 
 def about_subjects(question: str, subjects: Collection[str]) -> str:
     """Limits a question to the checks of some subjects. Without any, it concerns every check."""
-    return (
-        Statement(Why.OPEN_QUESTION, question, **{SUBJECTS: tuple(sorted(subjects))})
-        if subjects
-        else question
-    )
+    if not subjects:
+        return question
+    return Statement(Why.OPEN_QUESTION, question, **{SUBJECTS: tuple(sorted(subjects))})
 
 
 def joint_questions(logs: Sequence[Trace]) -> tuple[str, ...]:

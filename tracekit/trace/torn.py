@@ -118,11 +118,9 @@ def _marks(trace: Trace) -> list[tuple[int, str]]:
 def _writable(trace: Trace, name: str) -> Column | None:
     """Returns a column if it has integers or strings that a line may spell out."""
     column = trace.get(name)
-    return (
-        column
-        if column is not None and name not in NOT_WRITTEN and column.dtype.kind == "i"
-        else None
-    )
+    if column is not None and name not in NOT_WRITTEN and column.dtype.kind == "i":
+        return column
+    return None
 
 
 def _share_ending_in(name: str, trace: Trace, lines: Int64, texts: Mapping[int, str]) -> float:
@@ -212,11 +210,10 @@ def guess_whole_lines(trace: Trace) -> Guess | None:
         _alternative(trace, reading, files, reverses_pass=reading in for_pass)
         for reading in readings
     ]
-    chosen = (
-        f"the last line of {files} is whole"
-        if len(choices) == 1
-        else f"the last lines of {files} are whole"
-    )
+    if len(choices) == 1:
+        chosen = f"the last line of {files} is whole"
+    else:
+        chosen = f"the last lines of {files} are whole"
     return Guess(Assumed.READER, chosen, "assumed", f"end {files} with a line feed", others)
 
 

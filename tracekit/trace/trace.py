@@ -210,9 +210,10 @@ class SetAsides:
         suspects = [entry for entry in kept if entry.field is None or matters(entry.field)]
         if total <= len(kept) - len(suspects):
             return ""
-        first = (
-            f" (first: {suspects[0].place_with_value}, {suspects[0].reason})" if suspects else ""
-        )
+        if suspects:
+            first = f" (first: {suspects[0].place_with_value}, {suspects[0].reason})"
+        else:
+            first = ""
         number = total - len(kept) + len(suspects)
         return (
             f"{'1 row or field was' if number == 1 else f'{number:,} rows or fields were'} "
@@ -678,9 +679,8 @@ def _run_to_store(trace: Trace) -> Run:
                 f"{guess.chosen}, but {other.evidence}. To resolve this, convert again with "
                 f"{guess.declare}"
             )
-            run = (
-                replace(run, unsure=(*run.unsure, question)) if VIOLATION in other.reverses else run
-            )
+            if VIOLATION in other.reverses:
+                run = replace(run, unsure=(*run.unsure, question))
             run = replace(run, unread=(*run.unread, question)) if PASS in other.reverses else run
     return run
 

@@ -19,11 +19,9 @@ from tracekit.vocabulary.verbs import Evidence, Verb
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``delivers m1``."""
     verb = {"broadcast.broadcast": "broadcasts", "broadcast.deliver": "delivers"}.get(name)
-    return (
-        f"{verb} {fields.get('broadcast.message', 'a message')}"
-        if verb
-        else name.removeprefix("broadcast.")
-    )
+    if verb:
+        return f"{verb} {fields.get('broadcast.message', 'a message')}"
+    return name.removeprefix("broadcast.")
 
 
 EXPECTED = (

@@ -110,6 +110,6 @@ def _shorten(text: str, beside: Sequence[str] = ()) -> str:
             if {place, place - 1} & kept
         ]
         return f"[{','.join(shown)}]"
-    return (
-        text if len(text) <= MAX_LENGTH else f"{text[: MAX_LENGTH // 2]}…{text[-MAX_LENGTH // 3 :]}"
-    )
+    if len(text) <= MAX_LENGTH:
+        return text
+    return f"{text[: MAX_LENGTH // 2]}…{text[-MAX_LENGTH // 3 :]}"

@@ -216,11 +216,9 @@ def _release(fields: Mapping[str, Any]) -> str:
     by = fields.get("lock.by")
     holder = fields.get("lock.holder")
     asked = f", requested by {by}" if by is not None and by != holder else ""
-    return (
-        _decision("frees", "held by")(fields) + asked
-        if holder is not None
-        else f"releases{_subject(fields)}"
-    )
+    if holder is not None:
+        return _decision("frees", "held by")(fields) + asked
+    return f"releases{_subject(fields)}"
 
 
 _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {

@@ -119,11 +119,9 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``accepts 7 x from n1, instance 3``."""
     what = _WHAT.get(name)
     words = what(fields) if what else name.removeprefix("paxos.").replace("_", " ")
-    return (
-        words
-        if fields.get("paxos.instance") is None
-        else f"{words}, instance {fields['paxos.instance']}"
-    )
+    if fields.get("paxos.instance") is None:
+        return words
+    return f"{words}, instance {fields['paxos.instance']}"
 
 
 def _sent(fields: Mapping[str, Any], what: str) -> str:
@@ -141,20 +139,20 @@ def _value(fields: Mapping[str, Any], name: str) -> str:
 
 def _prepare(fields: Mapping[str, Any]) -> str:
     promised = fields.get("paxos.promised")
-    answer = (
-        "" if promised is None or fields.get("kind") != "receive" else f", has promised {promised}"
-    )
+    if promised is None or fields.get("kind") != "receive":
+        answer = ""
+    else:
+        answer = f", has promised {promised}"
     return _sent(fields, f"prepare request, ballot {fields.get('paxos.ballot', '?')}") + answer
 
 
 def _promise(fields: Mapping[str, Any]) -> str:
     last = fields.get("paxos.last_ballot")
     count = fields.get("paxos.reports")
-    report = (
-        ""
-        if last is None
-        else f", accepted ballot {last}{_value(fields, 'paxos.last_value')} before"
-    )
+    if last is None:
+        report = ""
+    else:
+        report = f", accepted ballot {last}{_value(fields, 'paxos.last_value')} before"
     report = f", reports {count} proposals" if count else report
     return _sent(fields, f"promise for ballot {fields.get('paxos.ballot', '?')}") + report
 

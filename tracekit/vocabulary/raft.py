@@ -261,11 +261,9 @@ def _log_change(fields: Mapping[str, Any], verb: str = "stores") -> str:
         return f"removes entries from {start} on"
     last = start + len(terms) - 1
     spread = f"term {terms[0]}" if len(set(terms)) == 1 else f"terms {terms[0]} to {terms[-1]}"
-    return (
-        f"{verb} entry {start}, {spread}"
-        if len(terms) == 1
-        else f"{verb} entries {start} to {last}, {spread}"
-    )
+    if len(terms) == 1:
+        return f"{verb} entry {start}, {spread}"
+    return f"{verb} entries {start} to {last}, {spread}"
 
 
 def _configuration(fields: Mapping[str, Any]) -> str:

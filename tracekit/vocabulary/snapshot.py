@@ -115,9 +115,9 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``records its state, 80 of the total, snapshot 2``."""
     what = _WHAT.get(name)
     words = what(fields) if what else name.removeprefix("snapshot.").replace("_", " ")
-    return (
-        words if fields.get("snapshot.id") is None else f"{words}, snapshot {fields['snapshot.id']}"
-    )
+    if fields.get("snapshot.id") is None:
+        return words
+    return f"{words}, snapshot {fields['snapshot.id']}"
 
 
 def _sent(fields: Mapping[str, Any], what: str) -> str:

@@ -23,11 +23,9 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
         change = "deleted" if fields.get("watch.type") == "delete" else "change"
         change += f" to {fields['watch.value']}" if "watch.value" in fields else ""
         return f"sees {key} {change} at revision {'?' if revision is None else revision}"
-    return (
-        f"is told that it is up to date at revision {revision}"
-        if name == "watch.progress"
-        else name
-    )
+    if name == "watch.progress":
+        return f"is told that it is up to date at revision {revision}"
+    return name
 
 
 EXPECTED = (

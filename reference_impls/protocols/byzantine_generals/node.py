@@ -88,11 +88,10 @@ class General:
         commander = self.members[(self.battle - 1) % len(self.members)]
         if self.round > self.m:
             return [*self._act(commander), *self._next(self.battle + 1, 0)]
-        orders = (
-            self._command()
-            if self.round == 0 and commander == self.name
-            else self._relay(commander)
-        )
+        if self.round == 0 and commander == self.name:
+            orders = self._command()
+        else:
+            orders = self._relay(commander)
         return [*orders, *self._next(self.battle, self.round + 1)]
 
     def _next(self, battle: int, number: int) -> Sequence[Effect]:

@@ -164,11 +164,10 @@ class Copies(Lookups):
         in the run.
         """
         self.calls += 1
-        call = (
-            f"{self.name}#{self.calls}"
-            if self.incarnation == 1
-            else f"{self.name}.{self.incarnation}#{self.calls}"
-        )
+        if self.incarnation == 1:
+            call = f"{self.name}#{self.calls}"
+        else:
+            call = f"{self.name}.{self.incarnation}#{self.calls}"
         self.note(name, call=call, position=position)
         return call
 

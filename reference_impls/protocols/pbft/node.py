@@ -116,10 +116,10 @@ class PbftNode(Views):
             suspects = (self.view, next(iter(self.waiting)))
         if suspects != self._suspects:
             self._suspects = suspects
-            timer = (
-                CancelTimer("suspect") if suspects is None else SetTimer("suspect", self.timeout)
-            )
-            self._effects.append(timer)
+            if suspects is None:
+                self._effects.append(CancelTimer("suspect"))
+            else:
+                self._effects.append(SetTimer("suspect", self.timeout))
         if self._last_progress is None and (
             not self.active or self.waiting or self.open or self.ahead > self.executed
         ):

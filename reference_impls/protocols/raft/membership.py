@@ -111,11 +111,9 @@ class Membership(Server):
             return None
         if voters == current.voters:
             return Configuration(voters, (), learners)
-        return (
-            self._change_one_server(current)
-            if self.single
-            else Configuration(voters, current.voters, learners)
-        )
+        if self.single:
+            return self._change_one_server(current)
+        return Configuration(voters, current.voters, learners)
 
     def _change_one_server(self, current: Configuration) -> Configuration:
         """Thesis 4.1: changes one server, so that the old and new majorities overlap.

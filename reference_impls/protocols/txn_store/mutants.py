@@ -64,11 +64,9 @@ class Phantom(LockingShard):
     """A scan locks the rows that it finds, but not the gaps between them."""
 
     def _protected(self, span: Span) -> tuple[Span, ...]:
-        return (
-            (span,)
-            if span.low == span.high
-            else tuple(Span(key, key) for key, _ in self._rows(span))
-        )
+        if span.low == span.high:
+            return (span,)
+        return tuple(Span(key, key) for key, _ in self._rows(span))
 
 
 def _bug(

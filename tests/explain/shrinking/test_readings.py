@@ -56,8 +56,7 @@ def ranks(file, field):
     numbers = [trace.fields(row)[field] for row in range(len(trace))]
     if field == "vclock":
         numbers = [max(one.values() if isinstance(one, dict) else one) for one in numbers]
-    else:
-        numbers = numbers
+
     return [sorted(numbers).index(number) for number in numbers]
 
 

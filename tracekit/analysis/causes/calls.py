@@ -180,9 +180,8 @@ class _History:
             rivals = self.is_write & (all_.keys[0] == all_.keys[0][number])
             overlaps = (all_.start <= all_.end[number]) & (all_.end >= all_.start[number])
             is_alone = int((rivals & overlaps).sum()) == 1
-            value = (
-                value[1] if f == "cas" and isinstance(value, list) and len(value) == 2 else value
-            )
+            if f == "cas" and isinstance(value, list) and len(value) == 2:
+                value = value[1]
             is_unique = value is not None and len(self._writes_of(number, value)) <= 1
         start = time_at(self.trace, first)
         end = time_at(self.trace, last)

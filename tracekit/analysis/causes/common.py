@@ -34,20 +34,18 @@ def common_cause(check: CheckResult, execution: Execution) -> str:
         names, codes = _servers(execution, invokes, completions)
         if len(codes) > 1 and (codes >= 0).all():
             counts = {names[code]: int(n) for code, n in enumerate(np.bincount(codes)) if n}
-            noun = (
-                "stale reads"
-                if len(codes) >= check.violations_total
-                else "reads that were certainly stale"
-            )
+            if len(codes) >= check.violations_total:
+                noun = "stale reads"
+            else:
+                noun = "reads that were certainly stale"
             sentence = _served_by(Counter(counts), noun)
             return f"{sentence}{_during(execution, invokes, completions, names, codes)}."
     if len(causes) < 2:
         return ""
-    noun = (
-        "wrong results"
-        if len(causes) == check.violations_total
-        else "wrong results that were traced"
-    )
+    if len(causes) == check.violations_total:
+        noun = "wrong results"
+    else:
+        noun = "wrong results that were traced"
     return f"{_served_by(Counter(cause.server for cause in causes), noun)}."
 
 

@@ -126,9 +126,9 @@ class Events:
         while receive >= 0 and len(steps) < MAX_HOPS:
             send = int(self.execution.messages.send_of[receive])
             if process[send] == process[call.invoke]:
-                return (
-                    steps if index[send] > index[call.invoke] else [step[-1:] for step in steps[:1]]
-                )
+                if index[send] > index[call.invoke]:
+                    return steps
+                return [step[-1:] for step in steps[:1]]
             receive = self._last_receive(send)
             steps.append(self._rows_between(send if receive < 0 else receive, send))
         return [steps[0][-1:]]

@@ -41,11 +41,9 @@ class Spans:
         ]
         asking = {span["server"] for span in spans if span["kind"] == "client"}
         last = [span for span in handlers if span["server"] not in asking] or handlers
-        return (
-            self._sighting(last[0], Stage.SERVED)
-            if len({span["server"] for span in last}) == 1
-            else None
-        )
+        if len({span["server"] for span in last}) == 1:
+            return self._sighting(last[0], Stage.SERVED)
+        return None
 
     def of_write(self, write: Call) -> list[Sighting]:
         """The spans in which servers handled a write."""
@@ -78,9 +76,10 @@ class Spans:
             replicated = len(
                 pc.unique(pc.binary_join_element_wise(service, instance.fill_null(""), "/"))
             )
-            server = (
-                service if replicated == len(pc.unique(service)) else pc.coalesce(instance, service)
-            )
+            if replicated == len(pc.unique(service)):
+                server = service
+            else:
+                server = pc.coalesce(instance, service)
             start = spans.times()[0]
             rank = np.argsort(np.argsort(start.fill_null(0).to_numpy(), kind="stable"))
             return pa.table(columns | {"server": server, "start": start, "rank": rank})

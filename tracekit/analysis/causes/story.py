@@ -89,11 +89,10 @@ class _Story:
         own = sorted(
             (one for one in sightings if one.server == self.server), key=lambda one: one.position
         )
-        explanation = (
-            self._arrival(source, own, sightings)
-            if own
-            else self._absence(source, write, sightings)
-        )
+        if own:
+            explanation = self._arrival(source, own, sightings)
+        else:
+            explanation = self._absence(source, write, sightings)
         code, summary = (
             explanation
             or self._by_participants(write)
@@ -252,11 +251,10 @@ class _Story:
             return None
         self.involved.update(writers)
         others = [name for name in readers if name != self.server]
-        heard = (
-            f"after hearing only from {listed(others)}"
-            if others
-            else "without hearing from another server"
-        )
+        if others:
+            heard = f"after hearing only from {listed(others)}"
+        else:
+            heard = "without hearing from another server"
         return (
             "no-overlap",
             (
@@ -427,11 +425,10 @@ class _Story:
             later = [
                 at for at, (other, _) in enumerate(steps) if is_timed and (other or 0) > (time or 0)
             ]
-            earliest = (
-                0
-                if event.event.startswith("nemesis:") or not any(is_write)
-                else self._after_write(steps)
-            )
+            if event.event.startswith("nemesis:") or not any(is_write):
+                earliest = 0
+            else:
+                earliest = self._after_write(steps)
             steps.insert(max(later[0] if later else len(steps), earliest), (time, event))
         events = [event for _, event in steps]
         if self.served and self.served.event.event != culprit.event:

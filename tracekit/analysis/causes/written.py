@@ -125,9 +125,9 @@ def extract(lines: pa.Array, before: str, wanted: str, after: str = "") -> pa.Ar
 
 
 def _as_texts(column: Column | None, size: int) -> pa.Array:
-    return (
-        pa.repeat("", size) if column is None else column.to_arrow().cast(pa.string()).fill_null("")
-    )
+    if column is None:
+        return pa.repeat("", size)
+    return column.to_arrow().cast(pa.string()).fill_null("")
 
 
 def _find_in(texts: pa.Array, known: pa.Array) -> Int64:

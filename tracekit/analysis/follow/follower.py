@@ -223,9 +223,10 @@ class Follower:
         started = time.monotonic()
         if self.checker.has_work and (is_behind or started >= self._judge_due):
             violations, made_window = self._advance()
-            self._judge_due = (
-                0.0 if made_window else time.monotonic() + REST * (time.monotonic() - started)
-            )
+            if made_window:
+                self._judge_due = 0.0
+            else:
+                self._judge_due = time.monotonic() + REST * (time.monotonic() - started)
             self.state.handle(Event.ADVANCED)
             self._print(violations)
             self._collect_garbage(made_window)

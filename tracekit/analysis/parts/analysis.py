@@ -90,9 +90,9 @@ def comparable_models(
 
 def _describe_skipped(skipped: Mapping[str, Why]) -> tuple[str, ...]:
     names = [name for name, why in skipped.items() if why is Why.MEMORY]
-    return (
-        (f"{', '.join(sorted(names))} (optional, and too large to fit in memory)",) if names else ()
-    )
+    if not names:
+        return ()
+    return (f"{', '.join(sorted(names))} (optional, and too large to fit in memory)",)
 
 
 def _with_part_to_draw(result: RunResult, schedule: Schedule) -> RunResult:

@@ -234,9 +234,9 @@ class Schedule:
     def _row_bytes(self, splitter: Splitter) -> float:
         sample = self.run.outline.sample
         rows = self._rows(splitter)
-        return (
-            self._bytes(splitter) / rows if rows else analysis_bytes(sample) / max(1, len(sample))
-        )
+        if rows:
+            return self._bytes(splitter) / rows
+        return analysis_bytes(sample) / max(1, len(sample))
 
     def _capacity(self, splitter: Splitter) -> int:
         """How many of a splitter's rows fit in a task."""
@@ -368,9 +368,10 @@ class Schedule:
     def _record(self, splitter: Splitter, findings: Findings, parts: int, largest: int) -> None:
         judged = []
         for name, merged in findings.items():
-            result = (
-                merged.result() if merged.parts or merged.sums.reasons else self._without_rows(name)
-            )
+            if merged.parts or merged.sums.reasons:
+                result = merged.result()
+            else:
+                result = self._without_rows(name)
             if merged.skipped and not result.violations:
                 self.skipped[name] = Why.BUDGET
             elif splitter.proves or result.violations:

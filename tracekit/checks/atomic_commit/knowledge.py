@@ -189,11 +189,10 @@ def would_record(
         records &= _records_receipts(transactions, name)[parties.process]
     reports = parties.among(transactions.reports(act, parties.txn), "txn", "process")
     policy = transactions.assumed_whole
-    goes_on = (
-        policy.processes[parties.process]
-        if before is None
-        else policy.reaches(parties.process, before)
-    )
+    if before is None:
+        goes_on = policy.processes[parties.process]
+    else:
+        goes_on = policy.reaches(parties.process, before)
     return records & policy.intact[parties.process] & goes_on & ~reports
 
 

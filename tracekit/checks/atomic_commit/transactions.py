@@ -185,11 +185,10 @@ class Transactions(Timeline):
 
     def _acts(self, act: Act) -> tuple[Acts, tuple[Statement, ...]]:
         """The recorded acts of one sort, and a reason if some cannot be used."""
-        value = (
-            self._codes(act.field, act.values)
-            if act.values
-            else np.where(self.flags(act.field), 1, NOT_KNOWN)
-        )
+        if act.values:
+            value = self._codes(act.field, act.values)
+        else:
+            value = np.where(self.flags(act.field), 1, NOT_KNOWN)
         at = np.flatnonzero((value != NOT_KNOWN) & ~self.kind(Kind.FAULT))
         usable = (value[at] != OTHER) & (self.txn[at] >= 0)
         at, lost = at[usable], at[~usable]
@@ -197,11 +196,10 @@ class Transactions(Timeline):
         if not len(lost):
             return acts, ()
         first = lost[np.argmin(self.rows[lost])]
-        why = (
-            f"is neither {' nor '.join(act.values)}"
-            if value[first] == OTHER
-            else "has no commit.txn"
-        )
+        if value[first] == OTHER:
+            why = f"is neither {' nor '.join(act.values)}"
+        else:
+            why = "has no commit.txn"
         return acts, (
             Statement(
                 Why.FIELD_MISSING,

@@ -226,11 +226,10 @@ def _violation(clocks: LamportClocks, row: int) -> Violation:
     clock = clocks.clock
     fitting = _fitting_sends(clocks, row)
     first = int(fitting[np.argmin(clock[fitting])])
-    which = (
-        f"each of the {len(fitting):,} possible sends"
-        if len(fitting) > 1
-        else "the only possible send"
-    )
+    if len(fitting) > 1:
+        which = f"each of the {len(fitting):,} possible sends"
+    else:
+        which = "the only possible send"
     account = clocks.not_greater(
         row, first, "Lamport", lambda r: int(clock[r]), int(clock[first]) + 1
     )

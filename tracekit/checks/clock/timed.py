@@ -63,17 +63,14 @@ class Timed:
         """
         faults = execution.trace.kind == Kind.FAULT
         present = present & ~faults
-        timed = (
-            execution.derive(_every_event)
-            if (present | faults).all()
-            else cls.of(execution, present)
-        )
+        if (present | faults).all():
+            timed = execution.derive(_every_event)
+        else:
+            timed = cls.of(execution, present)
         zeros = _absent_zeros(timed, clock, zero & present, execution.trace.process)
-        return (
-            replace(cls.of(execution, present & ~zeros), absent=int(zeros.sum()))
-            if zeros.any()
-            else timed
-        )
+        if not zeros.any():
+            return timed
+        return replace(cls.of(execution, present & ~zeros), absent=int(zeros.sum()))
 
     def without(self, execution: Execution, lines: Bool) -> Timed:
         """The same timestamps without some lines that are not events, and so leave no gap. O(n)."""

@@ -36,11 +36,10 @@ def add_caveats(execution: Execution, result: CheckResult) -> CheckResult:
     whole = clients <= execution.derive(Gaps).declared_whole
 
     def with_caveat(violation: Violation) -> Violation:
-        line = (
-            ""
-            if whole or is_tally(violation) or not violation.events
-            else _missing_line(execution, violation)
-        )
+        if whole or is_tally(violation) or not violation.events:
+            line = ""
+        else:
+            line = _missing_line(execution, violation)
         sentences = (
             line and f"One missing line would explain this: {line}.",
             _clocks(execution, violation),
@@ -90,11 +89,10 @@ def _clocks(execution: Execution, violation: Violation) -> str:
     ):
         return ""
     searched = SKEW_FACTS & violation.facts.keys()
-    skew = (
-        violation.facts.get("linearizable_from_skew_ns")
-        if searched
-        else _smallest_margin(execution, violation)
-    )
+    if searched:
+        skew = violation.facts.get("linearizable_from_skew_ns")
+    else:
+        skew = _smallest_margin(execution, violation)
     if skew is None:
         return "Clock skew cannot explain it." if "linearizable_from_skew_ns" in searched else ""
     return (

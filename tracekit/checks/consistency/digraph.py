@@ -43,8 +43,6 @@ def topological_order(
     first, tails = adjacency(len(hint), head, tail, work)
     order = np.empty(len(hint), np.int64)
     run = kernels("graphs", work=max(work, 4 * len(tail)))
-    return (
-        order
-        if run.topological_order(first, tails, np.ascontiguousarray(hint), order) == len(order)
-        else None
-    )
+    if run.topological_order(first, tails, np.ascontiguousarray(hint), order) == len(order):
+        return order
+    return None

@@ -373,11 +373,10 @@ def _writes_new_values(history: History) -> bool:
     ):
         return False
     # Each write after the first, of its key or of the whole run, was a chance to repeat a value.
-    groups = (
-        1
-        if len(unique(actions.effect[writes])) == len(pairs)
-        else len(unique(pairs // len(actions.values)))
-    )
+    if len(unique(actions.effect[writes])) == len(pairs):
+        groups = 1
+    else:
+        groups = len(unique(pairs // len(actions.values)))
     doubts = history.execution.derive(doubts_of)
     return len(pairs) - groups >= MIN_NEW_VALUES or (doubts.unclosed and len(doubts.missing) == 1)
 
@@ -437,11 +436,8 @@ def _certain_anywhere(
     unclear = execution.operations.doubtful
     if transactional(execution) or history.choice is None:
         return None
-    options = (
-        replace(options, budget_s=min(options.budget_s, RELAXED_BUDGET_S))
-        if unclear.any()
-        else options
-    )
+    if unclear.any():
+        options = replace(options, budget_s=min(options.budget_s, RELAXED_BUDGET_S))
     new_values = _writes_new_values(history)
     if not execution.derive(doubts_of).missing and not len(history.actions.lost):
         few = new_values or np.count_nonzero(unclear) <= MAX_RELAXED

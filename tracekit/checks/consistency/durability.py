@@ -370,11 +370,10 @@ class _Set:
         where = subhistories.name(0)
         how = f"had been {'acknowledged' if before[self.added[lost[0]]] else 'read earlier'}"
         which = _some(lost)
-        clause = (
-            f"{which}, which {how}"
-            if len(lost) == 1
-            else f"{len(lost)} elements that {how}: {which}"
-        )
+        if len(lost) == 1:
+            clause = f"{which}, which {how}"
+        else:
+            clause = f"{len(lost)} elements that {how}: {which}"
         text = f"{who} read {where} without {clause}."
         core = {
             entry

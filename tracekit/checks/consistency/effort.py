@@ -55,8 +55,6 @@ def seconds(name: str, execution: Execution) -> float:
 
 
 def _clients(execution: Execution) -> int:
-    return (
-        len(np.flatnonzero(np.bincount(execution.operations.process)))
-        if len(execution.operations)
-        else 0
-    )
+    if not len(execution.operations):
+        return 0
+    return len(np.flatnonzero(np.bincount(execution.operations.process)))

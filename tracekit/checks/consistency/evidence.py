@@ -77,11 +77,10 @@ def with_evidence(history: History, violation: Violation, by_real_time: bool) ->
         if one in added and response.finished_before[one]
     ]
     rebuilt = history.violation(violation.anomaly, "", culprit, [*events, *added], ties, {})
-    summary = (
-        evidence.sentence
-        if evidence.replaces
-        else f"{violation.summary} {evidence.sentence}".strip()
-    )
+    if evidence.replaces:
+        summary = evidence.sentence
+    else:
+        summary = f"{violation.summary} {evidence.sentence}".strip()
     steps = []
     for event in rebuilt.events:
         operation = _operation_at(history, event.event)
@@ -216,9 +215,9 @@ class _Response:
             return self.values.members(code)
         if self.call == "contains":
             return [self.history.given(self.culprit)] if self._result is True else []
-        return (
-            [self.values.text(code)] if self.call in (*REMOVALS, "peek") and code != ABSENT else []
-        )
+        if self.call in (*REMOVALS, "peek") and code != ABSENT:
+            return [self.values.text(code)]
+        return []
 
     # Values that come from failed operations
 
@@ -246,11 +245,10 @@ class _Response:
             return _Evidence()
         value, operation = next(iter(sources.items()))
         attempt = f"{self.history.who(operation)}'s {self.history.spelled(operation)}"
-        more = (
-            f" The same goes for {count(len(sources) - 1, 'more value')}."
-            if len(sources) > 1
-            else ""
-        )
+        if len(sources) > 1:
+            more = f" The same goes for {count(len(sources) - 1, 'more value')}."
+        else:
+            more = ""
         sentence = f"The last attempt to store {value} was {attempt}, which failed.{more}"
         return _Evidence(tuple(sources.values())[:MAX_ADDED], sentence)
 
@@ -484,11 +482,9 @@ class _Response:
     def _fields(self) -> set[tuple[str, str]]:
         """The names and values that a read of a multi-register returned."""
         result = self._result
-        return (
-            {(name, json_text(value)) for name, value in result.items()}
-            if isinstance(result, dict)
-            else set()
-        )
+        if not isinstance(result, dict):
+            return set()
+        return {(name, json_text(value)) for name, value in result.items()}
 
     def _fields_written(self, chosen: Bool) -> list[tuple[int, tuple[str, str]]]:
         writes = [

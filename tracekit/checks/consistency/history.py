@@ -203,11 +203,9 @@ class History:
         """The value that the operation read, wrote or removed."""
         if self.call(operation) == "cas" and self.model.make is None:
             return self._pair(operation)[1]
-        return (
-            self.answer(operation)
-            if self.call(operation) in DESCRIBED_BY_RESULT
-            else self.given(operation)
-        )
+        if self.call(operation) in DESCRIBED_BY_RESULT:
+            return self.answer(operation)
+        return self.given(operation)
 
     def _pair(self, operation: Operation) -> list[str]:
         """The expected and the new value of a compare-and-set."""
@@ -267,11 +265,9 @@ class History:
         has_argument = not answering and (given != "nil" or f in VERBS)
         call = self.spelled(operation) + (f" {given}" if has_argument else "")
         if self.operations.outcome[operation] != Outcome.OK:
-            return (
-                f"{call} failed"
-                if self.operations.outcome[operation] == Outcome.FAIL
-                else f"{call} ?"
-            )
+            if self.operations.outcome[operation] == Outcome.FAIL:
+                return f"{call} failed"
+            return f"{call} ?"
         return f"{call} → {answer}" if answering or answer not in ("nil", given) else call
 
     def did(self, operation: Operation) -> str:
@@ -403,20 +399,19 @@ def contradiction(clauses: Sequence[str], why: str) -> str:
     """Two sentences: the clauses, which may themselves contain "and", and then why they cannot all
     be true.
     """
-    facts = (
-        f"{', '.join(clauses[:-1])}, and {clauses[-1]}" if len(clauses) > 1 else "".join(clauses)
-    )
+    if len(clauses) > 1:
+        facts = f"{', '.join(clauses[:-1])}, and {clauses[-1]}"
+    else:
+        facts = "".join(clauses)
     return f"{facts}. {why[0].upper()}{why[1:]}."
 
 
 def either(texts: list[str]) -> str:
     """Lists alternatives, such as ``1, 2 or 3``, and abbreviates a long list."""
     texts = list(dict.fromkeys(texts))
-    return (
-        listed(texts, "or")
-        if len(texts) <= 4
-        else f"{', '.join(texts[:3])} or one of {len(texts) - 3} others"
-    )
+    if len(texts) <= 4:
+        return listed(texts, "or")
+    return f"{', '.join(texts[:3])} or one of {len(texts) - 3} others"
 
 
 def history_of(execution: Execution) -> History:
@@ -449,11 +444,9 @@ def history_of(execution: Execution) -> History:
 def _operations_of_run(execution: Execution) -> Operations:
     """The operations from which the model is inferred. All parts of a large run use the same."""
     trace = execution.trace
-    return (
-        execution.operations
-        if trace.outline is None
-        else Execution(trace.whole, execution.options).operations
-    )
+    if trace.outline is None:
+        return execution.operations
+    return Execution(trace.whole, execution.options).operations
 
 
 def from_several_logs(execution: Execution) -> bool:

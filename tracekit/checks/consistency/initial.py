@@ -146,9 +146,10 @@ def doubtful(choice: Choice, objects: str, value: str | None, written: bool = Fa
         value too.
     """
     empty = choice.model.empty
-    evidence = (
-        "the run also writes what was read" if written else "nothing declares an initial value"
-    )
+    if written:
+        evidence = "the run also writes what was read"
+    else:
+        evidence = "nothing declares an initial value"
     model = choice.spelled(initial=empty)
     other = Alternative(
         f"the initial value is {empty}",

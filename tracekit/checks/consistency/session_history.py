@@ -88,11 +88,9 @@ def why_not(execution: Execution) -> str:
     model = execution.derive(history_of).model.name
     if model not in MEMORIES:
         return f"it checks reads and writes of registers, but the model of this run is {model}"
-    return (
-        f"it needs both reads and writes, but the clients called only {listed(called[:6])}"
-        if called
-        else ""
-    )
+    if not called:
+        return ""
+    return f"it needs both reads and writes, but the clients called only {listed(called[:6])}"
 
 
 def _why_no_order(history: SessionHistory) -> str:
@@ -503,9 +501,10 @@ def guess_reads_from(execution: Execution) -> SessionHistory:
     earlier = (at >= 0) & (pairs[order[np.maximum(at, 0)]] == pairs[reads])
     following = np.minimum(at + 1, len(order) - 1)
     later = pairs[order[following]] == pairs[reads] if len(order) else earlier
-    chosen = (
-        np.where(later, order[following], INITIAL) if len(order) else np.full(len(reads), INITIAL)
-    )
+    if len(order):
+        chosen = np.where(later, order[following], INITIAL)
+    else:
+        chosen = np.full(len(reads), INITIAL)
     chosen[isin(sessions.value[reads], sessions.initial)] = INITIAL
     chosen[earlier] = order[at[earlier]]
     source[reads] = chosen

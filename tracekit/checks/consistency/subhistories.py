@@ -84,11 +84,9 @@ def split_by_key(history: History) -> Subhistories:
     any_initial = (
         history.choice is not None and history.choice.initial == "any" and actions.calls is None
     )
-    return (
-        replace(subhistories, initial=np.maximum(infer_initial_values(subhistories), ABSENT))
-        if any_initial
-        else subhistories
-    )
+    if any_initial:
+        return replace(subhistories, initial=np.maximum(infer_initial_values(subhistories), ABSENT))
+    return subhistories
 
 
 def infer_initial_values(subhistories: Subhistories, by_clock: bool = True) -> Int64:

@@ -72,14 +72,14 @@ def _nodes(ring: Ring, at: int, position: int, key: int, last: bool) -> list[dic
     copies = ring.stored[ring.stored.key == key]
     copies = copies[_until(ring, copies.at, at)][::-1].first("process", "key")
     holders = copies.process[copies.held]
-    concerned = (
-        {int(ring.rank(column)[at]) for column in ("dht.node", "dht.owner")} if last else set()
-    )
-    near = (
-        order_by(abs(states.node - position))[:MAX_NODES]
-        if position >= 0
-        else np.arange(len(states))[:MAX_NODES]
-    )
+    if last:
+        concerned = {int(ring.rank(column)[at]) for column in ("dht.node", "dht.owner")}
+    else:
+        concerned = set()
+    if position >= 0:
+        near = order_by(abs(states.node - position))[:MAX_NODES]
+    else:
+        near = np.arange(len(states))[:MAX_NODES]
     nodes = []
     for k in np.sort(near).tolist():
         process = int(states.process[k])

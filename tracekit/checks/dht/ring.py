@@ -137,9 +137,10 @@ class Ring(Timeline):
     def _ranks(self) -> dict[str, int]:
         texts: set[str] = set()
         for column in filter(None, map(self.trace.get, POSITIONS)):
-            numbers = (
-                unique(column.values[column.present]) if column.texts is None else column.texts
-            )
+            if column.texts is None:
+                numbers = unique(column.values[column.present])
+            else:
+                numbers = column.texts
             texts.update(map(str, numbers.tolist()))
         for base in (10, 16):
             with suppress(ValueError):

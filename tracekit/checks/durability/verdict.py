@@ -116,11 +116,10 @@ def _why_unjudged(history: History, all_losses: Sequence[Losses]) -> Iterator[St
 
     if unread := sum(losses.unread for losses in all_losses):
         is_queue = all_losses[0].objects.sort is Sort.QUEUE
-        where = (
-            "a queue that no final dequeue found empty"
-            if is_queue
-            else "a key without a successful final read"
-        )
+        if is_queue:
+            where = "a queue that no final dequeue found empty"
+        else:
+            where = "a key without a successful final read"
         yield Statement(Why.NOT_SETTLED, f"{some(unread)} went to {where}")
     if undue := sum(losses.undue for losses in all_losses):
         code = Why.NOT_SETTLED if history.skew == 0 else Why.CLOCKS_DIFFER

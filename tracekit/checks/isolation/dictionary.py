@@ -102,9 +102,10 @@ class Dictionary:
         matches[len(self._recorded) :] = False
         asked = np.flatnonzero(matches)
         if len(asked):
-            texts = (
-                self._recorded if len(asked) == len(self._recorded) else self._recorded.take(asked)
-            )
+            if len(asked) == len(self._recorded):
+                texts = self._recorded
+            else:
+                texts = self._recorded.take(asked)
             matches[asked] = numbers_of(pc.match_substring_regex(texts.cast(pa.string()), pattern))
         return matches[codes]
 

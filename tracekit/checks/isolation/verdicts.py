@@ -123,9 +123,9 @@ def _keep_certain(versions: Versions, result: CheckResult) -> CheckResult:
             for violation in result.violations
             if not (missing and violation.anomaly in UNWRITTEN)
         ]
-        return (
-            replace(only(result, kept), rests_on=(*result.rests_on, NEW_VALUES)) if kept else result
-        )
+        if not kept:
+            return result
+        return replace(only(result, kept), rests_on=(*result.rests_on, NEW_VALUES))
     if not unreadable:
         return result
     why = Statement(

@@ -285,11 +285,9 @@ def _describe_vacancies(lengths: Int64, certain: bool) -> str:
     if not len(lengths):
         return ""
     total = f"no {'leader' if certain else 'known leader'} for {duration(sum(lengths.tolist()))}"
-    return (
-        total
-        if len(lengths) == 1
-        else f"{total} in {len(lengths):,} periods (longest {duration(lengths.max())})"
-    )
+    if len(lengths) == 1:
+        return total
+    return f"{total} in {len(lengths):,} periods (longest {duration(lengths.max())})"
 
 
 def _describe_failures(reasons: Counter[str | None], group: Leadership) -> str:
@@ -297,9 +295,8 @@ def _describe_failures(reasons: Counter[str | None], group: Leadership) -> str:
     known = [(reason, number) for reason, number in reasons.most_common() if reason]
     if not known:
         return f"{count(reasons.total(), unit)} failed" if reasons else ""
-    why = (
-        known[0][0]
-        if len(reasons) == 1
-        else ", ".join(f"{reason}: {number:,}" for reason, number in known)
-    )
+    if len(reasons) == 1:
+        why = known[0][0]
+    else:
+        why = ", ".join(f"{reason}: {number:,}" for reason, number in known)
     return f"{count(reasons.total(), unit)} failed ({why})"

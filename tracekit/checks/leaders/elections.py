@@ -112,11 +112,10 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
     section = view.sections.of(failed.at)
     asked = _contacts(view, failed, REQUESTS, Kind.SEND)
     answered = _contacts(view, failed, RESPONSES, Kind.RECEIVE)
-    refusal = (
-        _refusals(view, failed, asked)
-        if isinstance(view, ServerStates)
-        else np.full(len(asked), NOT_RECORDED)
-    )
+    if isinstance(view, ServerStates):
+        refusal = _refusals(view, failed, asked)
+    else:
+        refusal = np.full(len(asked), NOT_RECORDED)
 
     def peers(chosen: Bool) -> Int64:
         return np.bincount(asked.candidacy[chosen], minlength=len(failed))

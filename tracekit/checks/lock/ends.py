@@ -120,9 +120,10 @@ def _locate_ends(locks: Locks, time: RealTime, ends: Ends, length: Int64) -> End
     advance by t. That is counted forward from the event before the end, and back from the event
     after it.
     """
-    drift = (
-        max(0, locks.trace.run.bounds.get("drift_ppm", 0)) if time.clock == "true_time_ns" else 0
-    )
+    if time.clock == "true_time_ns":
+        drift = max(0, locks.trace.run.bounds.get("drift_ppm", 0))
+    else:
+        drift = 0
     own = np.clip(locks.numbers("time_ns"), -MAX_READING, MAX_READING)
     timed = locks.present("time_ns") & time.known
     if not timed[ends.at].all():  # Use true time in place of the processes' own clocks.
@@ -174,8 +175,8 @@ def _longest(span: Int64, drift: int) -> Int64:
     """The most true time in which a clock advances by `span`, with `drift` in parts per million."""
     if drift >= MILLION:
         return np.full(len(span), MAX_READING)
-    return (
-        np.minimum(np.ceil(span * (MILLION / (MILLION - drift))), MAX_READING).astype(np.int64)
-        if drift
-        else span
-    )
+    if not drift:
+        return span
+    stretch = MILLION / (MILLION - drift)
+    longest: Int64 = np.minimum(np.ceil(span * stretch), MAX_READING).astype(np.int64)
+    return longest

@@ -197,11 +197,9 @@ class Locks(Timeline):
     @cached_property
     def _returns_false(self) -> Bool:
         value = self.trace.get("value")
-        return (
-            np.zeros(len(self.rows), np.bool_)
-            if value is None
-            else among(value, "false")[self.rows]
-        )
+        if value is None:
+            return np.zeros(len(self.rows), np.bool_)
+        return among(value, "false")[self.rows]
 
     @cached_property
     def client_events(self) -> Events:

@@ -89,11 +89,10 @@ def _find_periods(trace: Trace) -> list[_Following]:
         return []
     at = np.flatnonzero(follows.present)
     holders = follows.texts.to_pylist()
-    time = (
-        clock.values[at]
-        if clock is not None and clock.has(at).all()
-        else np.zeros(len(at), np.int64)
-    )
+    if clock is not None and clock.has(at).all():
+        time = clock.values[at]
+    else:
+        time = np.zeros(len(at), np.int64)
     pairs, pair = factorize(trace.process[at].astype(np.int64) * len(holders) + follows.values[at])
     since = np.full(len(pairs), time.max(initial=0))
     until = np.zeros(len(pairs), np.int64)
@@ -110,11 +109,10 @@ def _with_own_locks(trace: Trace, groups: list[str]) -> Trace:
     """The trace in which each group has its own locks. `groups` names the group of each process."""
     names = trace.get("lock.name")
     locks = ["the lock", *([] if names is None or names.texts is None else names.texts.to_pylist())]
-    lock = (
-        np.zeros(len(trace), np.int64)
-        if names is None
-        else np.where(names.present, names.values + 1, 0)
-    )
+    if names is None:
+        lock = np.zeros(len(trace), np.int64)
+    else:
+        lock = np.where(names.present, names.values + 1, 0)
     distinct, group = np.unique(groups, return_inverse=True)
     pairs, codes = factorize(group[trace.process] * len(locks) + lock)
     texts = [

@@ -365,9 +365,10 @@ class Pbft(Timeline):
                 signer = self.names[self.signer[one]]
                 name = f"{signer}, Byzantine" if signer in self.byzantine else signer
                 code = messages.digest[messages.at == one][0]
-                when = (
-                    f" (view {self.view[one]})" if len(views) > 1 and phase != "checkpoint" else ""
-                )
+                if len(views) > 1 and phase != "checkpoint":
+                    when = f" (view {self.view[one]})"
+                else:
+                    when = ""
                 table.add(one, name, phase, self.text_of(code) + when, value=code)
         note = (
             "The primary proposes a request (pre-prepare). Replicas vote on it twice (prepare, "

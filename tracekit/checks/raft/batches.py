@@ -297,11 +297,9 @@ def _alone(trace: Trace) -> Trace:
 
 def _compact(column: AnyColumn) -> AnyColumn:
     if isinstance(column, ListColumn):
-        return (
-            replace(column, items=_compact_texts(column.items))
-            if isinstance(column.items, Column)
-            else column
-        )
+        if not isinstance(column.items, Column):
+            return column
+        return replace(column, items=_compact_texts(column.items))
     return _compact_texts(column)
 
 

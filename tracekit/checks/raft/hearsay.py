@@ -31,12 +31,9 @@ def _named_leaders(raft: ServerStates) -> Leaders:
     """
 
     def code(name: str) -> int:
-        return (
-            -1
-            if raft.sections.own_name(name).lower() in NO_LEADER
-            and raft.trace.process_code(name) < 0
-            else raft.codes[name]
-        )
+        if raft.sections.own_name(name).lower() in NO_LEADER and raft.trace.process_code(name) < 0:
+            return -1
+        return raft.codes[name]
 
     leader = raft.texts("raft.leader", code)
     term = raft.numbers("raft.term")

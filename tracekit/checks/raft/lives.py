@@ -148,9 +148,10 @@ def _distinct_cells(trace: Trace, owner: Int64, field: str) -> Iterator[tuple[in
         return
     at = np.flatnonzero(cells.present & (owner >= 0))
     values, codes = factorize(cells.values[at])
-    texts = (
-        values.tolist() if cells.texts is None else [cells.text(code) for code in values.tolist()]
-    )
+    if cells.texts is None:
+        texts = values.tolist()
+    else:
+        texts = [cells.text(code) for code in values.tolist()]
     for pair in unique(owner[at].astype(np.int64) * len(texts) + codes).tolist():
         if text := str(texts[pair % len(texts)]):
             yield pair // len(texts), text
@@ -250,11 +251,10 @@ def _cut_servers(trace: Trace, is_server: Bool, term: Int64, is_bootstrap: Bool)
     """Yields the rows of each life."""
     ids = trace.get(CLUSTER)
     is_stop = stops_of(trace)
-    cluster = (
-        np.full(len(trace), -1)
-        if ids is None
-        else np.where(ids.present, factorize(ids.values)[1], -1)
-    )
+    if ids is None:
+        cluster = np.full(len(trace), -1)
+    else:
+        cluster = np.where(ids.present, factorize(ids.values)[1], -1)
     for own in _split_rows(trace, is_server):
         starts = is_bootstrap[own]
         if not is_stop[own].any():  # Otherwise term 0 is what a restart forgot.

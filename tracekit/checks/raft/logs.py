@@ -226,11 +226,9 @@ class Logs:
         """The digest of an entry's command, or None if it is not recorded."""
         column = self.raft.trace.lists("raft.entry_digests")
         code = int(self.nodes[entry, DIGEST])
-        return (
-            column.items.text(code)
-            if code >= 0 and column and isinstance(column.items, Column)
-            else None
-        )
+        if code >= 0 and column and isinstance(column.items, Column):
+            return column.items.text(code)
+        return None
 
     @cached_property
     def all(self) -> Entries:

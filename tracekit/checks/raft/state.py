@@ -135,11 +135,9 @@ class ServerStates(Timeline):
         """
         shows = self.shows(events(self))
         sample = self.sample
-        return (
-            shows | self.among({sample.names[p] for p in unique(sample.process[events(sample)])})
-            if sample
-            else shows
-        )
+        if not sample:
+            return shows
+        return shows | self.among({sample.names[p] for p in unique(sample.process[events(sample)])})
 
     def records_in_run(self, events: Callable[[ServerStates], Bool]) -> Bool:
         """`AssumedWhole.records`, with the events of the whole run."""

@@ -64,18 +64,18 @@ def time(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     took = r.took[ended]
     slowest = int(ended[np.argmax(took)])
     median, high = (int(np.quantile(took, share, method="inverted_cdf")) for share in (0.5, 0.99))
-    usual = (
-        f" (median {duration(median)}, 99th percentile {duration(high)})" if len(ended) > 1 else ""
-    )
+    if len(ended) > 1:
+        usual = f" (median {duration(median)}, 99th percentile {duration(high)})"
+    else:
+        usual = ""
     shown = waterfall(r, slowest)
     assert shown.moment is not None, "a waterfall is a picture"
     most = max(shown.moment["spans"], key=lambda span: span["own"])
     whole = shown.moment["took"]
-    where = (
-        f" and started work that finished after {duration(whole)}"
-        if whole > r.took[slowest]
-        else ""
-    )
+    if whole > r.took[slowest]:
+        where = f" and started work that finished after {duration(whole)}"
+    else:
+        where = ""
     where += (
         f", {duration(most['own'])} of it in {most['name']}"
         if len(shown.moment["spans"]) > 1
@@ -194,15 +194,17 @@ def retries(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]
         "widest": r.event(widest),
         "first": r.event(again[0]) if len(again) else None,
     }
-    remark = (
-        f"{count(len(again), 'call')} retried after a failure: "
-        f"{_summarize(_count_by(r, again, r.name))}"
-        if len(again)
-        else ""
-    )
-    wide = (
-        f"{r.event(widest)} made the most calls, {fan_out[widest]:,}" if fan_out[widest] > 1 else ""
-    )
+    if len(again):
+        remark = (
+            f"{count(len(again), 'call')} retried after a failure: "
+            f"{_summarize(_count_by(r, again, r.name))}"
+        )
+    else:
+        remark = ""
+    if fan_out[widest] > 1:
+        wide = f"{r.event(widest)} made the most calls, {fan_out[widest]:,}"
+    else:
+        wide = ""
     return "; ".join(filter(None, [remark, wide])), facts, ()
 
 

@@ -194,9 +194,9 @@ class Gaps:
         names = list(trace.outline.missing if trace.outline else ())
         if names and processes is not None:
             names = [name for name in names if trace.process_code(name) in processes]
-        return (
-            _missing(f"some events of {names[0]} are not recorded (gaps in seq)") if names else None
-        )
+        if not names:
+            return None
+        return _missing(f"some events of {names[0]} are not recorded (gaps in seq)")
 
     @cached_property
     def missing_row_count(self) -> int | None:
@@ -312,12 +312,10 @@ class Gaps:
             trace.is_kind(Kind.RECEIVE) & ids.present & (self.execution.messages.send_of < 0)
         )
         rows = rows[isin(names.values[rows], names.values[trace.is_kind(Kind.SEND)])]
-        return (
-            _missing(
-                f"the send of the message received at {trace.event(int(rows[0]))} is not recorded"
-            )
-            if len(rows)
-            else None
+        if not len(rows):
+            return None
+        return _missing(
+            f"the send of the message received at {trace.event(int(rows[0]))} is not recorded"
         )
 
     @cached_property

@@ -160,11 +160,9 @@ class Past:
     @property
     def rests_on(self) -> tuple[Statement, ...]:
         """The assumptions about the order. Happens-before needs none."""
-        return (
-            ()
-            if self.by_messages
-            else (Statement(Assumed.ORDER, "order: one recorder's total order (index)"),)
-        )
+        if self.by_messages:
+            return ()
+        return (Statement(Assumed.ORDER, "order: one recorder's total order (index)"),)
 
     @property
     def responses_clause(self) -> str:

@@ -163,11 +163,9 @@ class RealTime:
         gaps = gaps[
             ~self.timeline.execution.happens_before.precedes(rows[first], rows[second]) & (gaps > 0)
         ]
-        return (
-            {"excused_by_skew_ns": int(gaps.min())}
-            if self.assumed and not self.total and len(gaps)
-            else {}
-        )
+        if self.assumed and not self.total and len(gaps):
+            return {"excused_by_skew_ns": int(gaps.min())}
+        return {}
 
     def shows(self, time: Int64, process: Int64, at: Int64) -> Answers:
         """Whether each time on the clock of a process had been reached at the corresponding

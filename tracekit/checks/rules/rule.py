@@ -287,9 +287,9 @@ def rule(
     scope = Scope(prefix, (*needs, *(all_fields if reads is None else reads)), tuple(selects))
 
     def matters(field: str) -> bool:
-        return (
-            field in fields if fields else field.startswith(f"{prefix}.") or field in ORDER_FIELDS
-        )
+        if fields:
+            return field in fields
+        return field.startswith(f"{prefix}.") or field in ORDER_FIELDS
 
     def register(
         function: Callable[[ViewT], Finding],

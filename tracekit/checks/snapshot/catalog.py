@@ -182,9 +182,10 @@ class Verdicts:
             if number is not None:
                 self.is_violated[number] = True
         finding = JUDGES[check.check](catalog.r)
-        proven = (
-            finding.broken if len(finding.broken) == check.violations_total else finding.certain()
-        )
+        if len(finding.broken) == check.violations_total:
+            proven = finding.broken
+        else:
+            proven = finding.certain()
         if len(proven) != check.violations_total:
             self._doubts.append(
                 (covered, "The result does not say which other snapshots are violated.")

@@ -240,14 +240,12 @@ def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[State
 def _crashes(s: Snapshots) -> tuple[Statement, ...]:
     crashed = unique(s.process[s.kind(Kind.CRASH, Kind.RESTART)])
     names = [s.names[p] for p in crashed[s.members[crashed]]]
+    if not names:
+        return ()
     return (
-        (
-            Statement(
-                Assumed.FAULTS, f"{listed(names)} crashed, which the algorithm does not tolerate."
-            ),
-        )
-        if names
-        else ()
+        Statement(
+            Assumed.FAULTS, f"{listed(names)} crashed, which the algorithm does not tolerate."
+        ),
     )
 
 

@@ -313,9 +313,10 @@ class Snapshots(Timeline):
             ~tagged | self.present("snapshot.item") | self.present("snapshot.color")
         )
         name = self.texts("name")
-        of_computation = (
-            messages & isin(name, name[computes & (name >= 0)]) if computes.any() else messages
-        )
+        if computes.any():
+            of_computation = messages & isin(name, name[computes & (name >= 0)])
+        else:
+            of_computation = messages
         return named | (tagged & ~computes & ~of_computation)
 
     @cached_property
@@ -551,11 +552,10 @@ class Snapshots(Timeline):
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
         """Reports events that name no snapshot or channel, cycles, and receipts without a send."""
-        events = (
-            self.named(RECORD, MARKER)
-            if self.describes_sums
-            else self.named(RECORD, MARKER, CHANNEL_STATE)
-        )
+        if self.describes_sums:
+            events = self.named(RECORD, MARKER)
+        else:
+            events = self.named(RECORD, MARKER, CHANNEL_STATE)
         return (*self.why_vague(events), *self.why_unmatched())
 
     def why_vague(self, events: Bool) -> tuple[Statement, ...]:

@@ -20,11 +20,10 @@ def command_for(dialect: str, summary: str) -> click.Command:
 
     If it is empty, a URL is required.
     """
-    where = (
-        ". Default: a temporary database."
-        if dialect
-        else ", such as DIALECT+DRIVER://USER@HOST/NAME."
-    )
+    if dialect:
+        where = ". Default: a temporary database."
+    else:
+        where = ", such as DIALECT+DRIVER://USER@HOST/NAME."
     levels = LEVELS[:1] if dialect == "sqlite" else LEVELS
     crashes = option(
         "--faults",

@@ -87,8 +87,6 @@ def _line(event: Mapping[str, Any], number: int) -> bytes:
 
 def _with_parsed_value(fields: Mapping[str, Any]) -> dict[str, Any]:
     """A history keeps each value as a string of JSON."""
-    return (
-        {**fields, "value": json.loads(fields["value"])}
-        if isinstance(fields.get("value"), str)
-        else dict(fields)
-    )
+    if isinstance(fields.get("value"), str):
+        return {**fields, "value": json.loads(fields["value"])}
+    return dict(fields)

@@ -107,9 +107,8 @@ def _listen(receiver: Receiver, seconds: float) -> None:
 
 
 def _progress(receiver: Receiver) -> str:
-    refused = (
-        f"; {count(receiver.refused, 'request')} refused (last: {receiver.reason})"
-        if receiver.refused
-        else ""
-    )
+    if receiver.refused:
+        refused = f"; {count(receiver.refused, 'request')} refused (last: {receiver.reason})"
+    else:
+        refused = ""
     return count(receiver.spans, "span") + refused

@@ -159,8 +159,6 @@ def _times(trace: Trace, rows: Int64) -> pa.Array:
     clock.
     """
     clock = trace.get("true_time_ns") or trace.get("time_ns")
-    return (
-        pa.nulls(len(rows), pa.int64())
-        if clock is None
-        else _take(clock.to_arrow(), rows).cast(pa.int64())
-    )
+    if clock is None:
+        return pa.nulls(len(rows), pa.int64())
+    return _take(clock.to_arrow(), rows).cast(pa.int64())

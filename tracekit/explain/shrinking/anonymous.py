@@ -106,11 +106,10 @@ def _listed_steps(trace: Trace) -> list[tuple[Any, Any]]:
     steps = []
     for row in range(len(trace)):
         fields = trace.fields(row)
-        value = (
-            parsed(fields["value"])[0]
-            if isinstance(fields.get("value"), str)
-            else fields.get("value")
-        )
+        if isinstance(fields.get("value"), str):
+            value = parsed(fields["value"])[0]
+        else:
+            value = fields.get("value")
         steps += [
             (step.get("f"), step.get("value"))
             for step in fields.get("txn") or ()
@@ -234,11 +233,9 @@ class _Rewriter:
             yield f"The numbers in {listed(numeric)} were not replaced, because the expression computes with them."
 
     def _column_name(self, name: str) -> str:
-        return (
-            name
-            if name in self.fields and name not in DROPPED
-            else f"user.{self.aliases.label('field', name)}"
-        )
+        if name in self.fields and name not in DROPPED:
+            return name
+        return f"user.{self.aliases.label('field', name)}"
 
     def _column(self, name: str, column: AnyColumn) -> AnyColumn:
         if isinstance(column, Column):
@@ -307,18 +304,16 @@ class _Rewriter:
         if name in VALUES:
             return json_text(self._value(value)) if is_json else aliases.text(text)
         if name in KEYS:
-            return (
-                json_text(self._key(value))
-                if is_json and text[0] in '"[{'
-                else aliases.text(text, is_key=True)
-            )
+            if is_json and text[0] in '"[{':
+                return json_text(self._key(value))
+            return aliases.text(text, is_key=True)
         is_id = field is not None and field.type is Type.TEXT_OR_INT and text.isdecimal()
         return aliases.text(text) if is_id else aliases.name(text)
 
     def _call(self, name: str) -> str:
-        return (
-            name if name.lower().lstrip(":") in _known_calls() else self.aliases.label("call", name)
-        )
+        if name.lower().lstrip(":") in _known_calls():
+            return name
+        return self.aliases.label("call", name)
 
     def _key(self, key: Any) -> Any:
         if isinstance(key, dict) and key.keys() <= set(RANGE_ENDS):

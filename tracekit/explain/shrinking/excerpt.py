@@ -195,11 +195,10 @@ def _first_violation(result: RunResult, execution: Execution, patterns: Sequence
     others = [
         check.check for check in result.checks if check.violations and check.implied_by is None
     ]
-    found = (
-        "every required check holds"
-        if any(chosen)
-        else "no required check found anything to examine"
-    )
+    if any(chosen):
+        found = "every required check holds"
+    else:
+        found = "no required check found anything to examine"
     if undecided:
         found = f"{undecided[0].check} is undecided: {''.join(undecided[0].reasons[:1])}"
     hint = "tracekit analyze shows what was checked"

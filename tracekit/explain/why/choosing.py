@@ -127,11 +127,9 @@ class _Explainer:
 
         def by_own_key(operations: list[int]) -> Iterable[tuple[int, Explanation]]:
             check = self.checks.get(ladder.LINEARIZABLE)
-            return (
-                ()
-                if check is None or check.verdict is Verdict.HOLDS
-                else self._by_linearization(operations)
-            )
+            if check is None or check.verdict is Verdict.HOLDS:
+                return ()
+            return self._by_linearization(operations)
 
         levels = [partial(by_model, name) for name in LEVELS]
         if self.phrases.transactions:
@@ -313,8 +311,6 @@ def _phrases(execution: Execution) -> Phrases:
 
 
 def _place(violation: Violation) -> str:
-    return (
-        (violation.events[-1].source or violation.events[-1].event)
-        if violation.events
-        else "the end"
-    )
+    if not violation.events:
+        return "the end"
+    return violation.events[-1].source or violation.events[-1].event

@@ -160,19 +160,18 @@ class Phrases:
             return f"overlapped {other_name}"
         first, second = (one, other) if timing is Timing.BEFORE else (other, one)
         gap = int(operations.start[second]) - int(operations.end[first])
-        by = (
-            f" {duration(gap)}"
-            if operations.real_time.column in ("time_ns", "true_time_ns")
-            else ""
-        )
+        if operations.real_time.column in ("time_ns", "true_time_ns"):
+            by = f" {duration(gap)}"
+        else:
+            by = ""
         if timing is Timing.BEFORE:
             phrase = f"finished{by} before {other_name} started"
         else:
             phrase = f"started{by} after {other_name} finished"
         within = skew and gap <= skew and operations.process[one] != operations.process[other]
-        return (
-            f"{phrase} (by clocks that may differ by {duration(skew or 0)})" if within else phrase
-        )
+        if not within:
+            return phrase
+        return f"{phrase} (by clocks that may differ by {duration(skew or 0)})"
 
 
 def sentence(text: str) -> str:

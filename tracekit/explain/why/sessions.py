@@ -117,11 +117,10 @@ class SessionCertificate:
         """
         client = self.history.client(operation) if "views" in self.certificate else None
         if client not in self._positions:
-            events = (
-                self.certificate["views"].get(client, ())
-                if client
-                else self.certificate.get("order", ())
-            )
+            if client:
+                events = self.certificate["views"].get(client, ())
+            else:
+                events = self.certificate.get("order", ())
             self._positions[client] = {
                 self._named[event]: at for at, event in reversed(list(enumerate(events)))
             }
@@ -183,11 +182,10 @@ class SessionCertificate:
         key = self.history.object_name(operation)
         opening = this.capitalize()
         if self._lists_reads and operation in position:
-            whose = (
-                f"{self.history.who(operation)}'s responses"
-                if "views" in self.certificate
-                else "every response"
-            )
+            if "views" in self.certificate:
+                whose = f"{self.history.who(operation)}'s responses"
+            else:
+                whose = "every response"
             opening = f"In one order that explains {whose}, {this}"
         if source == INITIAL:
             yield f"{opening} sees the initial value of {key}."

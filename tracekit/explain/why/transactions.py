@@ -87,9 +87,10 @@ class CommitOrder:
         if self.phrases.is_open(txn):
             yield f"The transaction {self.phrases.unanswered(txn)}, so it may have committed."
         kind = "serial order" if self.level.strong and not self.level.snapshots else "commit order"
-        after = (
-            f", right after {self.phrases.name(int(self.order[position - 1]))}" if position else ""
-        )
+        if position:
+            after = f", right after {self.phrases.name(int(self.order[position - 1]))}"
+        else:
+            after = ""
         yield f"In one {kind} that this level allows, it is number {position + 1:,} of {len(self.order):,}{after}."
         if (
             self.level.snapshots
@@ -148,11 +149,10 @@ class CommitOrder:
         reader finished.
         """
         writer_of = self.versions.writes.txn
-        later = (
-            rows
-            if writer == self.txns.initial
-            else rows[self.position[writer_of[rows]] > self.position[writer]]
-        )
+        if writer == self.txns.initial:
+            later = rows
+        else:
+            later = rows[self.position[writer_of[rows]] > self.position[writer]]
         if not len(later) or self.phrases.timing(int(writer_of[later[0]]), txn) not in (
             Timing.BEFORE,
             Timing.OVERLAPS,

@@ -75,11 +75,10 @@ class Accesses:
         known = self.value.present & (
             self.write | ~zero | isin(self.key.values, self.key.values[written])
         )
-        values = (
-            self.value.values
-            if self.value.texts is None
-            else np.where(known, self.value.values, -1)
-        )
+        if self.value.texts is None:
+            values = self.value.values
+        else:
+            values = np.where(known, self.value.values, -1)
         return replace(self, value=Column(values, known, self.value.texts)).trace(
             path, "nil", sessions
         )
@@ -101,11 +100,10 @@ class Accesses:
                 "TK201", "the history has no transactions", at=str(path), want="a read or a write"
             )
         first = np.flatnonzero(np.append(True, self.txn[1:] != self.txn[:-1]))
-        aborted = (
-            np.zeros(len(first), np.int8)
-            if self.aborted is None
-            else self.aborted[first].astype(np.int8)
-        )
+        if self.aborted is None:
+            aborted = np.zeros(len(first), np.int8)
+        else:
+            aborted = self.aborted[first].astype(np.int8)
         items = {
             "f": coded(["r", "w"], self.write.astype(np.int8)),
             "key": self.key,

@@ -214,10 +214,9 @@ def _with_last_lines(log: ServerLog, wins: Sequence[tuple[int, int]]) -> Iterato
     for step, following in zip_longest(log.steps, log.steps[1:]):
         yield step
         if step.what in (*ROLES, "start", "bootstrap"):
-            successor = (
-                bisect_right(wins, step.term, key=lambda win: win[0])
-                if step.what == "leader"
-                else len(wins)
-            )
+            if step.what == "leader":
+                successor = bisect_right(wins, step.term, key=lambda win: win[0])
+            else:
+                successor = len(wins)
         if successor < len(wins) and (last := log.last_line(step, following, wins[successor][1])):
             yield last

@@ -169,11 +169,10 @@ def _read_file(
                 seen.add(text.strip())
             ranges.append((line, line + text.rstrip().count(b"\n")))
         except MALFORMED:
-            why = (
-                "a record that is cut off or lacks a field"
-                if b'":' in text or b"{" in text
-                else NOT_AN_EVENT
-            )
+            if b'":' in text or b"{" in text:
+                why = "a record that is cut off or lacks a field"
+            else:
+                why = NOT_AN_EVENT
             ledger.add(line, why, " ".join(text[:400].decode("utf-8", "replace").split()))
     ledger.use_between(*np.array(ranges, np.int64).reshape(-1, 2).T)
     return ledger.settle(Clues(suspect=BROKEN_JSON))
@@ -350,7 +349,7 @@ def _history(requests: list[Request]) -> Iterator[Row]:
         completions = []
         for f, key, value, expects, _ in request.accesses:
             cas = (key, expects) in values
-            op = op + 1
+            op += 1
             row = {**request.origin, "op": op, "f": "cas" if cas else f, "key": key}
             text = orjson.dumps([values[key, expects], value] if cas else value).decode()
             yield {

@@ -150,11 +150,9 @@ class ServerLog:
             return None
         offset = offsets[older - 1]
         line = after.line + data.count(b"\n", after.offset, offset)
-        return (
-            Step("alive", self.path, line, offset, _time(data, offset, end))
-            if line > after.line
-            else None
-        )
+        if line > after.line:
+            return Step("alive", self.path, line, offset, _time(data, offset, end))
+        return None
 
 
 def read_logs(path: Path) -> list[ServerLog]:

@@ -83,11 +83,9 @@ def with_beginning(trace: Trace, start: Start) -> Trace:
     proof = "a checker cites only some operations" if start is Start.CITED else _why_excerpt(trace)
     evidence = proof or ("the log lacks the test's setup" if start is Start.NOT_LOGGED else None)
     if evidence is None:
-        return (
-            _maybe_converging(trace, operations_of(trace))
-            if _ends_early(trace)
-            else with_fresh_keys(trace)
-        )
+        if _ends_early(trace):
+            return _maybe_converging(trace, operations_of(trace))
+        return with_fresh_keys(trace)
     operations = operations_of(trace)
     clients = [trace.processes[code] for code in unique(operations.process).tolist()]
     trace = _maybe_converging(trace, operations)

@@ -182,9 +182,9 @@ def _guess_order(log: Trace, loose: Int64, row: int) -> Guess:
 
 def _line_order(log: Trace) -> Int64:
     index = log.get("index")
-    return (
-        np.arange(len(log)) if index is None or not index.present.all() else order_by(index.values)
-    )
+    if index is None or not index.present.all():
+        return np.arange(len(log))
+    return order_by(index.values)
 
 
 def _are_responses(log: Trace) -> Bool:

@@ -39,11 +39,10 @@ def real_time(trace: Trace) -> Trace:
                 DECLARE,
             ),
         )
-    why = (
-        "no :index"
-        if index is None
-        else f"{count(int((~index.present).sum()), 'operation')} without :index"
-    )
+    if index is None:
+        why = "no :index"
+    else:
+        why = f"{count(int((~index.present).sum()), 'operation')} without :index"
     by_lines = Guess(
         Assumed.READER,
         "real time: the order of the operations in the file",

@@ -142,14 +142,15 @@ class Maps:
                 batches.append((piece.line, batch._replace(values=None)))
                 self._spans.append((piece.number, offset, batch.spans))
             self.open = self.open + opened
-            offset = offset + len(piece.data)
+            offset += len(piece.data)
         self.source = source(values)
         self.status = np.concatenate([batch.status for _, batch in batches])
         self.lines = _shifted([(line, batch.firsts) for line, batch in batches])
         is_long = any(not np.array_equal(batch.firsts, batch.lasts) for _, batch in batches)
-        self.last_lines = (
-            _shifted([(line, batch.lasts) for line, batch in batches]) if is_long else self.lines
-        )
+        if is_long:
+            self.last_lines = _shifted([(line, batch.lasts) for line, batch in batches])
+        else:
+            self.last_lines = self.lines
         self.values = _ranges(np.concatenate([batch.sizes for _, batch in batches]))
         self.columns: dict[str, JsonColumn] = {}
         for key, name in names.items():
@@ -168,11 +169,9 @@ class Maps:
         self, build: Callable[[JsonColumn], Column], columns: list[JsonColumn]
     ) -> list[Column]:
         """Builds columns, side by side if they are long."""
-        return (
-            parallel_map(build, columns)
-            if len(self.status) >= MIN_SLICE
-            else list(map(build, columns))
-        )
+        if len(self.status) >= MIN_SLICE:
+            return parallel_map(build, columns)
+        return list(map(build, columns))
 
     def spans(self) -> Int64:
         """Returns the byte range of each map in the whole text, shape (n, 2)."""

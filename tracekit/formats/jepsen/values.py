@@ -41,11 +41,10 @@ def transactions(
     them are such lists. The same goes for `read` and `write` in a history without ``txn``, as in
     the long-fork workload.
     """
-    named = (
-        f.present & (f.values == f.code("txn"))
-        if f.texts is not None
-        else np.zeros(len(f), np.bool_)
-    )
+    if f.texts is not None:
+        named = f.present & (f.values == f.code("txn"))
+    else:
+        named = np.zeros(len(f), np.bool_)
     candidates = (spans[:, 0] >= 0) & (
         named | ~f.present | (_reads_and_writes(source, spans, f) & ~named.any())
     )

@@ -152,11 +152,9 @@ class Values:
         if want is None and kinds == {FLOAT, STRING}:
             return None
         inferred = _in_bulk(cells, None) if want is None else None
-        return (
-            Batch(cells.canonical(exact=want == JSON), encoded=True)
-            if inferred is None
-            else Batch(inferred)
-        )
+        if inferred is None:
+            return Batch(cells.canonical(exact=want == JSON), encoded=True)
+        return Batch(inferred)
 
     def _array(self, values: list[Any], kinds: set[type]) -> tuple[pa.Array, bool]:
         want = self.want
@@ -216,9 +214,10 @@ class Values:
             if not pa.types.is_list(target) and any(b.type == EMPTY for b in self.batches):
                 return self._as_json()
         elif not kinds:
-            target = (
-                ARROW["list<int64>"] if any(b.type == EMPTY for b in self.batches) else pa.string()
-            )
+            if any(b.type == EMPTY for b in self.batches):
+                target = ARROW["list<int64>"]
+            else:
+                target = pa.string()
         else:
             return self._as_json()
         return self._joined(target, (b.as_type(target) for b in self.batches))
@@ -442,11 +441,9 @@ def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
         return pa.array(
             [None if v is None else list(map(float, v)) for v in values], ARROW["list<float64>"]
         )
-    return (
-        pa.array(values, ARROW[f"list<{_LISTS[inner.pop()]}>"])
-        if inner in ({str}, {bool})
-        else None
-    )
+    if inner not in (({str}, {bool})):
+        return None
+    return pa.array(values, ARROW[f"list<{_LISTS[inner.pop()]}>"])
 
 
 _LISTS: Mapping[type, str] = {str: "string", bool: "bool"}

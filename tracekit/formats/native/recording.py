@@ -275,11 +275,10 @@ class _Log:
         if line.lstrip().startswith(b"{") and too_deep(text := line.decode("utf-8", "replace")):
             self.rejects.add(number, TOO_DEEP, text)
             return
-        torn = (
-            not self.text.ends_with_feed
-            if following is None
-            else following.get("kind") in ("crash", "restart")
-        )
+        if following is None:
+            torn = not self.text.ends_with_feed
+        else:
+            torn = following.get("kind") in ("crash", "restart")
         torn = torn or (following is not None and _continues(self.last, following))
         self.rejects.doubt([] if torn else [number])
         self.rejects.add(number, TORN if torn else NOT_JSON, line.decode("utf-8", "replace"))
@@ -436,11 +435,9 @@ def _values_of(rows: list[dict[str, Any]], name: str) -> list[Any]:
 def _collector(name: str, want: Want, bad: Callable[[int, Any], object]) -> Field:
     if name in VECTORS:
         return Clocks(bad)
-    return (
-        Objects(want, bad)
-        if isinstance(want, dict)
-        else Values(want, bad, is_time=name.endswith("_ns"))
-    )
+    if isinstance(want, dict):
+        return Objects(want, bad)
+    return Values(want, bad, is_time=name.endswith("_ns"))
 
 
 def _ignore(row: int, value: Any) -> None:
@@ -456,11 +453,9 @@ def _same_type(one: Want, other: Want) -> bool:
 
     The order of members matters, since a micro-operation may be a list.
     """
-    return (
-        list(one.items()) == list(other.items())
-        if isinstance(one, dict) and isinstance(other, dict)
-        else one == other
-    )
+    if isinstance(one, dict) and isinstance(other, dict):
+        return list(one.items()) == list(other.items())
+    return one == other
 
 
 def _type(name: str) -> str | None:

@@ -345,17 +345,14 @@ def _column(fields: dict[str, Field], size: int, name: str) -> AnyColumn:
     kind = _type(name)
     if kind not in (None, Type.TEXT_OR_INT) or not isinstance(column, Column) or not column.texts:
         return column
-    texts = (
-        column.texts
-        if column.valid is None
-        else pa.concat_arrays([column.texts, pa.nulls(1, pa.string())])
-    )
+    if column.valid is None:
+        texts = column.texts
+    else:
+        texts = pa.concat_arrays([column.texts, pa.nulls(1, pa.string())])
     inferred = _infer_column(texts, only_integers=kind is not None, size=size)
-    return (
-        column
-        if inferred is None
-        else inferred.take(np.where(column.present, column.values, len(texts) - 1))
-    )
+    if inferred is None:
+        return column
+    return inferred.take(np.where(column.present, column.values, len(texts) - 1))
 
 
 def _infer_column(cells: pa.Array, only_integers: bool, size: int) -> AnyColumn | None:

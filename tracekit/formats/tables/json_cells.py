@@ -96,11 +96,10 @@ class Members(NamedTuple):
 
     def has(self, name: str) -> Bool:
         """Returns which objects have a key, even if its value is null."""
-        return (
-            self.kind[self.names[name]] != ABSENT
-            if name in self.names
-            else np.zeros(len(self.good), np.bool_)
-        )
+        if name not in self.names:
+            return np.zeros(len(self.good), np.bool_)
+        is_present: Bool = self.kind[self.names[name]] != ABSENT
+        return is_present
 
     def column(self, name: str, rows: Int64 | None = None) -> Cells:
         """Returns the values of one key, in some rows or in all."""
@@ -216,11 +215,9 @@ class Cells(NamedTuple):
     def texts(self) -> pa.StringArray:
         """Returns each row's JSON as it is written, or null."""
         texts = self.text.source.gather(self.spans).cast(pa.string())
-        return (
-            texts
-            if len(texts) == len(self.present)
-            else texts.take(self.array(np.arange(len(texts))))
-        )
+        if len(texts) == len(self.present):
+            return texts
+        return texts.take(self.array(np.arange(len(texts))))
 
     def canonical(self, *, exact: bool = False) -> pa.DictionaryArray:
         """Converts values of any type to canonical JSON.

@@ -163,9 +163,9 @@ class _Node:
         is_list, lengths, elements = self._elements
         offsets = np.append(0, np.cumsum(lengths))
         if step.place == COUNT:
-            return (
-                _nulls(len(lengths)) if rest else pa.array(lengths, mask=~is_list).cast(pa.string())
-            )
+            if rest:
+                return _nulls(len(lengths))
+            return pa.array(lengths, mask=~is_list).cast(pa.string())
         if step.place == EACH:
             members = self._child(step, lambda: elements).follow(rest).fill_null("null")
             lists = pa.LargeListArray.from_arrays(

@@ -169,10 +169,8 @@ def follow(value: Any, steps: Sequence[Step]) -> Any:
 def _parse_embedded(value: Any, exact: bool) -> Any:
     """Parses a string that holds a JSON object or array, and returns anything else unchanged."""
     try:
-        return (
-            parse(value, exact=exact)
-            if isinstance(value, str) and value[:1] in ("{", "[")
-            else value
-        )
+        if isinstance(value, str) and value[:1] in ("{", "["):
+            return parse(value, exact=exact)
+        return value
     except (ValueError, RecursionError):
         return value

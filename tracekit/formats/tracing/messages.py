@@ -104,13 +104,9 @@ class JsonMessages:
         field_count = kernels("fields", work=len(text)).json_fields(
             text, table, np.empty(len(text), np.int64)
         )
-        return (
-            None
-            if field_count < 0
-            else cls(
-                text, table[:, :field_count], np.flatnonzero(table[OWNER, :field_count] < 0)[1:]
-            )
-        )
+        if field_count < 0:
+            return None
+        return cls(text, table[:, :field_count], np.flatnonzero(table[OWNER, :field_count] < 0)[1:])
 
     def __len__(self) -> int:
         return len(self.starts)
@@ -173,11 +169,9 @@ def spread(values: pa.Array, owners: Int64, size: int) -> pa.Array:
     """Returns the last value of each of `size` owners, or null if it has none."""
     place = np.full(size, -1)
     place[owners] = np.arange(len(owners))
-    return (
-        values
-        if len(owners) == size and (place >= 0).all()
-        else values.take(pa.array(place, mask=place < 0))
-    )
+    if len(owners) == size and (place >= 0).all():
+        return values
+    return values.take(pa.array(place, mask=place < 0))
 
 
 def _slices(data: bytes, starts: Int64, stops: Int64) -> pa.Array:
@@ -192,11 +186,9 @@ def _slices(data: bytes, starts: Int64, stops: Int64) -> pa.Array:
 
 def _integer(text: str) -> int | None:
     number = loads(text.encode())
-    return (
-        int(number)
-        if type(number) in (int, float) and number % 1 == 0 and -(2**63) <= number < 2**63
-        else None
-    )
+    if type(number) in (int, float) and number % 1 == 0 and -(2**63) <= number < 2**63:
+        return int(number)
+    return None
 
 
 def _hexadecimal(text: str) -> str:

@@ -42,11 +42,10 @@ def stated_sampling(trace: Trace) -> str | None:
         column = trace.get(column_name(name))
         if column is None:
             continue
-        values = (
-            column.texts.to_pylist()
-            if column.texts is not None
-            else np.unique(column.values[column.present])
-        )
+        if column.texts is not None:
+            values = column.texts.to_pylist()
+        else:
+            values = np.unique(column.values[column.present])
         for value in map(str, values):
             with suppress(ValueError):
                 if drops_some(value):
@@ -68,8 +67,6 @@ def why_incomplete(spans: SpanTable) -> str | None:
     )
     orphans = numbers_of(pc.and_(parents.is_valid(), pc.invert(pc.is_in(parents, ids))))
     orphans = orphans & ~isin(spans.kinds(), (SpanKind.SERVER, SpanKind.CONSUMER))
-    return (
-        f"spans were sampled or lost ({count(int(orphans.sum()), 'span')} without their parent)"
-        if orphans.any()
-        else None
-    )
+    if not orphans.any():
+        return None
+    return f"spans were sampled or lost ({count(int(orphans.sum()), 'span')} without their parent)"

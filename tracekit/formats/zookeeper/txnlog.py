@@ -185,11 +185,9 @@ def _find_records(data: Bytes, rejects: Rejects) -> tuple[Int64, Int64, Int64]:
 
 def _gather(data: Bytes, offsets: Int64, size: int) -> Bytes:
     """Returns `size` bytes from each offset, shape (n, size)."""
-    return (
-        np.lib.stride_tricks.sliding_window_view(data, size)[offsets]
-        if len(offsets)
-        else np.empty((0, size), "u1")
-    )
+    if len(offsets):
+        return np.lib.stride_tricks.sliding_window_view(data, size)[offsets]
+    return np.empty((0, size), "u1")
 
 
 def _paths(data: Bytes, body: Int64, end: Int64, has_path: NDArray[np.bool_]) -> pa.Array:

@@ -108,11 +108,9 @@ def _append(state: str | None, text: str, answer: Any, memcached: bool) -> Any:
             return _refused(state)
         return None if state is None else state + text
     after = (state or "") + text
-    return (
-        _refused(state)
-        if type(answer) is int and answer != len(after.encode(errors="replace"))
-        else after
-    )
+    if type(answer) is int and answer != len(after.encode(errors="replace")):
+        return _refused(state)
+    return after
 
 
 def _pair(value: Any) -> bool:

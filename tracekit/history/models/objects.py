@@ -284,11 +284,9 @@ def _priority_queue(options: Mapping[str, str]) -> Specification:
             place = bisect.bisect_left(state, argument)
             return (*state[:place], argument, *state[place:])
         if not state:
-            return (
-                state
-                if answer is UNKNOWN or answer is None
-                else Refused("the priority queue was empty")
-            )
+            if answer is UNKNOWN or answer is None:
+                return state
+            return Refused("the priority queue was empty")
         first = state[-1] if largest else state[0]
         if answer is not UNKNOWN and answer != first:
             return Refused(f"the {'largest' if largest else 'smallest'} was {first}")
@@ -364,11 +362,9 @@ def _multi_register(state: Record, f: str, argument: Any, answer: Any) -> Any:
     for name, value in answer.items():
         if state.get(name) != _member(value) and (name in state or REST not in state):
             return Refused(f"{name} was {_text(state.get(name))}")
-    return (
-        Record({**state, **{name: _member(value) for name, value in answer.items()}})
-        if REST in state
-        else state
-    )
+    if REST not in state:
+        return state
+    return Record({**state, **{name: _member(value) for name, value in answer.items()}})
 
 
 def _registers(value: Any) -> Record:

@@ -142,11 +142,9 @@ class States:
             result = self._step(state, argument)
         except OutOfTime:
             result = Refused()
-        return (
-            result.reason
-            if isinstance(result, Refused) and result.reason
-            else f"it was {self.text(state)}"
-        )
+        if isinstance(result, Refused) and result.reason:
+            return result.reason
+        return f"it was {self.text(state)}"
 
     def call_text(self, argument: int) -> str:
         """Describes a call for an error message, as in ``enqueue(3) returning nil``."""

@@ -111,20 +111,16 @@ class Values:
     unseen: list[int] = field(default_factory=list)
 
     def __len__(self) -> int:
-        return (
-            len(self.texts)
-            if self.numbers is None
-            else len(self.numbers) + 1 + (self.other is not None)
-        )
+        if self.numbers is None:
+            return len(self.texts)
+        return len(self.numbers) + 1 + (self.other is not None)
 
     @cached_property
     def codes(self) -> dict[str, int]:
         """The inverse of `texts`; empty if the values are numbers."""
-        return (
-            {}
-            if self.numbers is not None
-            else dict(zip(self.texts, itertools.count())) | {"null": ABSENT}
-        )
+        if self.numbers is not None:
+            return {}
+        return dict(zip(self.texts, itertools.count())) | {"null": ABSENT}
 
     @cached_property
     def encoded(self) -> tuple[Bytes, Int64]:

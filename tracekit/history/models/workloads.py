@@ -25,17 +25,13 @@ def _bag(state: tuple[Members, Members], f: str, argument: Any, answer: Any) -> 
         member = _member(argument)
         if member not in out:
             return Refused(f"nobody had received {_text(member)}")
-        return (
-            (there, _without(out, member))
-            if f == "ack"
-            else (_with(there, member), _without(out, member))
-        )
+        if f == "ack":
+            return (there, _without(out, member))
+        return (_with(there, member), _without(out, member))
     if answer is UNKNOWN:
-        return (
-            state
-            if f == "peek"
-            else [state, *(_take(there, out, f, member) for member in dict.fromkeys(there))]
-        )
+        if f == "peek":
+            return state
+        return [state, *(_take(there, out, f, member) for member in dict.fromkeys(there))]
     if answer is None:
         if not there:
             return state
@@ -43,11 +39,9 @@ def _bag(state: tuple[Members, Members], f: str, argument: Any, answer: Any) -> 
     member = _member(answer)
     if (f == "receive" and member in out) or (f == "peek" and member in there):
         return state
-    return (
-        _take(there, out, f, member)
-        if member in there
-        else Refused(f"{_text(member)} was not in it")
-    )
+    if member in there:
+        return _take(there, out, f, member)
+    return Refused(f"{_text(member)} was not in it")
 
 
 def _take(there: Members, out: Members, f: str, member: Any) -> tuple[Members, Members]:
@@ -89,11 +83,9 @@ def _balances(state: int | None, f: str, argument: Any, answer: Any) -> Any:
     if f == "transfer" or answer is UNKNOWN:
         return state
     total = sum(answer.values())
-    return (
-        total
-        if state in (None, total)
-        else Refused(f"the accounts held a total of {state}, not {total}")
-    )
+    if state in (None, total):
+        return total
+    return Refused(f"the accounts held a total of {state}, not {total}")
 
 
 def _balances_without_overdraft(state: int | None, f: str, argument: Any, answer: Any) -> Any:
@@ -103,11 +95,9 @@ def _balances_without_overdraft(state: int | None, f: str, argument: Any, answer
         if f == "transfer" or answer is UNKNOWN
         else [name for name, held in answer.items() if held < 0]
     )
-    return (
-        Refused(f"account {overdrawn[0]} may not be overdrawn")
-        if overdrawn
-        else _balances(state, f, argument, answer)
-    )
+    if overdrawn:
+        return Refused(f"account {overdrawn[0]} may not be overdrawn")
+    return _balances(state, f, argument, answer)
 
 
 def _banks(options: Mapping[str, str]) -> Specification:

@@ -157,9 +157,10 @@ class KeptLines:
         )
         names, starts = zip(*self.files or [(self.path.name, 0)], strict=True)
         files = np.searchsorted(starts, numbers, "right") - 1
-        title = (
-            f"{self.path.name} ({count(len(names), 'file')})" if len(names) > 1 else self.path.name
-        )
+        if len(names) > 1:
+            title = f"{self.path.name} ({count(len(names), 'file')})"
+        else:
+            title = self.path.name
         return Origin(title, names, files, numbers - np.array(starts)[files] + 1)
 
 

@@ -150,12 +150,14 @@ class LogReader:
         checkpoint = json.loads(json.dumps(checkpoint or {}))
         self._formats = formats
         self._pending = b""
-        self._path = (
-            path if checkpoint.get("path", str(path)) == str(path) else Path(checkpoint["path"])
-        )
-        self._position = (
-            _Position(**checkpoint["position"]) if checkpoint else _Position(str(path), path.name)
-        )
+        if checkpoint.get("path", str(path)) == str(path):
+            self._path = path
+        else:
+            self._path = Path(checkpoint["path"])
+        if checkpoint:
+            self._position = _Position(**checkpoint["position"])
+        else:
+            self._position = _Position(str(path), path.name)
         self._tails = [
             (_Position(**place), text.encode("latin-1"))
             for place, text in checkpoint.get("tails", ())

@@ -69,16 +69,14 @@ def view(code: Assembly, array: Array, indices: Sequence[Index]) -> Array:
         if isinstance(index, Scalar):
             start = locate(code, index, size)
         else:
-            start = (
-                ZERO
-                if index[0] is None
-                else _clamp(code, _from_start(code, index[0], size), ZERO, size)
-            )
-            stop = (
-                size
-                if index[1] is None
-                else _clamp(code, _from_start(code, index[1], size), start, size)
-            )
+            if index[0] is None:
+                start = ZERO
+            else:
+                start = _clamp(code, _from_start(code, index[0], size), ZERO, size)
+            if index[1] is None:
+                stop = size
+            else:
+                stop = _clamp(code, _from_start(code, index[1], size), start, size)
             shape.append(code.apply("sub", stop, start))
             kept_strides.append(stride)
         data = code.compute(
@@ -131,10 +129,11 @@ def fill(code: Assembly, part: Array, source: Scalar | Array) -> None:
     """
     if part.shape:
         with code.count(ZERO, part.shape[0]) as position:
-            member = (
-                source if isinstance(source, Scalar) else read(code, view(code, source, [position]))
-            )
-            fill(code, view(code, part, [position]), member)
+            if isinstance(source, Scalar):
+                fill(code, view(code, part, [position]), source)
+            else:
+                member = read(code, view(code, source, [position]))
+                fill(code, view(code, part, [position]), member)
     else:
         assert isinstance(source, Scalar)
         code.do(f"store {narrow(code, part.dtype, source)}, {part.data}, align 1")

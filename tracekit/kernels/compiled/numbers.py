@@ -79,11 +79,9 @@ def extreme(code: Assembly, beats: type[ast.cmpop], first: Scalar, *others: Scal
 
 def negate(code: Assembly, number: Scalar) -> Scalar:
     """The negative."""
-    return (
-        code.compute(FLOAT, f"fneg {number}")
-        if number.type == FLOAT
-        else code.apply("sub", ZERO, number)
-    )
+    if number.type == FLOAT:
+        return code.compute(FLOAT, f"fneg {number}")
+    return code.apply("sub", ZERO, number)
 
 
 def calculate(code: Assembly, operator: type[ast.operator], left: Scalar, right: Scalar) -> Scalar:

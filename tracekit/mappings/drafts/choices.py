@@ -38,12 +38,11 @@ def _uncontested_locks(run: Trace) -> Alternative | None:
     holder = run.get("lock.holder")
     if name is None or not (grants := run.named("lock.grant", "lock.keep") & name.present).any():
         return None
-    holders = (
-        run.process if holder is None else np.where(holder.present, holder.values, -1 - run.process)
-    )
-    locks, holders = (
-        np.unique(codes[grants], return_inverse=True)[1] for codes in (name.values, holders)
-    )
+    holders: np.ndarray = run.process
+    if holder is not None:
+        holders = np.where(holder.present, holder.values, -1 - run.process)
+    _, locks = np.unique(name.values[grants], return_inverse=True)
+    _, holders = np.unique(holders[grants], return_inverse=True)
     if len(unique(combine_codes(locks, holders))) > len(unique(locks)):
         return None
     return Alternative(

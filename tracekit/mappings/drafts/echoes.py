@@ -72,9 +72,9 @@ def _pattern(shared: Set[str], every: Set[str]) -> str | None:
     """
     if shared == every:
         return rf"{LABEL}[\w-]*\d"
-    return (
-        rf"{LABEL}(?:{'|'.join(sorted(shared))})(?:[^\w-]|$)" if len(shared) <= MAX_LISTED else None
-    )
+    if len(shared) <= MAX_LISTED:
+        return rf"{LABEL}(?:{'|'.join(sorted(shared))})(?:[^\w-]|$)"
+    return None
 
 
 def request_ids(texts: pa.Array) -> Values:

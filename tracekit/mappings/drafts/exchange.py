@@ -56,11 +56,10 @@ class Exchange(Parties):
         best: tuple[float, dict[str, str], str | None] = (0, {}, None)
         for (sent, got), per in product(pairs, SCOPES):
             is_id = sent == got and is_named(sent, "message")
-            share = (
-                self._share_matched(sent, got, SCOPES.index(per) + 1, is_id=is_id)
-                if best[0] < 1
-                else 0
-            )
+            if best[0] < 1:
+                share = self._share_matched(sent, got, SCOPES.index(per) + 1, is_id=is_id)
+            else:
+                share = 0
             if share > max(best[0], SOME if is_id else MOST - 0.01):
                 best = share, {SEND: sent, RECEIVE: got}, per
         return best[1:]
@@ -86,11 +85,9 @@ class Exchange(Parties):
             (receive, sender) for receive in receives if (sender := senders.get(receive[:width]))
         ]
         if is_id:  # with one process, the other ends are in other logs
-            return (
-                bool(sends or receives) and not matched
-                if len(self.names) == 1
-                else len(matched) / (len(receives) or 1)
-            )
+            if len(self.names) == 1:
+                return bool(sends or receives) and not matched
+            return len(matched) / (len(receives) or 1)
         fitting = {
             (value, sender, receiver)
             for (value, named, receiver), sender in matched

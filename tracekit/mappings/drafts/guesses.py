@@ -40,11 +40,9 @@ def listed(spec: str) -> list[str]:
 
 
 def _flatten(part: Any) -> list[str]:
-    return (
-        part.split()
-        if isinstance(part, str)
-        else [word for inner in part.values() for word in _flatten(inner)]
-    )
+    if isinstance(part, str):
+        return part.split()
+    return [word for inner in part.values() for word in _flatten(inner)]
 
 
 @cache
@@ -150,11 +148,9 @@ def meaning(word: str, table: Mapping[str, str]) -> str | None:
     if known := table.get("".join(parts)):
         return known
     # A word next to a number, as in tx-17, is a name.
-    return (
-        next((table[part] for part in parts if len(part) > 1 and part in table), None)
-        if word.isalpha() or not re.search(r"\d", word)
-        else None
-    )
+    if word.isalpha() or not re.search(r"\d", word):
+        return next((table[part] for part in parts if len(part) > 1 and part in table), None)
+    return None
 
 
 def is_named(path: str, *roles: str) -> bool:
@@ -196,11 +192,9 @@ def rank(path: str, role: str) -> int | None:
     inside = [
         names.index(part) for part in {*parts[:1], *parts[-1:]} if part in names and len(part) > 2
     ]
-    return (
-        min(inside) + len(names) + depth
-        if inside and ("." not in role or role == "lock.name")
-        else None
-    )
+    if inside and ("." not in role or role == "lock.name"):
+        return min(inside) + len(names) + depth
+    return None
 
 
 NOT_MEASURED = re.compile(f"{FORMULA_ERROR}|{UNIT_NAME}")

@@ -545,9 +545,9 @@ def _header(lines: Sequence[str]) -> list[str]:
     sentences = {re.sub(r"\d", "0", name) for name in names if " " in name}
     below = {re.sub(r"\d+", "0", cell.strip()) for row in rows if row != rows[0] for cell in row}
     named = named and sentences.isdisjoint(below)  # or the first line is a row like the others
-    return (
-        names if named and sum(len(row) == len(rows[0]) for row in rows) > 0.8 * len(rows) else []
-    )
+    if named and sum(len(row) == len(rows[0]) for row in rows) > 0.8 * len(rows):
+        return names
+    return []
 
 
 def _json(text: str | bytes) -> Any:

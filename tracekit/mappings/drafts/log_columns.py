@@ -341,11 +341,9 @@ class LogColumns:
         """Writes the line that says who acts."""
         parts = [self.take(path) for path in self.actor(rows, *roles, threads=threads)]
         self.needed.update(parts)
-        return (
-            self.line("process", parts[0])
-            if len(parts) == 1
-            else [f'process = "{{{parts[0]}}}/{{{parts[1]}}}"']
-        )
+        if len(parts) == 1:
+            return self.line("process", parts[0])
+        return [f'process = "{{{parts[0]}}}/{{{parts[1]}}}"']
 
     def actor(self, rows: Bool, *roles: str, threads: bool = False) -> list[str]:
         """Returns the one or two columns that say who acts.
@@ -436,11 +434,9 @@ class LogColumns:
         scopes = [
             self.take(p) for p in scopes if p not in self.units or "id" in words(p) or p == "db"
         ]
-        return (
-            assignment(target, [{"join": [*scopes, path]}])
-            if scopes
-            else self.line(target, path, **options)
-        )
+        if scopes:
+            return assignment(target, [{"join": [*scopes, path]}])
+        return self.line(target, path, **options)
 
     def lengths(self, path: str) -> set[int]:
         """Returns the lengths of a column's lists, with 0 for other values."""
@@ -484,11 +480,9 @@ class LogColumns:
         lines = assignment(target, sources)
         path = sources[0].get("column") if len(sources) == 1 else None
         seen = [] if path in (None, self.file, MEANING) else self.examples(str(path), SHOWN)
-        return (
-            [f"{lines[0]}    # {clean(', '.join(shorten(text, WIDTH) for text in seen))}"]
-            if seen
-            else lines
-        )
+        if not seen:
+            return lines
+        return [f"{lines[0]}    # {clean(', '.join(shorten(text, WIDTH) for text in seen))}"]
 
 
 def assignment(target: str, sources: Sequence[Mapping[str, Any]]) -> list[str]:

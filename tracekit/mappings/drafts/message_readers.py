@@ -71,11 +71,10 @@ def _with_other_values(s: Sentence, reading: Reading) -> Reading:
     for k, token in enumerate(s.tokens):
         if not token.variable:
             if token.says("@lamport @vclock @time"):
-                label = (
-                    "lamport"
-                    if token.says("@lamport @vclock") or s.at(k - 1).says("@lamport")
-                    else "time"
-                )
+                if token.says("@lamport @vclock") or s.at(k - 1).says("@lamport"):
+                    label = "lamport"
+                else:
+                    label = "time"
             elif token.words and not token.says(r"@fillers @speaker value \w"):
                 label = ""
         elif k not in taken:
@@ -102,9 +101,9 @@ def message(s: Sentence) -> Reading | None:
         s, Reading(act or ("report" if s.stated("@reports") else "internal"), verb, slots)
     )
     has_clock = any(not name.startswith(("word", "subject")) for name in reading.slots)
-    return (
-        reading if act or has_clock or (reading.meaning == "report" and len(s.tokens) < 3) else None
-    )
+    if act or has_clock or (reading.meaning == "report" and len(s.tokens) < 3):
+        return reading
+    return None
 
 
 def snapshot(s: Sentence) -> Reading | None:

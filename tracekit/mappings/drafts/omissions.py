@@ -175,11 +175,9 @@ class Omissions:
         """Returns the lines of processes that make calls, or are named like clients."""
         writers = self._writers()
         callers = set(writers.only(self._has("f")).labels) | set(filter(is_client, writers.labels))
-        return (
-            writers.among(callers)
-            if len(writers.labels) > 1
-            else np.zeros(len(self.texts), np.bool_)
-        )
+        if len(writers.labels) > 1:
+            return writers.among(callers)
+        return np.zeros(len(self.texts), np.bool_)
 
     def _writers(self) -> Values:
         """Returns the process of each line, or else its file."""

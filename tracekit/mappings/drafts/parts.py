@@ -78,11 +78,10 @@ class Part:
         if "f" in self.columns:
             has_content = self.columns["f"].present
         else:
-            has_content = (
-                with_content(self.columns)
-                if "kind" in self.columns
-                else np.zeros_like(self.drafted)
-            )
+            if "kind" in self.columns:
+                has_content = with_content(self.columns)
+            else:
+                has_content = np.zeros_like(self.drafted)
         is_vague = np.zeros_like(self.drafted)
         is_vague[self.drafted] = self.log.present(UNFITTED if self.log.templates else None)
         for path, texts in self.log.ignore.items():

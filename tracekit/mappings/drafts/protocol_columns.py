@@ -55,11 +55,9 @@ class Fields:
 
 def _meanings(log: LogColumns, *wanted: str) -> list[Source]:
     """Returns a source for the given meanings of templates, if any of them occurs."""
-    return (
-        [{"column": MEANING, "pattern": f"^({'|'.join(wanted)})$"}]
-        if log.meant(*wanted).any()
-        else []
-    )
+    if not log.meant(*wanted).any():
+        return []
+    return [{"column": MEANING, "pattern": f"^({'|'.join(wanted)})$"}]
 
 
 def _refusals(log: LogColumns, rows: Bool) -> dict[str, list[str]] | None:
@@ -119,11 +117,9 @@ def _roles(log: LogColumns, path: str | None) -> Mapping[str, str]:
     ):
         return ROLES
     texts = {word.lower() for word in log.words(path)}
-    return (
-        FLAGS
-        if texts and texts <= FLAGS.keys() and ("is" in name or not texts & {"0", "1"})
-        else ROLES
-    )
+    if texts and texts <= FLAGS.keys() and ("is" in name or not texts & {"0", "1"}):
+        return FLAGS
+    return ROLES
 
 
 def _role(log: LogColumns) -> str | None:
@@ -144,11 +140,9 @@ def _role(log: LogColumns) -> str | None:
         return None  # event names such as leader_elected are read as sentences
     if role and not is_named(role, "raft.role", "name", "f"):
         few = len({meaning(word, ROLES) for word in log.words(role)}) == 1
-        return (
-            None
-            if few or max(map(len, log.words(role))) == 1 or role.startswith(("logger", "topic"))
-            else role
-        )
+        if few or max(map(len, log.words(role))) == 1 or role.startswith(("logger", "topic")):
+            return None
+        return role
     return role
 
 
@@ -319,11 +313,10 @@ def leadership(log: LogColumns) -> Fields | None:
 
 def _alternate(log: LogColumns, rows: Bool) -> bool:
     """Whether no process says twice in succession that it leads."""
-    who = (
-        log.log
-        if log.log.any()
-        else log.table.column(next(iter(log.actors(rows, "process")), log.file)).codes
-    )
+    who: np.ndarray = log.log
+    if not who.any():
+        process_column = next(iter(log.actors(rows, "process")), log.file)
+        who = log.table.column(process_column).codes
     order = np.flatnonzero(rows)[order_by(who[rows])]
     leads = log.meant("leader")[order]
     return not (leads[1:] & leads[:-1] & (np.diff(who[order]) == 0)).any()

@@ -113,11 +113,9 @@ def _role(s: Sentence) -> tuple[str, int] | None:
                 ROLES[word] for word in s.at(position).words if any_of("@role").fullmatch(word)
             ), position
     action = s.action("election")
-    return (
-        action
-        if action and s.in_clause(action[1], "@election") and not s.positions("@trial @timer")
-        else None
-    )
+    if action and s.in_clause(action[1], "@election") and not s.positions("@trial @timer"):
+        return action
+    return None
 
 
 def leadership(s: Sentence) -> Reading | None:
@@ -203,11 +201,10 @@ def _apply(s: Sentence) -> Reading | None:
     command = s.labelled("@smr.command", loose=True)
     if index is not None and command in (None, index):
         colon = s.like("[:=]", max(index, verb, _term(s) or 0) + 1)
-        command = (
-            colon + 1
-            if colon and s.at(colon + 1).text and not s.at(colon - 1).words
-            else s.value_after(verb)
-        )
+        if colon and s.at(colon + 1).text and not s.at(colon - 1).words:
+            command = colon + 1
+        else:
+            command = s.value_after(verb)
     if index is None or command is None or command == index:
         moved = re.search(r"(?i)commit.?index", s.text) and s.labelled("to")
         return Reading("commit", verb, {"commit": moved}) if moved else None
@@ -227,11 +224,10 @@ def _tags(s: Sentence) -> Reading | None:
         return None
     head = replace(s, tokens=tuple(tokenize(tags[0])))
     role = first(*head.positions("@role")) if not s.positions("@news @higher") else None
-    meaning = (
-        "term"
-        if role is None
-        else next(ROLES[word] for word in head.at(role).words if word in ROLES)
-    )
+    if role is None:
+        meaning = "term"
+    else:
+        meaning = next(ROLES[word] for word in head.at(role).words if word in ROLES)
     term = _term(head)
     return Reading(meaning, role or term, {"term": term}) if term else None
 
@@ -285,11 +281,9 @@ def _lock_action(s: Sentence) -> tuple[str, int] | None:
         action = "grant", verb
     if not action and s.positions("failed") and (renew := s.positions("@verbs.lock.extend")):
         return "expire", renew[0]
-    return (
-        None
-        if action and action[0] == "grant" and s.in_clause(action[1], "@asks @not_granted")
-        else action
-    )
+    if action and action[0] == "grant" and s.in_clause(action[1], "@asks @not_granted"):
+        return None
+    return action
 
 
 def _lock_name(s: Sentence, verb: int, token: int | None, mode: int | None) -> int | None:
@@ -305,13 +299,9 @@ def _lock_name(s: Sentence, verb: int, token: int | None, mode: int | None) -> i
     if mode is not None and name == mode:
         name = s.value_after(noun or mode, loose=True)
     text = "" if name is None else s.at(name).text.lower()
-    return (
-        None
-        if name == mode
-        or any_of("@lock @not_a_name").fullmatch(text)
-        or re.fullmatch(DURATION, text)
-        else name
-    )
+    if name == mode or any_of("@lock @not_a_name").fullmatch(text) or re.fullmatch(DURATION, text):
+        return None
+    return name
 
 
 def _lock_mode(s: Sentence) -> int | None:
@@ -535,11 +525,9 @@ def _reply(s: Sentence) -> Reading | None:
     rest = s.text[mark.end() :]
     if not rest.isdecimal() and (outcome := outcome_of(rest)):
         return Reading(f"{REPLY} {outcome}", len(s.tokens) - 1)
-    return (
-        Reading(f"{REPLY} ok", 0, {"value": len(s.tokens) - 1})
-        if rest == s.tokens[-1].text
-        else None
-    )
+    if rest == s.tokens[-1].text:
+        return Reading(f"{REPLY} ok", 0, {"value": len(s.tokens) - 1})
+    return None
 
 
 def broadcast(s: Sentence) -> Reading | None:

@@ -190,11 +190,9 @@ class Sentence:
         is_title = (
             name is not None and self.at(name).text.istitle() and self.at(name).text[1:].isalpha()
         )
-        return (
-            name + 1
-            if name is not None and is_title and self.at(name + 1).text.isdecimal()
-            else name
-        )
+        if name is not None and is_title and self.at(name + 1).text.isdecimal():
+            return name + 1
+        return name
 
     def is_process(self, position: int | None, *, numbers: bool = False) -> bool:
         """Whether a token looks like the name of a process, or follows a word such as ``node``."""
@@ -262,9 +260,10 @@ class Sentence:
             if reading is None
             else {k: name for name, k in reversed([*reading.slots.items()]) if k is not None}
         )
-        last = (
-            MAX_TOKENS if whole or reading is None else self.at(max([reading.verb, *slots])).clause
-        )
+        if whole or reading is None:
+            last = MAX_TOKENS
+        else:
+            last = self.at(max([reading.verb, *slots])).clause
         parts: list[str] = []
         skip = 0
         for position, token in enumerate(self.tokens):
@@ -370,11 +369,10 @@ def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
         meaning, slots = (
             (reading.meaning, {*reading.slots.values()} - {None}) if reading else ("", set())
         )
-        right = (
-            fit.meaning == meaning and len(fit.expression.groups) >= len(slots)
-            if fit
-            else not meaning
-        )
+        if fit:
+            right = fit.meaning == meaning and len(fit.expression.groups) >= len(slots)
+        else:
+            right = not meaning
         if right or len(templates) == MAX_TEMPLATES:
             continue
         text = sentences[position].template(

@@ -139,11 +139,9 @@ class _Snapshots:
 
     def id_in(self, rows: Sequence[int]) -> str | None:
         path = self.exchange.ids.get(RECEIVE)
-        return (
-            path
-            if path == self.exchange.ids.get(SEND) and rows and all(self.plain(path, rows))
-            else None
-        )
+        if path == self.exchange.ids.get(SEND) and rows and all(self.plain(path, rows)):
+            return path
+        return None
 
     def naming(self, rows: Sequence[int]) -> list[str]:
         """Returns the columns that may name the message of each of these rows: by an id, or by its
@@ -162,11 +160,9 @@ class _Snapshots:
         ]
 
     def name_source(self, path: str) -> Source:
-        return (
-            self.number(path)
-            if self.number_in(self.transfers, "amount") == path
-            else self.log.source(path)
-        )
+        if self.number_in(self.transfers, "amount") == path:
+            return self.number(path)
+        return self.log.source(path)
 
     # Channel states
 

@@ -204,11 +204,10 @@ class _LineWriter:
         before = after = ""
         is_kept = set(origin.read) == set(origin.written)
         if not is_kept and target not in NAMES:  # The draft takes 3 from T3.
-            before = (
-                origin.written[0].partition(origin.read[0])[0]
-                if origin.read[0] in origin.written[0]
-                else ""
-            )
+            if origin.read[0] in origin.written[0]:
+                before = origin.written[0].partition(origin.read[0])[0]
+            else:
+                before = ""
         elif origin.column in self.prefix:
             before = re.sub(r"\S*$", "", commonprefix(origin.written), count=1)  # noqa: RUF071
             after = ":" if origin.written[0].endswith(":") else ""

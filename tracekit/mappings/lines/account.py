@@ -86,11 +86,9 @@ class Shapes:
         shape = max(
             self.most_like([line]), key=lambda shape: closeness(line, shape.example), default=None
         )
-        return (
-            TemplateUse(str(line), 0, shape.place, shape.example)
-            if shape
-            else TemplateUse(str(line), 0)
-        )
+        if shape:
+            return TemplateUse(str(line), 0, shape.place, shape.example)
+        return TemplateUse(str(line), 0)
 
 
 def closeness(line: Line, text: str) -> tuple[int, float]:
@@ -162,9 +160,9 @@ class Accountant:
         rows = np.append(some.rows, some.glued)
         if not len(rows):
             is_needed = len(self.log) and not some.line.is_optional
-            return (
-                self._all_shapes.nearest(some.line) if is_needed else TemplateUse(str(some.line), 0)
-            )
+            if is_needed:
+                return self._all_shapes.nearest(some.line)
+            return TemplateUse(str(some.line), 0)
         own = [
             {"process": self.log.writers.take(rows[:1]), **batch.fields}
             for batch in batches

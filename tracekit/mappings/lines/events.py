@@ -117,9 +117,9 @@ class Translator:
             columns.setdefault("commit.txn", Values.constant("1", size))
         events = Events(batch.rows, columns)
         has_several_peers = "peer" in columns and matching(columns["peer"].distinct, ",").any()
-        return (
-            events.for_each("peer") if has_several_peers and constants["kind"] == "send" else events
-        )
+        if has_several_peers and constants["kind"] == "send":
+            return events.for_each("peer")
+        return events
 
     def _read_field(self, batch: Batch, field: str, values: Values) -> dict[str, Values]:
         column = self.description.column_of(batch.line, batch.clause, field)

@@ -146,9 +146,10 @@ def _address_markers(steps: Sequence[Step]) -> Iterator[Step]:
             yield step
             continue
         for peer in receivers[step.process] if step.peer in (None, EVERYONE) else [step.peer]:
-            channel = (
-                f"{step.process}>{peer}" if step.kind == Kind.SEND else f"{peer}>{step.process}"
-            )
+            if step.kind == Kind.SEND:
+                channel = f"{step.process}>{peer}"
+            else:
+                channel = f"{peer}>{step.process}"
             message = f"{channel}:marker {step.snapshot}"
             counts[step.kind, message] += 1
             repeat = counts[step.kind, message]

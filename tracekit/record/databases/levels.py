@@ -44,9 +44,9 @@ def claims(
     """
     # the weak levels allow lost updates, so they promise nothing about the total
     if model == "bank":
-        return (
-            () if level in ("read-committed", "read-uncommitted") else ("consistency.linearizable",)
-        )
+        if level in ("read-committed", "read-uncommitted"):
+            return ()
+        return ("consistency.linearizable",)
     if (database, level) in SNAPSHOT or (
         level == "repeatable-read" and _innodb_snapshots(variables or {})
     ):
@@ -61,11 +61,9 @@ def known_to_lose_updates(database: str, level: str, variables: Mapping[str, str
     if level != "repeatable-read" or _innodb_snapshots(variables):
         return None
     if database == "tidb":
-        return (
-            "TiDB in pessimistic mode"
-            if variables["tidb_txn_mode"].lower() == "pessimistic"
-            else None
-        )
+        if variables["tidb_txn_mode"].lower() == "pessimistic":
+            return "TiDB in pessimistic mode"
+        return None
     return {"mysql": "MySQL", "mariadb": "MariaDB without innodb_snapshot_isolation"}.get(database)
 
 

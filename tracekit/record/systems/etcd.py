@@ -46,11 +46,9 @@ class EtcdClient(VersionedClient):
         entries = self.post("kv/range", {"key": _encode(key), "serializable": self._local}).get(
             "kvs"
         )
-        return (
-            (json.loads(b64decode(entries[0]["value"])), int(entries[0]["mod_revision"]))
-            if entries
-            else (None, 0)
-        )
+        if not entries:
+            return (None, 0)
+        return (json.loads(b64decode(entries[0]["value"])), int(entries[0]["mod_revision"]))
 
     def write(self, key: str, value: int) -> None:
         self.post("kv/put", _put(key, value))

@@ -190,11 +190,10 @@ class CheckedRun:
             why = "; ".join(check.reasons) or "nothing could be examined"
             return replace(case, summary=shorten(clean(f"Unknown: {why}"), 500))
         events = check.violations[0].events if check.violations else ()
-        summary = (
-            sentences(check.violations[0].summary)[0]
-            if check.violations
-            else "The check is violated."
-        )
+        if check.violations:
+            summary = sentences(check.violations[0].summary)[0]
+        else:
+            summary = "The check is violated."
         steps = tuple(
             (self.locate(e.source), shorten(clean(f"{e.event} {e.text}"), 500)) for e in events
         )
@@ -321,11 +320,9 @@ def shorten(text: str, size: int) -> str:
     data = text.encode()
     gap = " [...] "
     half = (size - len(gap)) // 2
-    return (
-        text
-        if len(data) <= size
-        else (data[:half] + gap.encode() + data[-half:]).decode(errors="ignore")
-    )
+    if len(data) <= size:
+        return text
+    return (data[:half] + gap.encode() + data[-half:]).decode(errors="ignore")
 
 
 def within(texts: Iterable[str], size: int) -> Iterator[str]:

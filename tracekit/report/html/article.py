@@ -36,9 +36,10 @@ class Article:
         first_with: dict[str, int] = {}
         rows = []
         for number, violation in enumerate(self.check.violations, 1):
-            first = (
-                first_with.setdefault(violation.culprit, number) if violation.culprit else number
-            )
+            if violation.culprit:
+                first = first_with.setdefault(violation.culprit, number)
+            else:
+                first = number
             rows.append((sentences(violation.summary)[0], first))
         return rows
 

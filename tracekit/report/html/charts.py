@@ -66,19 +66,19 @@ def latency(execution: Execution) -> Figure | None:
     )
     if times.unit != "ns" or not known.any():
         return None
-    f = (
-        operations.f.values.astype(np.int64)
-        if operations.f is not None
-        else np.zeros(len(begun), np.int64)
-    )
+    if operations.f is not None:
+        f = operations.f.values.astype(np.int64)
+    else:
+        f = np.zeros(len(begun), np.int64)
     frequency = np.bincount(f[known])
     dots = []
     for code in order_by(-frequency)[:MAX_COLOURS].tolist():
         matching = np.flatnonzero(known & (f == code))
         if len(matching):
-            name = (
-                str(operations.f.at(int(matching[0]))) if operations.f is not None else "operations"
-            )
+            if operations.f is not None:
+                name = str(operations.f.at(int(matching[0])))
+            else:
+                name = "operations"
             latency_ns = times.values[ended[matching]] - times.values[begun[matching]]
             dots.append(_dots(execution, begun[matching], latency_ns / 1e9, name))
     figure = _over_time(

@@ -371,11 +371,9 @@ class Report:
                 leaders_picture(self.leaders.check.facts, self.execution),
                 columns,
             )
-        return (
-            _finding(self.snapshot, columns)
-            if self.snapshot
-            else _drawn("holds", False, [], None, columns)
-        )
+        if self.snapshot:
+            return _finding(self.snapshot, columns)
+        return _drawn("holds", False, [], None, columns)
 
     def mentions(self, text: str) -> list[tuple[str, bool]]:
         """Splits a string into pieces, each with a flag that says whether it names an event."""

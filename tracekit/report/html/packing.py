@@ -86,11 +86,9 @@ def compress(data: bytes, level: int = LEVEL) -> str:
 
 def size(value: Any) -> int:
     """The approximate size of a packed column, in characters."""
-    return (
-        sum(len(part) for part in value.values() if isinstance(part, str)) + 100
-        if isinstance(value, dict)
-        else 0
-    )
+    if not isinstance(value, dict):
+        return 0
+    return sum(len(part) for part in value.values() if isinstance(part, str)) + 100
 
 
 HIDDEN = re.compile(

@@ -129,11 +129,10 @@ def page(
     script = page_script()
     plotly = static(f"vendor/{PLOTLY}")
     packed = _compress_script(plotly) if assets is None else ""
-    allowed = (
-        f"script-src {_hash(script)} {_hash(plotly)}; style-src 'unsafe-inline'"
-        if assets is None
-        else "script-src 'self'; style-src 'self'"
-    )
+    if assets is None:
+        allowed = f"script-src {_hash(script)} {_hash(plotly)}; style-src 'unsafe-inline'"
+    else:
+        allowed = "script-src 'self'; style-src 'self'"
     allowed += "; connect-src 'self'" if window else ""
     frame = _template().render(
         reports=reports,
@@ -210,11 +209,9 @@ def _format_fact(value: Any, name: str = "") -> str:
             for one in value[:20]
         ]
         return ", ".join(members) + more
-    return (
-        value
-        if isinstance(value, str)
-        else json.dumps(value, default=str, ensure_ascii=False)[:2000]
-    )
+    if isinstance(value, str):
+        return value
+    return json.dumps(value, default=str, ensure_ascii=False)[:2000]
 
 
 def _without_finding(reason: str) -> str:

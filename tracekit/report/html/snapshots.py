@@ -58,13 +58,13 @@ class Snapshot:
             return _count_parts(ledger)
         equation = f"{_add_states(ledger)} + {_format_amount(ledger.in_flight)} in flight"
         if ledger.held is None:
-            return (
-                equation if ledger.total is None else f"{equation}; the total is {ledger.total:,}"
-            )
+            if ledger.total is None:
+                return equation
+            return f"{equation}; the total is {ledger.total:,}"
         equation += f" = {ledger.held:,}"
-        return (
-            equation if ledger.total in (None, ledger.held) else f"{equation}, not {ledger.total:,}"
-        )
+        if ledger.total in (None, ledger.held):
+            return equation
+        return f"{equation}, not {ledger.total:,}"
 
 
 class SnapshotList:

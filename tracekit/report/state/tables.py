@@ -81,11 +81,10 @@ def _declare_other_fields(trace: Trace, covered: Container[str]) -> State:
         return field not in FIELD and domain not in NOT_STATE and domain not in covered
 
     fields = list(filter(is_other, trace.columns))
-    title = (
-        "Latest values"
-        if len(fields) <= MAX_FIELDS
-        else f"Latest values of {MAX_FIELDS} of {len(fields)} fields"
-    )
+    if len(fields) <= MAX_FIELDS:
+        title = "Latest values"
+    else:
+        title = f"Latest values of {MAX_FIELDS} of {len(fields)} fields"
     return State(title, tuple(Variable(field, latest(field)) for field in fields[:MAX_FIELDS]))
 
 

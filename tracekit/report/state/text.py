@@ -49,11 +49,10 @@ class GlobalState:
             if not series.is_keyed:
                 yield series.name, self.read(series, process)
         for key in keys:
-            title = (
-                ""
-                if key == ALL_KEYS
-                else f"{table.keys.word} {table.keys.names.at(key)}: ".lstrip()
-            )
+            if key == ALL_KEYS:
+                title = ""
+            else:
+                title = f"{table.keys.word} {table.keys.names.at(key)}: ".lstrip()
             for series in table.series:
                 if series.is_keyed:
                     yield title + series.name, self.read(series, process, key)
@@ -108,9 +107,9 @@ class GlobalState:
         if end > 0:
             runs.append(f"{_format_range(1, end)} {UNKNOWN if end < floor else '…'}")
         text = ", ".join(reversed(runs)) or "empty"
-        return (
-            text if self.read(logs.is_sure, process, key) == "1" else f"{text} (may have changed)"
-        )
+        if self.read(logs.is_sure, process, key) == "1":
+            return text
+        return f"{text} (may have changed)"
 
 
 def format_state(execution: Execution, position: Rows, row: int, width: int) -> str:
@@ -200,11 +199,10 @@ def _format_value(values: Values, at: int) -> str:
     value = values.column.at(index)
     if isinstance(value, float) and value.is_integer():  # As a browser prints it.
         value = int(value)
-    text = (
-        value
-        if isinstance(value, str)
-        else json.dumps(value, ensure_ascii=False, separators=(",", ":"))
-    )
+    if isinstance(value, str):
+        text = value
+    else:
+        text = json.dumps(value, ensure_ascii=False, separators=(",", ":"))
     return shorten(text, MAX_VALUE_LENGTH) or "none"
 
 

@@ -218,11 +218,10 @@ def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation
             [(read, write)],
             [(write, read, READS_FROM)],
         )
-    known = (
-        "it had already"
-        if who == history.who(operation_of[read])
-        else f"it already knew that {who} had"
-    )
+    if who == history.who(operation_of[read]):
+        known = "it had already"
+    else:
+        known = f"it already knew that {who} had"
     if source < 0:
         text = f"{saw}, but {known} written {history.value(operation_of[write])}."
         return builder.pair("WriteCOInitRead", text, [(write, read)])

@@ -399,11 +399,10 @@ def causal_order_of(execution: Execution) -> CausalOrder:
         clocked[chains.entry[messages.start]] = True
         chains = chains_with_clocks(chains.history, clocked)
         extra = chains.branches + messages
-        what = (
-            "session order, reads-from and recorded messages"
-            if causality == "both"
-            else "recorded messages alone"
-        )
+        if causality == "both":
+            what = "session order, reads-from and recorded messages"
+        else:
+            what = "recorded messages alone"
         words = Statement(
             Assumed.ORDER, f"causality: {what} ({len(messages)} edges between sessions)"
         )

@@ -143,11 +143,10 @@ class Search:
         self.progress = np.zeros(interleaving.PROGRESS, np.int64)
         small = chains.work < COMPILE_FROM
         self.kernels = kernels("interleaving", work=chains.work if small else WORK_PER_TURN)
-        self.at_once = (
-            INTERPRETED_STEPS
-            if small
-            else max(1, WORK_PER_TURN // (interleaving.TRIED * chains.count))
-        )
+        if small:
+            self.at_once = INTERPRETED_STEPS
+        else:
+            self.at_once = max(1, WORK_PER_TURN // (interleaving.TRIED * chains.count))
         self._begin()
 
     def _begin(self) -> None:

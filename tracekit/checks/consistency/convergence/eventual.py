@@ -51,11 +51,9 @@ def _writes_occur(execution: Execution) -> bool:
 
 
 def _why_not(execution: Execution) -> str:
-    return (
-        "the clients only read, so there is nothing to converge on"
-        if applies(execution)
-        else why_not(execution)
-    )
+    if applies(execution):
+        return "the clients only read, so there is nothing to converge on"
+    return why_not(execution)
 
 
 @client_check(

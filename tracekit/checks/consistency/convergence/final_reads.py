@@ -172,11 +172,10 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
     answers = operations.returned
     if f is None or f.texts is None or answers is None or answers.texts is None:
         return value
-    adds = (
-        np.flatnonzero(f.values == f.code("add"))
-        if "add" in f.texts.to_pylist()
-        else np.empty(0, np.int64)
-    )
+    if "add" in f.texts.to_pylist():
+        adds = np.flatnonzero(f.values == f.code("add"))
+    else:
+        adds = np.empty(0, np.int64)
     of_sets = np.flatnonzero(
         isin(sessions.key[reads], history.operations.keys[0][adds]) & (value > 0)
     )

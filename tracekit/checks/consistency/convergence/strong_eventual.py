@@ -128,11 +128,12 @@ def strong_eventual(replicas: Replicas) -> Finding:
         same = "update" if len(updates) == 1 else count(len(updates), "update")
         had = f"the same {same} ({named})" if updates else "no updates"
         digests = " and ".join(str(replicas.value("replica.digest", at)) for at in pair.at)
-        text = (
-            f"{first} and {second} received {had}, but are in different states: {digests}."
-            if first != second
-            else f"{first} had received {had} at two points, but was in different states: {digests}."
-        )
+        if first != second:
+            text = f"{first} and {second} received {had}, but are in different states: {digests}."
+        else:
+            text = (
+                f"{first} had received {had} at two points, but was in different states: {digests}."
+            )
         facts = {"updates": len(updates), "replicas": sorted({first, second})}
         steps = [(at, replicas.text(at)) for at in pair.at]
         missing = f"the delivery of another update at {listed(sorted({first, second}), 'or')}"

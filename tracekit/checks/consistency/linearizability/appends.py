@@ -186,11 +186,10 @@ def _search_near(subhistories: Subhistories, conflict: Int64, budget: Budget) ->
         window, skipped = _window(part, int(conflict[key]))
         # Without any append, a read of a put that was left out would be explained as one of a value
         # never written.
-        searched = (
-            exhaustive.decide(window, budget)
-            if (window.actions.effect == COMPUTED).any()
-            else Findings()
-        )
+        if (window.actions.effect == COMPUTED).any():
+            searched = exhaustive.decide(window, budget)
+        else:
+            searched = Findings()
         if searched.broken:
             broken[key] = _after(skipped, searched.broken[0])
         elif searched.undecided:

@@ -441,16 +441,14 @@ def _find_culprit(history: History, violation: Violation) -> int:
 def _why_undecided(subhistories: Subhistories, key: int, left: Undecided) -> Statement:
     event = subhistories.history.event
     crashed = f", {left.crashed} of them without a response" if left.crashed else ""
-    open_ = (
-        "1 operation is pending"
-        if left.open == 1
-        else f"{left.open} operations are pending at once"
-    )
-    before = (
-        "The only earlier event is"
-        if left.decided == 1
-        else f"The {left.decided} earlier events are"
-    )
+    if left.open == 1:
+        open_ = "1 operation is pending"
+    else:
+        open_ = f"{left.open} operations are pending at once"
+    if left.decided == 1:
+        before = "The only earlier event is"
+    else:
+        before = f"The {left.decided} earlier events are"
     return left.reason.reworded(
         f"{subhistories.name(key)} is undecided ({left.reason}): {open_} from {event(left.since)} "
         f"to {event(left.at)}{crashed}. {before} linearizable"

@@ -168,11 +168,12 @@ def _choose_shown(part: Subhistories, by_start: Int64, culprit: int, order: Int6
     """
     actions = part.actions
     wanted = actions.equals[culprit]
-    writes = (
-        np.flatnonzero((actions.effect == wanted) & (actions.start <= actions.end[culprit]))
-        if wanted != ANY
-        else by_start[:0]
-    )
+    if wanted != ANY:
+        writes = np.flatnonzero(
+            (actions.effect == wanted) & (actions.start <= actions.end[culprit])
+        )
+    else:
+        writes = by_start[:0]
     source = writes[order_by(actions.start[writes])][-1:].tolist()
     if source and source[0] in order.tolist():  # Also show the write that replaced it.
         behind = order[order.tolist().index(source[0]) + 1 :]

@@ -102,9 +102,10 @@ def judge_all_readings(subhistories: Subhistories, budget: Budget) -> Judgement:
     result = replace(result, assumes=assumed_empty(choice))
     if result.found.broken and choice.initial is None and choice.model.empty:
         of_registers = subhistories.actions.calls is None
-        result = (
-            _as_first_read(result, budget) if of_registers else _as_filled(result, choice, budget)
-        )
+        if of_registers:
+            result = _as_first_read(result, budget)
+        else:
+            result = _as_filled(result, choice, budget)
     if result.found.broken and subhistories.history.only_read:
         return replace(
             result, found=replace(result.found, broken={}), reasons=(*result.reasons, ONLY_READS)
@@ -246,11 +247,9 @@ def _as_filled(result: Judgement, choice: Choice, budget: Budget) -> Judgement:
         return result
     filled = split_by_key(replace(subhistories.history, choice=replace(choice, initial="any")))
     result, excused = result.read_as(filled, keys, budget)
-    return (
-        _resting_on(doubtful(choice, subhistories.listed(excused), None), result)
-        if excused
-        else result
-    )
+    if not excused:
+        return result
+    return _resting_on(doubtful(choice, subhistories.listed(excused), None), result)
 
 
 def _resting_on(guess: Guess, result: Judgement) -> Judgement:

@@ -147,11 +147,10 @@ def _overwritten(
     facts["reads_of_own_overwritten_writes"] = len(reads)
     if not len(reads):
         return ""
-    what = (
-        "reads return values that the same client"
-        if len(reads) > 1
-        else "read returns a value that the same client"
-    )
+    if len(reads) > 1:
+        what = "reads return values that the same client"
+    else:
+        what = "read returns a value that the same client"
     first = history.name(history.sessions.operation[reads[0]])
     return f"; {len(reads):,} {what} had overwritten (first: {first})"
 

@@ -25,11 +25,10 @@ def initial_read(history: SessionHistory, axiom: Axiom, read: int, shown: int) -
     operation_of = history.sessions.operation
     source = int(history.sessions.source[shown])
     own = axiom is Axiom.READ_YOUR_WRITES
-    done = (
-        f"written {history.value(operation_of[shown])} itself"
-        if own
-        else f"read {history.value(operation_of[shown])}"
-    )
+    if own:
+        done = f"written {history.value(operation_of[shown])} itself"
+    else:
+        done = f"read {history.value(operation_of[shown])}"
     text = f"{history.did(operation_of[read])}, the initial value, although it had already {done}."
     ties: list[Tie] = [] if own else [(operation_of[source], operation_of[shown], READS_FROM)]
     ties.append((operation_of[shown], operation_of[read], SAME_PROCESS))

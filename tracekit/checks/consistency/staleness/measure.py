@@ -317,11 +317,9 @@ def _behind(
 
 
 def _later(time: Int64, skew: int) -> Int64:
-    return (
-        np.where(time > NEVER - skew, NEVER, np.where(time == -(2**63), time, time + skew))
-        if skew
-        else time
-    )
+    if not skew:
+        return time
+    return np.where(time > NEVER - skew, NEVER, np.where(time == -(2**63), time, time + skew))
 
 
 def _after(

@@ -87,8 +87,9 @@ def _require_terms(judge: Callable[[Raft], Finding]) -> Callable[[Raft], Finding
 def without_commands(commands: Int64, *names: str) -> tuple[Statement, ...]:
     """A reason if commands are not recorded, because entries of the same term may still differ."""
     without = int((commands < 0).sum())
-    what = (
-        "the commands" if without == len(commands) else f"the commands of {count(without, 'entry')}"
-    )
+    if without == len(commands):
+        what = "the commands"
+    else:
+        what = f"the commands of {count(without, 'entry')}"
     sentence = f"terms agree, but {what} are not recorded ({', '.join(names)})"
     return (Statement(Why.FIELD_MISSING, sentence),) if without else ()

@@ -79,11 +79,10 @@ def decide(
         findings = Findings({key: broken for one in done for key, broken in one.broken.items()})
         widest = max((one.widest for one in done), default=0)
         peak = max((one.peak for one in done), default=1)
-        rest = (
-            of_keys(subhistories, isin(np.arange(len(subhistories)), undecided))
-            if done
-            else subhistories
-        )
+        if done:
+            rest = of_keys(subhistories, isin(np.arange(len(subhistories)), undecided))
+        else:
+            rest = subhistories
     last = _search(rest, budget, memory, scale, total)
     method = f"search ({_why(subhistories)}; {max(widest, last.widest)} pending at once)"
     return findings | Findings(

@@ -399,9 +399,10 @@ class Sweep:
         Returns the budget steps that this took.
         """
         uses_reserve = self.progress[layout.RESERVE_QUEUE] < self.progress[layout.ROUND_END]
-        likely = (
-            self.open_operations() if uses_reserve else self.work[: self.progress[layout.PENDING]]
-        )
+        if uses_reserve:
+            likely = self.open_operations()
+        else:
+            likely = self.work[: self.progress[layout.PENDING]]
         calls = self.actions.take(likely, axis=0)[:, moves.EFFECT : moves.VALUE + 1].tolist()
         arguments = {
             argument for effect, argument in calls if effect in (COMPUTED, ANY) and argument >= 0
