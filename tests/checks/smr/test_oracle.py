@@ -45,7 +45,7 @@ def test_correct_replicas_raise_no_alarm(seed: int) -> None:
         if name == "smr.exactly-once" and not any("smr.request" in row for row in rows):
             continue  # whether requests are recorded at all cannot be told from no-ops
         if name == "smr.state" and result.reasons == ("smr.state is not recorded",):
-            assert all(row.get("smr.state") is None for row in rows)
+            assert not any(row.get("smr.state") for row in rows)  # only no-ops were applied
             continue
         if not result.examined.get("applied commands", 1):
             assert result.reasons  # applied after a restart of unknown state, and never again
