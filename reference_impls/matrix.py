@@ -76,6 +76,7 @@ def table(protocol: Protocol, results: list[Row]) -> str:
             f"| {title}, {row.runs} runs | {' | '.join(cells)} | "
             f"{'' if row.first is None else row.first} |"
         )
+
     lines += [
         "",
         *(

@@ -71,6 +71,7 @@ def _sweep(name: str, arguments: argparse.Namespace) -> int:
                 print(f"{simulation}: {verdict} {' '.join(violated + unknown)}", flush=True)
             elif sys.stderr.isatty():
                 print(f"\r{name}: seed {simulation.seed}", end="", file=sys.stderr)
+
     seconds = time.perf_counter() - began
     summary = ", ".join(f"{count} {verdict}" for verdict, count in sorted(verdicts.items()))
     print(

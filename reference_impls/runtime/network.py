@@ -71,6 +71,7 @@ class Network:
             return ()
         if (self.send_omission or self.receive_omission) and self._omitted(sender, receiver):
             return ()
+
         arrival = now + self.delay(now)
         if self.reordering and chance() < self.reordering:
             arrival = self.held_back(now, arrival)

@@ -180,6 +180,7 @@ def _parse_entry(entry: Mapping[str, Any], at: str) -> Scripted:
         )
     if name not in FAULTS:
         raise _unknown(name, at)
+
     needs = FAULTS[name].needs
     unknown = set(entry) - {"at", "fault", "for", *needs}
     missing = {"at", *needs} - set(entry)
@@ -193,6 +194,7 @@ def _parse_entry(entry: Mapping[str, Any], at: str) -> Scripted:
             found=", ".join(sorted(unknown)) or f"no {', '.join(sorted(missing))}",
             want=", ".join(["at", *needs]) + ", and optionally for",
         )
+
     step = Step(
         process=_text(entry.get("process", ""), "process", at),
         groups=_groups(entry.get("groups", []), at),

@@ -28,6 +28,7 @@ def validate(design: Design, simulation: Simulation) -> None:
             found=str(simulation.nodes),
             want=f"{design.minimum_nodes} or more",
         )
+
     _require_known("TK402", "network", simulation.network, NETWORKS, "--network")
     _require_known(
         "TK402",
@@ -48,6 +49,7 @@ def validate(design: Design, simulation: Simulation) -> None:
             found=f"{simulation.clients} clients, {simulation.operations} operations",
             want="at least 1 client, and 0 or more operations",
         )
+
     for name, value in simulation.settings.items():
         _require_known("TK407", f"setting of {design.name}", name, design.settings, "settings")
         _require_known(

@@ -111,6 +111,7 @@ class Continuations:
             if not self._check(series[max(0, first - MAX_TRIED) : first + 1]):
                 return
             inheriting = failing
+
         dependent = inheriting | failing
         if not dependent:
             return
@@ -121,6 +122,7 @@ class Continuations:
         if whole or is_one_stretch:
             self._revise(series, dependent, whole)
             return
+
         for stretch in stretches:
             joined = self._check(stretch)
             if (

@@ -173,6 +173,7 @@ def require_examined(
             name for name in request.expected if request.expect in (name, name.partition(".")[2])
         }
         wishes[min(own & ran.keys() or own)] = frozenset(own)
+
     missed = [
         _nothing_examined(name, checks, ran, execution)
         for name, checks in wishes.items()
@@ -315,6 +316,7 @@ def _nothing_examined(
             "for this check to examine"
         )
         steps = ("add the logs that contain them, and use --join", *steps)
+
     why = Statement(Why.NOTHING_EXAMINED, sentence, asked=True)
     return replace(
         ran.get(name, CheckResult(check=name)), required=True, reasons=(why,), tried=steps

@@ -117,6 +117,7 @@ def _write_table(draft: Draft, trace: Trace) -> str:
             f"# {use.count:,} × {clean(use.example)}",
             f"{inline(line.template)} = {inline(optional)}",
         ]
+
     if others := dict.fromkeys(templates_for_other_lines(trace).values()):
         lines += [
             "",

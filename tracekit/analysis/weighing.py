@@ -99,6 +99,7 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
             ]:
                 names = {result.check for result in failing}
                 doubts += _reversals(failing, judge(_under(other, execution), names), guess, other)
+
     weighed = _apply(doubts, results)
     if execution.excerpt is not None:
         return _as_excerpt(weighed, execution.excerpt)
@@ -227,6 +228,7 @@ def _as_excerpt(results: Mapping[str, CheckResult], mark: Mark) -> list[CheckRes
             undecided(own),
             reasons=(why.reworded(f"{why}, and it does not appear with these settings"),),
         )
+
     others = [
         undecided(result)
         for name, result in results.items()
@@ -254,6 +256,7 @@ def _suggest_complete(
         return results
     if _shows_losses(execution):
         return results
+
     complete = Execution(execution.trace.declaring(True, None), execution.options)
     settled = {result.check for result in judge(complete, names) if result.verdict in DECIDED}
     coverage = "templates describe" if execution.trace.run.is_described else "files contain"
@@ -397,6 +400,7 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
         return Doubt(
             result, reason, (f"map such lines, or ignore them in the mapping: {first.dismiss}",)
         )
+
     account = next(account for account in trace.accounts if first in account.shapes)
     reader = account.reader
     if account.is_described:
@@ -405,6 +409,7 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
             "with => ignore"
         )
         return Doubt(result, reason, (step,))
+
     is_mapped = reader == DRAFTED or reader.endswith(".toml")
     return Doubt(
         result,
@@ -462,8 +467,10 @@ def _reversals(
         ):
             # It was excused for lack of evidence, but the other reading has the evidence.
             yield _ambiguity(replace(first, required=True), guess, other, _outcome(second))
+
     if PASS not in other.reverses:
         return
+
     # The remaining checks have events only under the other reading. The worst of them speaks for
     # all.
     at_stake = [Verdict.VIOLATED, Verdict.UNKNOWN]

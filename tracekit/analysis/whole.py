@@ -200,6 +200,7 @@ def run_checks(
                 results_by_name[name] = CheckResult(
                     reasons=(Statement(Why.INTERRUPTED, "interrupted"),)
                 )
+
     for name in models & applicable.keys():
         # A violation of a weaker model violates all stronger ones, however hard those are to
         # decide.
@@ -322,6 +323,7 @@ def _assumed_of_recording(execution: Execution) -> Iterator[Statement]:
         "vclock" in trace or bool(trace.is_kind(Kind.SEND, Kind.RECEIVE).any())
     ):
         yield Statement(Assumed.ORDER, execution.happens_before.words)
+
     gaps = execution.derive(Gaps)
     if jumps := len(gaps.rows_after_gap):
         yield Statement(
@@ -381,6 +383,7 @@ def describe_unchecked(
         phrases.append(f"{len(absent)} families that have no events here ({', '.join(absent)})")
     elif absent:
         phrases.append(f"{absent[0]}, which has no events here")
+
     for searches, why in ((True, "NP-hard search"), (False, "expensive")):
         names = [name for name in skipped if applicable[name].search is searches]
         if names:

@@ -243,6 +243,7 @@ def settings_of(keywords: Settings) -> RunSettings:
         raise TracekitError(
             "TK320", f"there is no keyword {name}", want=", ".join(known), near=nearest(name, known)
         )
+
     causality = keywords.get("causality", Options.causality)
     if causality not in get_args(Causality):
         want = ", ".join(get_args(Causality))
@@ -258,6 +259,7 @@ def settings_of(keywords: Settings) -> RunSettings:
             found=found,
             want="keep, drop",
         )
+
     monitors = keywords.get("monitors") or ()
     return RunSettings(
         check=patterns_of(keywords),

@@ -57,6 +57,7 @@ def isin(values: ArrayLike, among: ArrayLike) -> NDArray[np.bool_]:
         return np.asarray(among[among[:-1].searchsorted(values)] == values)
     if int(among.max()) - int(among.min()) < 4 * (values.size + len(among)):
         return np.isin(values, among)  # NumPy uses a lookup table
+
     distinct, codes = factorize(values.ravel())  # binary search is fast only for sorted queries
     among = np.sort(among)
     there: NDArray[np.bool_] = among[np.searchsorted(among[:-1], distinct)] == distinct
@@ -74,6 +75,7 @@ def factorize(values: ArrayLike) -> tuple[NDArray[Any], NDArray[np.int64]]:
     if len(values) < MANY:
         distinct = unique(values)
         return distinct, distinct.searchsorted(values).astype(np.int64, copy=False)
+
     low = int(values.min())
     high = int(values.max())
     if high - low < 4 * len(values):
@@ -81,6 +83,7 @@ def factorize(values: ArrayLike) -> tuple[NDArray[Any], NDArray[np.int64]]:
         used = np.zeros(high - low + 1, np.bool_)
         used[offsets] = True
         return (np.flatnonzero(used) + low).astype(values.dtype), (np.cumsum(used) - 1)[offsets]
+
     order = order_by(values)
     codes = np.empty(len(values), np.int64)
     ordered = values[order]
@@ -144,11 +147,13 @@ def order_by(*keys: ArrayLike) -> NDArray[np.int64]:
             return np.argsort(columns[0], kind="stable")
         order = order_by(*columns[1:])
         return order[order_by(columns[0][order])]
+
     packed = np.arange(n, dtype=np.int64)
     for column, low, width in zip(columns[::-1], lows[::-1], widths[::-1], strict=True):
         if width:
             packed |= np.subtract(column, low, dtype=np.int64) << shift
             shift += width
+
     if (packed[1:] < packed[:-1]).any():
         packed.sort()
     packed &= (1 << bits) - 1

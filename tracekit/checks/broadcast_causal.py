@@ -95,6 +95,7 @@ class CausalPast:
             why = f"{sender} had delivered {awaited} when it broadcast {message}"
         else:
             why = f"{awaited} had led to the broadcast of {message} by {sender}"
+
         is_skipped = bool(late.at < 0)
         what = f"without having delivered {awaited}" if is_skipped else f"before {awaited}"
         rows = [*chain.tolist(), int(early.at), *([] if is_skipped else [int(late.at)])]

@@ -191,6 +191,7 @@ class Partitions(Timeline):
             split,
             self.side[split, self.peer[sent]] if len(self.splits) else split,
         )
+
         # A client that is on one side reaches no other. One that records no messages may have asked
         # anyone.
         split = self.split_at(self.time[self.invoked])
@@ -321,6 +322,7 @@ def cap(p: Partitions) -> Finding:
                 ),
             ),
         )
+
     asked = p.requests
     stale = p.stale
     without, waiting = (asked[which] for which in p.unanswered)

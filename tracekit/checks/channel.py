@@ -324,6 +324,7 @@ def _without_ids(c: Channels) -> Finding:
                 )
             ]
         )
+
     communication = int(c.trace.is_kind(Kind.SEND, Kind.RECEIVE).sum())
     sentence = f"{communication:,} sends and receives carry no message id (column message)"
     reason = Statement(Why.FIELD_MISSING, sentence, optional=True)
@@ -381,6 +382,7 @@ def fifo(c: Channels) -> Finding:
                 ),
             ),
         )
+
     receipts = c.first_receipts()
     index = c.execution.program_order.index
     process = c.trace.process
@@ -402,6 +404,7 @@ def fifo(c: Channels) -> Finding:
     remark = f"{count(len(late), 'message')} overtaken" if len(late) else ""
     if not _fifo_declared(c.execution):
         return Finding(len(receipts), facts=facts, remark=remark, remarkable=False)
+
     facts["lost"] = lost = _passed_by_later_ones(c, channels, sent[last])
     if lost:
         separator = ", " if remark else ""

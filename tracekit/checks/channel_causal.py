@@ -45,6 +45,7 @@ def causal_order(c: Channels) -> Finding:
             "so their order cannot be checked"
         )
         return Finding(0, reasons=(Statement(Why.FIELD_MISSING, sentence),))
+
     order = HappensBefore.of_messages(c.trace, c.execution.program_order, c.messages)
     rows, unclear = _first_receipts(c, order)
     sends = _first_of_multicast(c)[c.messages.send_of[rows]]
@@ -139,6 +140,7 @@ def _describe(c: Channels, order: HappensBefore, early: Deliveries, late: Delive
         why = f"{first} had sent {name(late)} first"
     else:
         why = f"{second} sent {name(early)} causally after {first} had sent {name(late)}"
+
     chain = order.path(int(late.send), int(early.send)).tolist()
     sends = c.messages.send_of[[late.at, early.at]].tolist()
     violation = c.violation(

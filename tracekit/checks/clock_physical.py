@@ -111,6 +111,7 @@ def physical(times: Times) -> Finding:
             "follows a timestamped event of another process",
         )
         return Finding(0, reasons=(why,))
+
     order = order_by(times.execution.happens_before.lamport(early), early)
 
     def describe(i: int) -> Violation:
@@ -205,6 +206,7 @@ def _measure(times: Times) -> tuple[dict[str, Any], str]:
         left = f" ({count(len(drifting) - MAX_FITTED_PAIRS, 'pair')} not examined)"
     else:
         left = ""
+
     jumps = _describe_nonlinear(readings, nonlinear) or (
         ", no clock jumps detected" if most else ""
     )

@@ -101,6 +101,7 @@ class Generals(Timeline):
                 else ("does", f"{verb}: {order}")
             )
             table.add(at, names[self.process[at]], column, what, value=order)
+
         columns = [f"{name} says" for name in names]
         return table.picture(
             f"What each loyal general heard{self.battle(positions[-1])} and then did", columns

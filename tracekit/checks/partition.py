@@ -188,6 +188,7 @@ class Partitions(Timeline):
         )
         if not near:
             return None
+
         for records, verb in ((self.appended, "appends"), (self.delivered, "gets")):
             for at in records.at[
                 (records.partition == self.partition[positions[-1]]) & isin(records.offset, near)
@@ -201,6 +202,7 @@ class Partitions(Timeline):
                     f"offset {offset[at]}",
                     "✓" if record is None else record,
                 )
+
         return table.picture(
             f"Records of {self.value('partition.name', positions[-1])}",
             (f"offset {k}" for k in near),

@@ -72,6 +72,7 @@ def _gaps(p: Partitions) -> Finding:
             did = f"got {p.offset(at)} twice in a row"
         else:
             did = f"skipped the record at {p.offset(proof)}"
+
         return p.violation(
             "record-repeated" if repeats[row] else "record-skipped",
             f"{p.name(at)} {did}. A consumer must get each record of its partitions once, "

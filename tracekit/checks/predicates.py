@@ -165,6 +165,7 @@ def _describe_possible(execution: Execution, text: str, detection: Detection) ->
         recorded = ", ".join(f"{name} {state[name]}" for name in fields if name in state)
         if recorded:
             witness.append((row, recorded))
+
     counts = {
         name: int(n) for name, n in zip(trace.processes, detection.cut.counts.tolist(), strict=True)
     }

@@ -86,6 +86,7 @@ class Machines(Timeline):
         )
         events = self._events
         at = events.at
+
         # When a process stops, all its machines stop.
         own = self.values("smr.machine")[at] == events.machine
         index = np.where(own, index[at], -1)
@@ -448,6 +449,7 @@ def _executed_again(machines: Machines, executed: Bool) -> Int64:
     steps = machines.steps
     applied = machines.applied
     n = len(machines.steps)
+
     # A restart that does not state its index resumes just before the next applied command.
     following = np.minimum.accumulate(np.where(applied, np.arange(n), n)[::-1])[::-1]
     there = np.minimum(following, n - 1)

@@ -117,6 +117,7 @@ def _remark(facts: Mapping[str, Any]) -> str:
     ways = {way: len(names) for way, names in facts["failed"].items() if names}
     if not ways:
         return f"{prefix}no process failed"
+
     verb = "were " if ways.get("Byzantine", 0) > 1 else "was "
     numbers = [str(number) for number in ways.values()]
     numbers[0] += f" of {count(facts['processes'], 'process')}"

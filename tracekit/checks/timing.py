@@ -142,6 +142,7 @@ def synchrony(d: Delays) -> Finding:
         else:
             more = ""
         phrases.append(f"guess: {guesses[0]}{more}")
+
     shown: dict[str, Any] = {
         "facts": {"hints": guesses, **measured},
         "remark": "; ".join(phrases),
@@ -149,6 +150,7 @@ def synchrony(d: Delays) -> Finding:
     }
     if "delay_ns" not in d.trace.run.bounds:
         return Finding(0, **shown)
+
     undelivered = [*eventually(d)]
     examined = len(d.arrivals) + sum(
         len(finding.broken) + len(finding.undecided) for finding in undelivered
@@ -213,6 +215,7 @@ def eventually(d: Delays) -> Iterator[Finding]:
     sends = sends[(d.peer[sends] >= 0) & d.timed[sends]]
     sends = sends[~isin(d.peer[sends], trace.process[trace.is_kind(Kind.CRASH)])]
     to = d.peer[sends]
+
     # Until the deadline plus the skew, the message may still have been in flight.
     sends = sends[d.too_long(d.time[sends], d.last_seen[to], trace.process[sends], to)]
     explained, why = d.missing(Kind.RECEIVE, sends)
@@ -270,6 +273,7 @@ def hints(d: Delays) -> list[str]:
     to = d.peer[sends]
     processes = d.trace.processes
     after = d.time[sends] > d.last_seen[to]
+
     # A message that was sent just before a log or the run ended may still have been in flight.
     due = d.time[sends] + int(d.arrivals.delay.max(initial=0))
     chosen = after, after & (due <= d.last_seen.max()), due <= d.last_seen[to]
@@ -306,6 +310,7 @@ def _unexplained(d: Delays, sends: Int64) -> Int64:
         sends = sends[~isin(ids.values[sends], ids.values[drops & ids.present])]
     if not len(sends):
         return sends
+
     sends = sends[order_by(d.time[sends])]
     faults = faults[~drops[faults]]
     sent = d.time[sends]

@@ -316,6 +316,7 @@ def own_keys(w: Watches) -> Finding:
     """A watch reports only the keys that it watches."""
     events, created = w.with_creations
     ends = np.array([w.prefix_end(key) for key in range(len(w.keys))])
+
     # A log that does not say whether a key is a prefix may still mean one.
     high = np.where(
         w.flags("watch.prefix", absent=True)[created.at], ends[created.key], created.key + 1
@@ -368,6 +369,7 @@ def complete(w: Watches) -> Finding:
             change = f"writes to {key} at revision {revision}"
         else:
             change = w.text(proof)
+
         others = f" It missed {count(more, 'more change')}." if more else ""
         return w.violation(
             "watch-event-missing",

@@ -163,6 +163,7 @@ def content(w: Contents) -> Finding:
             but = f"that revision is {w.name(other)}'s change of {w.value('key', other)}"
         else:
             but = f"according to {w.name(other)} it was {w.holds(other)}"
+
         return w.violation(
             "watch-event-wrong" if differs[row] and not misplaced[row] else "watch-event-invented",
             f"{w.name(at)} saw that {key} was {w.holds(at)} at revision {revision}, but {but}. "
@@ -205,6 +206,7 @@ def _previous_changes(w: Contents) -> tuple[Versions, Bool]:
     between = np.searchsorted(acknowledged, events.revision) - np.searchsorted(
         acknowledged, revision, "right"
     )
+
     # The watch would have had to report a change in between, if it had begun by then.
     steps = w.watches.facts
     begun = steps[steps.event | (steps.revision > 0)].first("watch")
@@ -258,6 +260,7 @@ def previous(w: Contents) -> Finding:
             fact = "did not exist"
         else:
             fact = f"was last {w.holds(before)} at revision {last.revision[row]}"
+
         return w.violation(
             "watch-wrong-creation" if misflagged[row] else "watch-wrong-previous",
             f"{w.name(at)} was told that the change of {key} at revision {events.revision[row]} "

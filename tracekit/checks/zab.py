@@ -96,6 +96,7 @@ class Zab(Timeline):
             ):
                 table.add(at, self.name(at), when, zxid)
             return table.picture("Adjacent log entries")
+
         disputed = facts.get("extra", facts.get("zxid"))
         for at, zxid, digest in zip(shown.at, map(hex, shown.zxid), shown.digest, strict=True):
             text = describe_transaction(self.trace.fields(int(self.rows[at]))) or "logged"

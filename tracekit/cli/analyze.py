@@ -458,6 +458,7 @@ def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Co
         config = Config()
     else:
         config = find_config()
+
     monitors = dict.fromkeys(
         name for section in config.sections for name in section.values.get("monitor", ())
     )

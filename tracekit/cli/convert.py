@@ -106,6 +106,7 @@ def command(
         return
     if not output:
         raise click.UsageError("Missing option '-o' / '--output'.")
+
     export = _export(output, target)
     if where and around:
         raise click.UsageError("--around and --where cannot be combined")
@@ -117,6 +118,7 @@ def command(
             want="--to mermaid, dot, graphml or perfetto",
             help="checking only part of a run can report false violations",
         )
+
     trace = read_one(sources, with_lines(from_, lines), output)
     if any("mapping" in facts_of(phrase) for phrase in trace.inferred):
         from tracekit.mappings.guessing import with_open_questions
@@ -124,6 +126,7 @@ def command(
         trace, questions = with_open_questions(trace)
         for question in questions:
             emit(clean(f"open question: {question}"), err=True)
+
     events = f"{count(len(trace), 'event')} from {count(len(trace.processes), 'process')}"
     with status(f"writing {output}"):
         if export.window is not None and (where or around):
@@ -132,6 +135,7 @@ def command(
             events = f"{len(rows):,} of {events}"
         else:
             left_out = export.write(trace, Path(output))
+
     aside = f", {trace.set_aside}" if trace.set_aside.count else ""
     emit(clean(f"{output}   {events}{aside}"))
     for what in left_out:
@@ -202,6 +206,7 @@ def _export(output: str, target: str | None) -> Export:
                 near=near,
             )
         return known[target]
+
     for export in known.values():
         if output.lower().endswith(export.endings):
             return export

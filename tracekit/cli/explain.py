@@ -128,6 +128,7 @@ def _entry(name: str) -> str | None:
         return _with_links(
             f"{name.upper()}: {pages('errors')[name.upper()].summary}", page_file("errors")
         )
+
     # a workload may be named after the anomaly that it looks for, or after a check
     if name in models():
         anomaly = pages("anomalies").get(name)

@@ -146,6 +146,7 @@ class Terminal:
             emit(f"\r{line[: width() - 1]}\x1b[K", err=True, end="")
             self._has_line = True
             return
+
         waiting = status.silent.keys() & status.holding_back.keys()
         is_urgent = last is not None and bool(
             waiting - (last.silent.keys() & last.holding_back.keys())

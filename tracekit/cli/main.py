@@ -220,6 +220,7 @@ def _describe_bug(error: Exception) -> str:
         )
         file.flush()
         kept = file.name
+
     frame: Any = traceback.extract_tb(error.__traceback__)[-1]
     broken = TracekitError(
         "TK900",

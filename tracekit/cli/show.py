@@ -170,6 +170,7 @@ def command(
         return _explain(traces, why, settings)
     if unused := [option for option in given_options(settings) if option not in ALWAYS_USED]:
         raise click.UsageError(f"{unused[0]} requires --why")
+
     skew = settings["skew"]
     budget = settings["budget"]
     formats = with_lines(settings["from_"], settings["lines"])
@@ -323,6 +324,7 @@ def _state(execution: Execution, expression: str, found: Detection) -> str:
         lines += ["POSSIBLE      the run may have been in this state"]
         doubt = unjoined(execution.happens_before, found.cut)
         lines += [clean(f"              but {doubt}")] if doubt else []
+
     cut = found.cut or found.asynchronous
     if cut is not None:
         states = {
@@ -373,6 +375,7 @@ def row_of(execution: Execution, event: str, option: str = "--around") -> int:
         want = f"{trace.event(int(rows[0]))} to {trace.event(int(rows[-1]))}"
     else:
         want = "process:seq"
+
     raise TracekitError(
         "TK310",
         f"the trace has no event {event}",
@@ -398,12 +401,14 @@ def _serve(execution: Execution, event: str | None, option: str) -> None:
         drawn = with_server_events(execution, ())
         name = drawn.trace.event(row_of(drawn, event, option))
         view = f"#run?e={quote(name, safe=':')}"
+
     with status("checking and drawing") as say:
         result = analyze(
             execution, progress=lambda name, done, total: say(f"{name}   ({done + 1} of {total})")
         )
         say("drawing")
         server = ReportServer(Report(result, execution))
+
     with server, suppress(KeyboardInterrupt):
         emit(
             f"{server.url}{view}\nOpen this address if no browser starts. Ctrl-C stops the server."

@@ -111,6 +111,7 @@ def _summary(excerpt: Excerpt, output: str) -> str:
         notes.append(
             "The excerpt does not include your Python code, so share that code along with it."
         )
+
     return "\n".join(
         [
             clean(

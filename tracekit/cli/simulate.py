@@ -190,6 +190,7 @@ def _page(protocol: Protocol) -> str:
         width = max(map(len, entries), default=0) + 2
         lines = [f"  {name:<{width}}{text}" for name, text in entries.items()]
         blocks.append("\n".join(["\b", f"{title}:", *(lines or ["  (none)"])]))
+
     if protocol.schedule:
         blocks.append(_schedules(protocol))
     if "tcp" in protocol.transports:
@@ -198,6 +199,7 @@ def _page(protocol: Protocol) -> str:
             f"The faults {' and '.join(protocol.simulated_faults)} are only available in the "
             "simulator."
         )
+
     blocks.append("\b\nChecks that the protocol claims to pass:\n  " + "\n  ".join(protocol.claims))
     example = shell.command("simulate", protocol.name, "--seed", 7, "-o", "run.parquet")
     blocks.append(f"\b\nExample:\n  {example}\n\nReference: {protocol.reference}")
@@ -243,6 +245,7 @@ def _run(
                 "formats"
             ),
         )
+
     wanted = (
         None
         if faults is None
@@ -293,6 +296,7 @@ def _run_seeds(protocol: Protocol, simulation: Simulation, runs: int, output: st
             if result.exit_code:
                 break
             say(f"{protocol.name}: {done} of {runs} runs hold, {events:,} events")
+
     assert result is not None, "there is one run or more"
     write_parquet(trace, output)
     emit(f"{protocol.name}: {done} of {runs} runs, {events:,} events; {_outcome(result)}")

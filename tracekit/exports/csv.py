@@ -102,6 +102,7 @@ def _doubts(trace: Trace) -> str:
     }
     if EXCERPT in trace.run.other:
         return json.dumps({name: metadata[name] for name in ("tracekit.run", "tracekit.processes")})
+
     questions = {
         name: value
         for name, value in metadata["tracekit.run"].items()
@@ -114,6 +115,7 @@ def _doubts(trace: Trace) -> str:
         or trace.set_aside.losses.count
     ):
         return ""
+
     kept = {
         name: metadata[name]
         for name in ("tracekit.set_aside", "tracekit.accounts")

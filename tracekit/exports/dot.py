@@ -36,6 +36,7 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
         label = "\\n".join(line.translate(ESCAPES) for line in lines)
         process = int(trace.process[row])
         node.update(label=f'"{label}"', group=process, fillcolor=process % COLOURS + 1)
+
     for edge in graph.edges.values():
         edge.update({"style": "dashed"} if edge.pop("reason") == "message" else {"weight": 100})
     write_whole(path, lambda file: file.write(to_pydot(graph).to_string().encode()))

@@ -103,6 +103,7 @@ def _members(
         for name in ("f", "key")
     )
     reported = completion
+
     # After an error, clients list only the steps that they finished. Elle needs all the writes.
     if steps is not None:
         asked, finished = (
@@ -110,13 +111,16 @@ def _members(
             for at in (invoke, reported)
         )
         reported = np.where((outcome != Outcome.OK) & (finished < asked), invoke, completion)
+
     given = _values(trace, steps, invoke)
     got = _values(trace, steps, reported)
+
     # Jepsen repeats the argument in the completion, except for a read, where nil is a real result.
     reads = pc.is_in(f, pa.array(sorted(READS)))
     answer = pc.if_else(reads, got, pc.coalesce(got, given))
     argument = pc.if_else(pc.or_(reads, invoke >= 0), given, got)
     value = pc.if_else(completes, answer, argument).fill_null("nil")
+
     # An unknown outcome is written at the end, where its time would be out of order.
     timed = np.where(completes, np.where(outcome == Outcome.INFO, -1, completion), invoke)
     return concatenate(

@@ -38,6 +38,7 @@ def draw(window: Window, path: Path) -> tuple[str, ...]:
         raise window.too_large(
             "the diagram is too long for Mermaid", count(length, "character"), MAX_CHARACTERS
         )
+
     write_whole(path, lambda file: file.write(text.encode()))
     left_out = ["times, and fields that are not in an event's description", DECLARATIONS]
     if faults := len(window.rows) - len(rows):

@@ -45,6 +45,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
                 at=repr(name),
                 want="a name without spaces or braces",
             )
+
     order = Execution(trace).happens_before
     if len(order.unordered):
         raise TracekitError(
@@ -53,6 +54,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
             at=trace.event(int(order.unordered[0])),
             found=f"{len(order.unordered):,} events on a cycle or after one",
         )
+
     program = Execution(trace).program_order
     rows = np.sort(np.flatnonzero(trace.kind != Kind.FAULT))
     rows = rows[order_by(trace.process[rows], program.index[rows])]

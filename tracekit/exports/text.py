@@ -70,6 +70,7 @@ def _scalars(column: Column, embedded: bool) -> Texts:
         written = numbers.cast(pa.string())
         if values.dtype != np.float64:
             return written
+
         # keep 1.0 a float, and -0.0 distinct from 0
         whole = pc.match_substring_regex(written, "^-?[0-9]+$")
         written = pc.if_else(whole, pc.binary_join_element_wise(written, ".0", ""), written)

@@ -340,6 +340,7 @@ class Ledger(Rejects):
             and self.status[-1] == UNEXPLAINED
         ):
             self.status[-1] = TORN
+
         notices, lost = self._find_losses()
         self.status[notices] = PASSED_OVER
         groups = list(self._groups(clues, trace))
@@ -353,11 +354,13 @@ class Ledger(Rejects):
                     self.status[group.lines] = PASSED_OVER
                     relabelled[group.lines] = DISMISSED
             groups = [group for group in groups if not relabelled[group.lines[0]]]
+
         for group in groups:
             if trace is not None and not any(
                 field == ANY_FIELD or field in trace for field in group.fields
             ):
                 relabelled[group.lines[self.status[group.lines] == UNEXPLAINED]] = HARMLESS
+
         if self.scope.is_whole:
             status = self.status
         else:
@@ -431,6 +434,7 @@ class Ledger(Rejects):
                     self.status[group.lines] = UNEXPLAINED
                     rest[group.lines] = False
                     yield group._replace(fields=fields)
+
         places = np.flatnonzero(rest)
         if len(places):
             judge = Judge(clues, self.take(sample(np.flatnonzero(self.status == USED))), trace)
@@ -579,6 +583,7 @@ def count_records(rejects: Rejects, reader: str, used: int) -> Account:
         shapes.append(
             Shape(shorten(example), first.place if first else rejects.source, number, fields)
         )
+
     explained = used + ignored + sum(rejects.whole.values())
     if total > explained:
         shapes.append(
@@ -589,6 +594,7 @@ def count_records(rejects: Rejects, reader: str, used: int) -> Account:
                 (ANY_FIELD,),
             )
         )
+
     shapes.sort(key=lambda shape: shape.count)
     return Account(
         rejects.source, reader, "record", max(total, explained), used, ignored, tuple(shapes)

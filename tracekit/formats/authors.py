@@ -168,6 +168,7 @@ def find_authors(name: Int64, piece: Int64, time: Int64) -> Authors:
     first, last = neighbours(name >= 0, piece)
     above = np.where(first < 0, names[last], names[first])
     below = np.where(last < 0, names[first], names[last])
+
     # A stretch runs from one named row to the next. `pause` is the time before each of its later
     # rows.
     pause = np.abs(np.diff(time, prepend=time[:1]))

@@ -273,6 +273,7 @@ def _event(msg: Any, source: str, line: int, after_gap: bool) -> Event:
         message = _message(packet, node, _name(msg.get("to_node_id", msg.get("to"))))
     elif packet and function.startswith("recv_"):
         message = _message(packet, _name(msg.get("from_node_id", msg.get("from"))), node)
+
     return Event(
         source,
         line,
@@ -451,6 +452,7 @@ class _Node:
                 "raft.log_from": event.length + 1,
                 "raft.entry_terms": [],
             }
+
         rollback = True if event.length < before and not entries else None
         return {
             "raft.log_from": start,
@@ -477,6 +479,7 @@ class _Node:
         )
         if request is None or not (acknowledges or event.function in STORING):
             return new, None
+
         first = (request.log_index or 0) + 1
         if first > new or event.length >= first + (request.entries or 0):
             return new, None

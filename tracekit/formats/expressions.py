@@ -113,6 +113,7 @@ def compile_expression(
             else None
         )
         raise unusable(text, at, problem, advice)
+
     lacking = [name for name in wanted if name not in groups]
     if lacking:
         raise TracekitError(

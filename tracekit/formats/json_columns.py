@@ -116,16 +116,19 @@ class Part(NamedTuple):
             number[kind == TEXT if len(texts) < len(kind) else slice(None)] = numbers_of(
                 encoded.indices
             )
+
         others: list[str] = []
         bad: list[tuple[int, str]] = []
         parsed: dict[str, tuple[int, int]] = {}
         unusual = np.flatnonzero(kind == OTHER)
+
         # The kernel writes objects only once their syntax has been checked.
         if source.json == JSON and len(unusual):
             is_written, written = rewrite_in_bulk(source.data, spans[unusual], source.exact)
             number[unusual[is_written]] = np.arange(len(written))
             others = written.to_pylist()
             unusual = unusual[~is_written]
+
         for row in unusual.tolist():
             text = source.text(*spans[row].tolist())
             try:

@@ -155,6 +155,7 @@ class Judge:
             keys = pa.array([], pa.string())
         else:
             keys = column.texts[:MAX_KEYS]
+
         shapes = mask(models)
         first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_MODELS]
         self.models = [_plain(text) for text in models.take(first).to_pylist()]

@@ -80,6 +80,7 @@ def find_marked(expression: Expression, data: bytes, begin: int, end: int, at: s
         and (matches := _search_by_kernel(expression, data, begin, end))
     ):
         return matches
+
     cuts = [begin, *range(begin + PIECE, end - 2 * OVERLAP, PIECE), end]
     if len(cuts) == 2 or not expression.local:
         return _search(expression, data, begin, end)
@@ -113,6 +114,7 @@ def _splice(pieces: list[Matches]) -> Matches | None:
             return None
         lasts.append(int(here[same[0]]) + 1)
         firsts.append(int(there[same[0]]) + 1)
+
     offsets = accumulate((len(piece.text) for piece in pieces), initial=0)
     kept = list(zip(pieces, map(slice, firsts, [*lasts, None]), offsets, strict=False))
     return Matches(
@@ -139,6 +141,7 @@ def _search_by_kernel(expression: Expression, data: bytes, begin: int, end: int)
         or data.find(MARK, begin, end) >= 0
     ):
         return None
+
     text = np.frombuffer(data, np.uint8)[begin:end]
     if program.counts_characters and text.max() > 127:
         return None
@@ -166,6 +169,7 @@ def _search(expression: Expression, data: bytes, begin: int, end: int) -> Matche
     marks = offsets_of(MARK, text).reshape(-1, parts + 1)
     spans = np.stack([marks[:, :-1] + 1, marks[:, 1:]], axis=2)
     lengths = spans[:, 0, 1] - spans[:, 0, 0]
+
     # bytes added by the rewriting so far
     longer = np.cumsum(marks[:, -1] + 1 - marks[:, 0] - lengths)
     starts = begin + marks[:, 0] - np.concatenate([[0], longer[:-1]]) if len(marks) else lengths
@@ -219,6 +223,7 @@ def texts_at(data: bytes | memoryview, spans: Int64) -> Column:
     """
     present = spans[:, 1] > spans[:, 0]
     ends = np.maximum.accumulate(np.where(present, spans[:, 1], 0))
+
     # The ranges ascend, so they and the gaps between them form one string array over the whole
     # buffer.
     bounds = np.stack([np.where(present, spans[:, 0], ends), ends], axis=1).reshape(-1)

@@ -134,6 +134,7 @@ class Text:
         else:
             self.size = len(self._contents)
             is_compressed = may_be_too_long = False
+
         data = b""
         total = 0
         least = max(PIECE, self.size + 1 if self._at_once else 0)

@@ -182,12 +182,14 @@ def _repeat(body: _Piece, least: int, most: int, *, lazy: bool) -> _Piece:
     size = len(body.code)
     if size == 1 and body.code[0][0] == RUN and body.code[0][2:] == (1, 1) and not lazy:
         return _Piece([(RUN, body.code[0][1], least, most)], may_be_empty)
+
     # Engines disagree about what a loop over an empty match captures.
     if (
         body.may_be_empty
         or (size + 1) * (least + 1 if most == UNBOUNDED else most) > MAX_INSTRUCTIONS
     ):
         raise _Unsupported
+
     rest: Code = []
     if most == UNBOUNDED:
         rest = optional([*body.code, (JUMP, -size - 1, 0, 0)])

@@ -80,6 +80,7 @@ def unwrap(times: Int64, process: Codes, period: int) -> Int64:
         return np.zeros(len(times), np.int64)
     steps = np.diff(times)
     turns = turns_between(times[:-1], times[1:], period)
+
     # a line from before the last turn
     turns[(steps > period * 3 // 4) & (np.cumsum(turns > 0) > 0)] = -1
     shifts = np.append(0, np.cumsum(turns)) * period
@@ -282,6 +283,7 @@ def restarts(first: Int64, last: Int64, process: Codes, *, has_end: bool) -> lis
     is_unordered = len(drops) - len(entries) > len(first) // 20
     if is_unordered or len(entries) > MAX_STEPS:
         return []
+
     bounds = [0]
     for row in entries.tolist():
         if _starts_over(first, first_rows[process[row:]] < row, bounds[-1], row):

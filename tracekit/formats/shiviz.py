@@ -123,6 +123,7 @@ def read(path: Path) -> list[Trace]:
             found=first_line(data),
             help=r"keep each match within its line by using .* instead of (.|\s)* or [\s\S]*",
         ) from None
+
     feeds = offsets_of(b"\n", data)
     traces = []
     for number, (begin, end, label, matches) in enumerate(stretches, 1):
@@ -198,6 +199,7 @@ def _header(path: Path, data: bytes) -> tuple[Expression, Expression | None, int
         if len(find_marked(delimiter, data, start, len(data), str(path)).spans):
             best, _ = _best_expression(data[start : start + SAMPLE])
             return compile_expression(best, GROUPS, ""), delimiter, start, (_guess(best),)
+
     best, _ = _best_expression(data[:SAMPLE])
     known = compile_expression(DELIMITER, (), "")
     delimited = b"\n=== " in data or data.startswith(b"=== ")
@@ -304,6 +306,7 @@ def _trace(
             columns["time_ns"] = time
         else:
             columns[f"shiviz.{key}" if key in FIELD else key] = column.take(rows)
+
     columns |= {
         "process": ordered.process,
         "seq": ordered.seq,

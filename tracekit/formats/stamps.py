@@ -63,6 +63,7 @@ def find_stamps(lines: pa.Array) -> Stamps:
             iso_times, with_year = _as_iso(parts)
             texts = pc.replace_with_mask(texts, missing, iso_times)
             has_year = has_year and with_year
+
     if not has_year:
         texts = pc.utf8_replace_slice(texts, 0, len(LEAP_YEAR), LEAP_YEAR)
     times = iso_column(texts.fill_null(""))

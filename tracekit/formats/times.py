@@ -105,6 +105,7 @@ def nanoseconds(values: Values, unit: str, zone: int | None = None) -> pa.Array:
             for code in np.flatnonzero(numbers_of(others)).tolist()
         ]
         return pc.replace_with_mask(times, others, pa.array(durations, pa.int64()))
+
     times = _scale_column(values.distinct, UNITS[unit]) if unit in UNITS else None
     if times is not None:
         return times
@@ -258,6 +259,7 @@ def _by_layout(texts: pa.StringArray) -> Iterator[tuple[re.Match[bytes], Int64 |
         if match := _ISO.fullmatch(masked[:length].tobytes()):  # the usual case needs no grouping
             yield match, slice(None), digits.reshape(-1, length)
         return
+
     layouts = pa.Array.from_buffers(
         pa.binary(), len(texts), [None, pa.py_buffer(offsets), pa.py_buffer(masked)]
     )

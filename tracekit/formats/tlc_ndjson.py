@@ -94,6 +94,7 @@ def _event(line: bytes) -> dict[str, Any] | int | str:
         return "not an object"
     if type(row.get("N")) is int and len(row) == 1:
         return int(row["N"])
+
     packet = row.get("pkt")
     if (
         type(row.get("event")) is not str
@@ -101,6 +102,7 @@ def _event(line: bytes) -> dict[str, Any] | int | str:
         or not isinstance(packet, dict)
     ):
         return "an event, a node or a packet is missing"
+
     clock = packet.get("vc")
     if not isinstance(clock, dict) or not all(
         type(n) is int and 0 <= n < 2**63 for n in clock.values()
@@ -144,6 +146,7 @@ def _trace(path: Path, events: list[dict[str, Any]], lines: list[int], run: Run)
     }
     for field in sorted({name for message in messages for name in message} - {"type"}):
         columns[f"msg.{field}"] = _scalars([message.get(field) for message in messages])
+
     return assemble(
         columns,
         at=str(path),

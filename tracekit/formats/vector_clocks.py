@@ -93,6 +93,7 @@ def read_usual_clocks(
         bad = np.zeros(len(spans), np.bool_)
         hosts = kernel.json_clocks(data, spans, table, names, name, value, ends, bad)
         room *= 8
+
     total = int(ends[-1]) if len(ends) else 0
     row = np.repeat(np.arange(len(spans), dtype=np.int32), np.diff(ends, prepend=0))
     texts = [_decode(data, *span) for span in names[:hosts].tolist()]
@@ -118,6 +119,7 @@ def _parse_unusual(clocks: Clocks, data: bytes | memoryview, spans: Int64) -> Cl
                 np.array([codes.setdefault(name, len(codes)) for name in entries], np.int64)
             )
             values.append(np.array(list(entries.values()), np.int64))
+
     row_of = np.concatenate(rows)
     order = order_by(row_of)
     return Clocks(

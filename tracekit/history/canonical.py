@@ -69,6 +69,7 @@ def canonical(column: Column) -> Column:
     odd = np.flatnonzero(~matching(column.texts, PLAIN))
     if not len(odd):
         return column
+
     texts = column.texts.to_pylist()
     is_written, in_bulk = rewrite_in_bulk(*_bytes_of(column.texts.take(odd)))
     written = dict.fromkeys(odd.tolist(), "")
@@ -76,6 +77,7 @@ def canonical(column: Column) -> Column:
     written.update((code, _rewrite(texts[code])) for code in odd[~is_written].tolist())
     if all(texts[code] == text for code, text in written.items()):
         return column
+
     codes = {text: code for code, text in enumerate(texts) if code not in written}
     table = np.arange(len(texts) + 1, dtype=np.int32)
     table[-1] = -1  # Rows without a value keep the code -1.

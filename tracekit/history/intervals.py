@@ -196,6 +196,7 @@ def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
             found=(f"{starts[0]!r} and {ends[0]!r} in operation 0"),
             want="integers (nanoseconds), floats (seconds) or datetimes, in all operations",
         ) from None
+
     begun = times[: len(first)]
     over = times[: len(first)].copy()
     over[ended] = times[len(first) :]

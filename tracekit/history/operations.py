@@ -222,6 +222,7 @@ def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
         trace.process, is_client, is_invoke, len(trace.processes), invoke, completion
     ):
         return None
+
     last = np.where(completion >= 0, completion, invoke)
     if any(
         column.differs(invoke, last).any()
@@ -229,6 +230,7 @@ def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
         if column is not None
     ):
         return None
+
     op = trace.get("op")
     if op is not None and (numbered := op.present[is_client]).any():
         numbers = op.values[invoke].astype(np.int64, copy=False)
@@ -323,6 +325,7 @@ def _group_by_op(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
         number = np.full(len(rows), -1, np.int64)
     else:
         number = np.where(with_op, op.values[rows], -1)
+
     same = process[1:] == process[:-1]
     if bool((same & ((number[1:] < number[:-1]) | (with_op[1:] & ~with_op[:-1]))).any()):
         order = order_by(process, with_op, number)
@@ -330,6 +333,7 @@ def _group_by_op(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
         process = process[order]
         number = number[order]
         with_op = with_op[order]
+
     first = np.ones(len(rows), np.bool_)
     first[1:] = (
         (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (with_op[1:] != with_op[:-1])
@@ -444,6 +448,7 @@ def _operations(
         start = np.where((invoke >= 0) & ~known[invoke], BEGINNING, start)
         end = np.where(ended & ~known[completion], NEVER, end)
         doubtful = doubtful | lost
+
     backwards = end < start
     _note(problems, "completion earlier than its invocation", row[backwards])
     recorded = trace.get("value")
@@ -496,10 +501,12 @@ def overlapping(trace: Trace, operations: Operations) -> Bool:
     overlaps = np.zeros(n, np.bool_)
     if advances(process, begun, np.maximum(begun, answered)):
         return overlaps
+
     order = order_by(process, begun)
     p = process[order]
     b = begun[order]
     a = answered[order]
+
     # Any overlap also shows between neighbors, so the loop visits only the processes where it does.
     neighbour = np.zeros(n, np.bool_)
     neighbour[1:] = (p[1:] == p[:-1]) & (a[:-1] > b[1:])
@@ -528,10 +535,12 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
     finished = np.where((end == NEVER) | (end < begun), begun, end)
     if slack >= -1 and advances(process, seq, seq) and advances(process, begun, finished):
         return early
+
     order = order_by(process, seq)
     process = process[order]
     begun = begun[order]
     finished = finished[order]
+
     # Any contradiction also shows between neighbors, so the loop visits only the clients where it
     # does.
     clients = unique(
@@ -564,6 +573,7 @@ def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensB
     if not recorded:
         source = TimeSource(None, "file order (assumed to come from one recorder)", assumed=True)
         return source, np.arange(len(trace), dtype=np.int64), None
+
     name, column = (whole or recorded)[0]
     assert column is not None
     known = None if whole else column.present

@@ -61,6 +61,7 @@ def restate_workload(trace: Trace, model: str) -> Trace:
         raise _foreign_call_error(trace, int(trace.columns["txn"].present.argmax()), workload)
     if "txn" in trace or not of_transactions:
         return trace
+
     initial = parse_model(model).initial or ""
     forms: Mapping[str, tuple[Callable[[Call], bool], Callable[[Trace, list[Call]], Trace]]] = {
         "long-fork": (_fits_long_fork, _long_fork),
@@ -195,6 +196,7 @@ def _monotonic(trace: Trace, calls: list[Call], initial: int | None) -> Trace:
         if c.f == "inc" and c.outcome == Outcome.INFO and str(c.argument) not in blind
     ]
     unexplained = _unexplained(calls, initial or 0)
+
     # Open increments differ only in their start, so if any choice of them fits, the earliest ones
     # do.
     taken = {
@@ -245,6 +247,7 @@ def _separate_processes(trace: Trace, calls: list[Call]) -> Trace:
         "response"
     )
     assumption = (filled_in,) if calls else ()
+
     # A client left without events would count as unrecorded.
     calls = [call for call in calls if trace.seq[call.rows[0]]]
     process = trace.process.copy()
@@ -252,6 +255,7 @@ def _separate_processes(trace: Trace, calls: list[Call]) -> Trace:
     for code, call in enumerate(calls, len(trace.processes)):
         process[call.rows] = code
         seq[call.rows] = np.arange(len(call.rows))
+
     names = tuple(trace.event(call.rows[0]).replace(":", ".inc") for call in calls)
     return replace(
         trace,
@@ -289,6 +293,7 @@ def _sequential(trace: Trace, calls: list[Call]) -> Trace:
                 ["r", f"{key}_{n}", None if subkey is None else True] for n, subkey in listed[::-1]
             ]
             seen[key] = max([seen[key], *(n + 1 for n, subkey in listed if subkey is not None)])
+
     subkeys = max([1, *map(len, reads.values())])
     steps: dict[int, MicroOpList] = {}
     for call in calls:
@@ -296,6 +301,7 @@ def _sequential(trace: Trace, calls: list[Call]) -> Trace:
         steps[call.rows[-1]] = [
             ["w", f"{call.argument}_{n}", True] for n in inserted if call.f == "write"
         ]
+
     # A call that did nothing stays as an empty transaction, because a client without events would
     # count as unrecorded.
     txns = {row: [[step] for step in made] or [[]] for row, made in (steps | reads).items()}

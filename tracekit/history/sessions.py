@@ -252,6 +252,7 @@ def _writers(key: Int64, value: Int64, reads: Int64, writes: Int64) -> tuple[Int
             writer_of = writer[value[reads]]
             writer_of[(writer_of >= 0) & (key[np.maximum(writer_of, 0)] != key[reads])] = -1
             return writer_of, np.zeros(len(reads), np.bool_)
+
     code = key[writes] * values + value[writes]
     order = order_by(code)
     code = code[order]

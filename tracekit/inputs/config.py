@@ -219,6 +219,7 @@ class _Parser:
         overrides = table.pop("overrides", [])
         if not isinstance(overrides, list) or not all(isinstance(one, dict) for one in overrides):
             raise self.wrong_value("overrides", f"tables that each begin with [[{header}]]")
+
         baseline = (
             self.baseline(self.text("baseline", table.pop("baseline")))
             if "baseline" in table
@@ -250,6 +251,7 @@ class _Parser:
             values["from_"] = self.formats(written)
             written |= {key: None for key in READING if key not in written}
         self.monitors = values.get("monitor", self.monitors)
+
         # checks may name the monitors' rules
         for key in sorted(values, key=lambda key: key != "monitor"):
             alone = {"monitor": self.monitors if key == "check" else (), key: values[key]}

@@ -227,6 +227,7 @@ def _doubt_numbering(logs: Origins) -> Origins:
     }
     if len(starts) < 2:
         return logs
+
     most = max(starts)
     fewest = min(starts)
     evidence = (

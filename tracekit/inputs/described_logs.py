@@ -33,6 +33,7 @@ def read_described_logs(reader: Logs, files: Mapping[str, Path]) -> Outcome:
         if error.code == "TK213":
             error.found = _in_folder(error.found or "", files[path]) if share_names else error.found
             raise error
+
     if share_names:
         logs = {_with_folder(log, files[paths[0]]): paths for log, paths in logs.items()}
     for format in filter(has_lines, reader.formats if logs else ()):

@@ -37,6 +37,7 @@ def choose_renamings(
         mapping = mapping_in(format)
         if any(source.target == "process" and FILE in source.paths for source in mapping.sources):
             given[DRAFTED if mapping.drafted else mapping.name] = format
+
     shipped = {
         format.name: str(FOLDER / f"{format.name}.toml") for format in FORMATS if format.scattered
     }
@@ -46,6 +47,7 @@ def choose_renamings(
         candidates = given | shipped if list(first_seqs(log)) == [stem(file)] else given
         if readers := readers_of(log) & candidates.keys():
             mappings[file] = candidates[min(readers)]
+
     names = distinct_names({file: logs[file] for file in mappings}, join=join)
     return {
         file: with_file_names(mappings[file], {file.name: name}) for file, name in names.items()

@@ -36,6 +36,7 @@ def group_into_runs(logs: Sequence[Trace], *, mapped: bool = False) -> list[list
     recorded = [_recorded_processes(log) for log in logs]
     mentioned = [_mentioned_processes(log) - own for log, own in zip(logs, recorded, strict=True)]
     systems = [log.fragment.system if log.fragment else "" for log in logs]
+
     # A single client's log does not name the other clients either, and an excerpt of a server's log
     # may not.
     anonymous = [
@@ -221,6 +222,7 @@ def seem_one_run(logs: Sequence[Trace]) -> bool:
     recorded = [_recorded_processes(log) for log in logs]
     if len(logs) < 2:
         return False
+
     # Excerpts of one server may follow each other.
     if sum(map(len, recorded)) > len(frozenset().union(*recorded)):
         return all(log.fragment for log in logs) and 0 < _time_between(logs) < HOUR_NS

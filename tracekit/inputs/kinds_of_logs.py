@@ -43,6 +43,7 @@ class Kinds:
         drafts = self._by_format(clients, ())
         if not servers:
             return drafts
+
         histories = [draft for draft in drafts.values() if draft.checkable and draft.topic == CALLS]
         if not histories:
             return self._by_format(self.logs, ())
@@ -78,6 +79,7 @@ class Kinds:
             own = self._try(group, ignored)
             if own and _reads_better(own, joint, sum(meant.get(log, 0) for log in group)):
                 drafts |= dict.fromkeys(group, own)
+
         if not drafts:
             return dict.fromkeys(logs, joint) if joint else {}
         drafts = self._with_like_together(drafts, ignored)

@@ -133,12 +133,14 @@ class Logs:
                 if is_asked and _is_misfit(outcomes[paths])
             }
             return outcomes | self._read_as_drafted(unknown, is_asked)
+
         alike = self._read_like_the_others(files, outcomes)
         outcomes |= alike
         if is_asked:
             return outcomes | self._read_as_drafted(
                 {p: file for p, file in files.items() if p not in alike}, is_asked
             )
+
         unknown = {
             p: file for p, file in files.items() if p[0] in self.named and needs_draft(outcomes[p])
         }

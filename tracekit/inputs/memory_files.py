@@ -183,6 +183,7 @@ def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
         codes = np.where(own, len(source.texts) + origin.files[rows], source.values)
         columns["source"] = coded([*source.texts.to_pylist(), *origin.names], codes)
         columns["line"] = Column(np.where(own, origin.lines[rows], line.values), line.valid)
+
     accounts = []
     for account in trace.accounts:
         located = replace(
@@ -199,6 +200,7 @@ def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
                 located, source=origin.title, unit=origin.unit or account.unit, notes=notes
             )
         accounts.append(located)
+
     skipped = tuple(replace(entry, place=place(entry.place)) for entry in trace.set_aside.first)
     inferred = with_evidence(
         trace.inferred, partial(re.sub, rf"(?<!\S){re.escape(name)}:\d+", lambda at: place(at[0]))

@@ -164,6 +164,7 @@ def _walk(folder: Path, seen: set[str], errors: dict[str, TracekitError]) -> Ite
         raise TracekitError(
             "TK343", "cannot list the folder", at=str(folder), found=error.strerror
         ) from None
+
     if format_of_folder(folder) or parts_of(folder):
         yield folder
         return

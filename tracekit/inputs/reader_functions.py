@@ -54,6 +54,7 @@ def read_with_function(
             "--from",
             help=advice,
         )
+
     reader = formats[0]
     with redirect_stdout(sys.stderr):  # What the function prints must not end up in JSON output.
         function = _load(reader)
@@ -62,6 +63,7 @@ def read_with_function(
     has_verbs = isinstance(first, dict) and VERB in first
     for file, records in yielded.items():
         _validate(records, reader, file, has_verbs=has_verbs)
+
     if has_verbs:
         logs = _read_verbs(yielded, reader, join)
     else:
@@ -79,6 +81,7 @@ def _load(reader: str) -> Callable[[Path], Any]:
         raise _error(
             "the reader's file cannot be run", file, found=describe_failure(failure.error)
         ) from failure.error
+
     function: Callable[[Path], Any] | None = defined.get(name)
     if callable(function):
         return function

@@ -182,6 +182,7 @@ def _read_file(
         if len(format) > 1:
             return read_with_best_format(file, format, progress)[1]
         format = format[0] if format else None
+
     head = head_of(file)
     if format == NATIVE or (
         head.startswith(MAGIC) and format in (None, INFER) and _is_native(file, format)
@@ -245,6 +246,7 @@ def read_with_best_format(
     if readings:
         best = min(readings, key=lambda name: _rank(readings[name]))
         return best, readings[best]
+
     errors = (error for error in outcomes if isinstance(error, TracekitError))
     raise TracekitError(
         "TK201",

@@ -72,6 +72,7 @@ def recognise(path: Path, head: bytes) -> Format | None:
                 want=f"at most {MAX_FIRST_LINE >> 20} MiB",
                 help="name the format or a mapping with --from",
             )
+
     fitting = [f for f in fitting if not any(other.refines == f.name for other in fitting)]
     fitting = [f for f in fitting if not f.fallback] or fitting
     if b"tracekit." in head:  # the metadata of a converted file quotes lines of its source

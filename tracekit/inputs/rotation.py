@@ -159,6 +159,7 @@ class JoinedPath(MemoryPath):
         contents = [read_binary(file) for file in files]
         if all(data.startswith(MAGIC) for data in contents):
             return as_one_file(self.live, self.live.parent, files)
+
         texts = [
             as_utf8(data) if data.startswith(tuple(BYTE_ORDER_MARKS)) else data for data in contents
         ]

@@ -82,6 +82,7 @@ def read_runs(
     groups = defaultdict(list)
     for path in files.paths:
         groups[config.join_section(path)].append(path)
+
     unread: dict[str, TracekitError] = {}
     for paths in groups.values() or [[]]:
         join = config.settings(*paths[:1]).join
@@ -104,11 +105,13 @@ def read_runs(
         guesses = _guess_runs(runs, config) if join is None and len(logs) > 1 else [()] * len(runs)
         for group, guessed in zip(runs, guesses, strict=True):
             _add_run(inputs, group, config, guessed)
+
     for paths in files.folders:  # a folder without any recording must not pass
         if inputs.skipped.keys() >= set(paths):
             inputs.skipped = {
                 path: why for path, why in inputs.skipped.items() if path not in paths
             }
+
     inputs.errors |= {path: error for path, error in unread.items() if path not in inputs.skipped}
     _suggest_lines(inputs.errors, files)
     inputs.runs = {
@@ -163,6 +166,7 @@ def read_run(
             at=output,
             help="write to another file",
         )
+
     config = Config(given=vars(settings) | {"join": True if len(sources) > 1 else None})
     inputs = gather(files, config, read, loaded=loaded, merge_spans=True)
     for line in inputs.notes:
@@ -182,6 +186,7 @@ def read_run(
                 "them all"
             ),
         )
+
     raise TracekitError(
         "TK206",
         "the files seem to be several runs",
@@ -233,6 +238,7 @@ def _read_logs(
             some, errors = reader.read_all(alike)
         logs |= some
         failed |= errors
+
     # Settings may declare only some logs of a run complete.
     return {
         log.declaring(config.settings(*own).complete, None): own for log, own in logs.items()
@@ -293,6 +299,7 @@ def _group_by_content(logs: Origins, join: bool | None, merge_spans: bool) -> li
     ):
         others = {log: files for log, files in logs.items() if log not in excerpts}
         return _group(others, join, merge_spans) + _group(excerpts, False, merge_spans)
+
     from tracekit.formats.tracing.span_files import merge_traced
     from tracekit.inputs.grouping import group_by_period, is_mapped, split_by_folder
 
@@ -301,6 +308,7 @@ def _group_by_content(logs: Origins, join: bool | None, merge_spans: bool) -> li
     logs = {log: logs.get(log, consumed) for log in merged}
     if join:
         return [logs]
+
     groups = []
     for part in split_by_folder({log: files[0] for log, files in logs.items()}):
         groups += group_by_period(part, mapped=any(map(is_mapped, part)))
@@ -322,6 +330,7 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
             and EXCERPT not in next(iter(logs)).run.other
         ):
             by_folder[Path(files[0]).absolute().parent].append(number)
+
     everywhere = [number for numbers in by_folder.values() for number in numbers]
     for numbers in (everywhere, *by_folder.values()):
         logs = {log: files for number in numbers for log, files in runs[number].items()}

@@ -87,6 +87,7 @@ def _by_content(unwrapped: Unwrapped, format: str | None) -> list[Trace]:
                 for with_times in forms
             ]
         )
+
     if format == INFER and unknown:
         if isinstance(format, Drafted):
             drafted = format
@@ -163,6 +164,7 @@ def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
         writers = Values.constant(
             mapping.layout.file_names.get(str(path), without_extensions(path)), len(writers)
         )
+
     in_utf8 = replace(mapping, layout=replace(mapping.layout, encoding=""))
     read = partial(read_described, mapping=in_utf8, writers=writers)
     traces = _together(unwrapped, sources, read, with_times=False)
@@ -170,6 +172,7 @@ def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
         traces = _together(unwrapped, sources, read, with_times=True)
     if mapping.unwrap or all(use.count for use in traces[0].accounts[0].templates):
         return traces
+
     wrapped = _as_it_is(path, mapping)
     return max(
         traces,
@@ -279,6 +282,7 @@ def _each(
     for error in errors.values():
         if error.code not in MISFITS or len(errors) == len(sources):
             raise error
+
     parts = [
         in_every_reading(
             partial(_with_added_times, unwrapped=unwrapped, source=source),

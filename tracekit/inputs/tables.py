@@ -174,6 +174,7 @@ def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
         raise TracekitError(
             "TK104", "the parts of the table are incompatible", at=str(path), found=str(error)
         ) from None
+
     for key, values in partition_columns(parts, folder).items():
         if key not in table.column_names:
             table = table.append_column(key, values.take(files))
@@ -185,6 +186,7 @@ def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
         )
         order = np.asarray(by_column["row"])
         note = f"the rows of all partitions are sorted by `{column}`"
+
     buffer = pa.BufferOutputStream()
     pq.write_table(table.take(order), buffer, compression="none")
     names = [Path(*part.parts[len(folder.parts) :]).as_posix() for part in parts]
@@ -236,6 +238,7 @@ def without_false_order(trace: Trace, file: Path) -> Trace:
     folders = pa.array([name.rpartition("/")[0] for name in origin.names]).dictionary_encode()
     if len(folders.dictionary) < 2:
         return trace
+
     line = trace.get("line")
     rows = np.arange(len(trace)) if trace.kept is None else trace.kept
     rows = line.values - 1 if line is not None and trace.accounts[-1].reader != "parquet" else rows

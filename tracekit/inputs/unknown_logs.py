@@ -178,6 +178,7 @@ def suggest_lines(
     log_shapes = LogShapes(list(texts))
     if not log_shapes.shapes:
         return
+
     first, *others = texts.values()
     for error in others:
         error.help = None

@@ -83,6 +83,7 @@ class Unwrapped:
             data = data.replace(NO_BREAK_SPACE.encode(), b" ")
             self.removed.append("no-break spaces")
         numbers, texts = split_lines(strip_colours(data))
+
         # A JSON wrapper that can be read shows that its line is whole.
         is_unended = np.zeros(len(numbers), np.bool_)
         is_unended[-1:] = not data.endswith((b"\n", b"\r", b"}"))
@@ -96,6 +97,7 @@ class Unwrapped:
                 break
             self.removed.append(wrapper.name)
             lines = self._remove(wrapper, lines)
+
         self.lines = lines
         named = (
             pc.fill_null_backward(pc.fill_null_forward(lines.sources))
@@ -103,6 +105,7 @@ class Unwrapped:
             .dictionary_encode()
         )
         self.sources: list[str] = _as_file_names(named.dictionary.to_pylist()) or [""]
+
         # the containers of several hosts may all be called db-1
         if len(self.sources) == 1 and path.name != "stdin":
             self.sources = [""]
@@ -275,6 +278,7 @@ def _name_programs(fields: Fields) -> pa.Array:
         if ends.setdefault(host, {}).get(program, -1) > first[code]:
             concurrent.add((host, program))
         ends[host][program] = max(last[code], ends[host].get(program, -1))
+
     names = [
         "-".join(
             [

@@ -183,6 +183,7 @@ def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> 
         return replace(trace, accounts=tuple(accounts))
     if formats:
         raise errors["table"]
+
     raise TracekitError(
         "TK320",
         "the table has neither events nor operations",

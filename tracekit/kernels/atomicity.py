@@ -88,12 +88,14 @@ def epoch(
         if not fits or following < 0:
             break
         write = following
+
     if fits:
         while last > lowest_write and gone_write[last - 1]:
             last -= 1
         tails[0] = last
         tails[1] = tail
         return writes, writes + reads
+
     for i in range(writes):
         gone_write[trail_write[i]] = False
     for i in range(reads):

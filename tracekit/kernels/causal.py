@@ -67,6 +67,7 @@ def clocks(
         cursor_out[c] = starts[c]
         waits_out[c] = -1
         runnable[k - 1 - c] = c
+
     count = k
     ordered = 0
     while count > 0:

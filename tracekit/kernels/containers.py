@@ -251,6 +251,7 @@ def find(tree: Array, low: int, high: int, bound: int) -> int:
                 node = right
         left //= 2
         right //= 2
+
     if node < 0:
         return -1
     while node < leaves:

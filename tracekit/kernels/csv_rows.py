@@ -30,6 +30,7 @@ def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array)
     cut = 0
     quoted = False
     closed = -1
+
     # The offset and the line at which the current row starts.
     begin = start
     first = 0

@@ -64,6 +64,7 @@ def rollback(
     queued = np.ones(processes, np.bool_)
     for p in range(processes):
         waiting[p] = p
+
     size = processes
     steps = 0
     while size > 0:

@@ -455,6 +455,7 @@ def scan(
                     spans_out[key, row, 1] = -1
             row += 1
             used |= state[USED]
+
     state[OFFSET] = i
     state[MAPS] = row
     state[LINE] = line
@@ -513,6 +514,7 @@ def write_fraction(
         point += 1
     if point + 1 >= end or point == first or text[first] == DASH or not integer(text, first, point):
         return -1
+
     zeros = 0
     stop = point
     for i in range(point + 1, end):
@@ -520,6 +522,7 @@ def write_fraction(
             return -1
         zeros += int(text[i] == ZERO and zeros == i - point - 1)
         stop = stop if text[i] == ZERO else i + 1
+
     if stop == point:
         if not may_be_whole or point - first > 15:
             return -1
@@ -771,6 +774,7 @@ def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key
             is_sorted = (
                 compare(out, marks[k - 1, 0], marks[k - 1, 1], marks[k, 0], marks[k, 1], by_key) < 0
             )
+
     if is_sorted:
         return True
     while gap > 1:
@@ -790,6 +794,7 @@ def sort_members(out: Array, o: int, marks: Array, first: int, last: int, by_key
                 at -= gap
             marks[at, 0] = start
             marks[at, 1] = end
+
     at = o
     for k in range(first, last):
         at = write(out, marks[k, 0], marks[k, 1], out, at) + 1

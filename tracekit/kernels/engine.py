@@ -100,6 +100,7 @@ class Kernels:
         may_load = key not in _cache_misses and (bool(_loaded) or _loads_without_llvm())
         if not (may_compile or may_load) or not (_loads_without_llvm() or _has_llvm()):
             return function
+
         try:
             compiled = _load(*key, may_compile)
         except Exception as error:
@@ -108,6 +109,7 @@ class Kernels:
             if may_compile:
                 _report_failure(error)
                 compiled = function
+
         if compiled is None:
             _cache_misses.add(key)
             return function
@@ -149,6 +151,7 @@ def _load(function: FunctionType, types: Any, may_compile: bool) -> Callable[...
         return None
     if not _has_llvm():
         return function
+
     from tracekit.kernels.compiled.compiler import compile_kernel
 
     require_memory(LLVM_BYTES)

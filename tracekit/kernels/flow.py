@@ -37,6 +37,7 @@ def distances(
             level_out[v] = 0
             queue[size] = v
             size += 1
+
     met = False
     done = 0
     while done < size:

@@ -63,6 +63,7 @@ def name_number(
         if length == end - start and i == length:
             return int(k)
         place = (place + 1) & (size - 1)
+
     if known == len(names_out):
         return -1
     table[place] = known + 1

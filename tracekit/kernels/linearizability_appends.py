@@ -80,6 +80,7 @@ def next_append(
             low = middle + 1
         else:
             high = middle
+
     best = -1
     until = calls[END, read]
     for append in range(low, limits[CRASHED_APPEND]):
@@ -91,6 +92,7 @@ def next_append(
             if best < 0 or longer > 0 or (longer == 0 and calls[END, append] < calls[END, best]):
                 best = append
                 until = min(until, calls[END, append])
+
     append = limits[READ] - 1
     while best < 0 and append >= limits[CRASHED_APPEND]:
         steps[0] -= 1
@@ -120,6 +122,7 @@ def joins(
             steps[0] -= 1
             tip = chains[PARENT, tip]
         return bool(chains[LENGTH, tip] == size)
+
     while chains[LENGTH, tip] < size:
         append = next_append(calls, chains, text, limits, read, chains[LENGTH, tip], since, steps)
         if append < 0:
@@ -132,6 +135,7 @@ def joins(
         chains[LENGTH, append] = chains[LENGTH, tip] + calls[SIZE, append]
         tip = append
         since = max(since, calls[START, append])
+
     chains[TIP, put] = tip
     chains[SPELLED, put] = calls[OFFSET, read]
     chains[SINCE, put] = since

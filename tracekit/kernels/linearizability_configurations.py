@@ -109,6 +109,7 @@ def insert(configs: Array, side: int, count: int, words: int) -> bool:
             if same:
                 return False
         place = (place + 1) & (size - 1)
+
     among = find_value(configs, side, configs[side, count, VALUE_OF])
     link = configs[side, among, HEAD]
     other = link - 1
@@ -118,6 +119,7 @@ def insert(configs: Array, side: int, count: int, words: int) -> bool:
             return False
         other = configs[side, other, LINK] - 1
         scanned += 1
+
     configs[side, among, HEAD] = count + 1
     configs[side, count, AMONG] = among
     configs[side, count, LINK] = link
@@ -227,6 +229,7 @@ def choose(configs: Array, side: int, count: int, width: int, unanswered: Array)
     highest = 0
     for row in range(count):
         highest = max(highest, scores[row])
+
     histogram = np.zeros(highest + 1, np.int64)
     for row in range(count):
         histogram[scores[row]] += 1
@@ -235,6 +238,7 @@ def choose(configs: Array, side: int, count: int, width: int, unanswered: Array)
     while room >= histogram[limit]:
         room -= histogram[limit]
         limit += 1
+
     forget(configs, side, count)
     for row in range(count):
         if scores[row] == limit:

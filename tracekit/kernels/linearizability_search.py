@@ -188,6 +188,7 @@ def take_slot(progress: Array, actions: Array, work: Array, op: int) -> None:
         progress[RESERVE] += 1
         work[progress[SLOTS] - progress[RESERVE]] = op
         return
+
     position = progress[PENDING]
     while position > 0 and actions[work[position - 1], DEADLINE] > actions[op, DEADLINE]:
         work[position] = work[position - 1]
@@ -232,6 +233,7 @@ def on_invoke(
                 progress[STATE] = state
                 progress[ARGUMENT] = actions[op, VALUE]
                 return MISSING
+
     take_slot(progress, actions, work, op)
     word = actions[op, SLOT] // BITS
     bit = 1 << (actions[op, SLOT] % BITS)
@@ -453,6 +455,7 @@ def on_complete(
             free_slot(progress, actions, work, op)
             return HOLDS
         start_completion(progress, configs)
+
     status = find_survivors(progress, actions, work, configs, transitions, log, op)
     if status != HOLDS:
         return status
@@ -464,6 +467,7 @@ def on_complete(
         unanswered = work[mask_at(progress, UNANSWERED) : mask_at(progress, UNANSWERED) + words]
         progress[NEXT] = choose(configs, 1 - side, progress[NEXT], progress[WIDTH], unanswered)
         progress[DROPPED] = 1
+
     forget(configs, side, progress[COUNT])
     progress[SIDE] = 1 - side
     progress[COUNT] = progress[NEXT]

@@ -239,6 +239,7 @@ def vector_rows(
         cursor_out[p] = starts[p]
         runnable[count] = p
         count += 1
+
     while count > 0:
         count -= 1
         p = runnable[count]

@@ -48,6 +48,7 @@ def earliest_cut(
         counts_out[p] = first[run[p]]
         waiting[size] = p
         size += 1
+
     while size > 0:
         size -= 1
         p = waiting[size]
@@ -105,6 +106,7 @@ def unavoidable_runs(
         run_out[p] = run_starts[p]
         waiting[size] = p
         size += 1
+
     while size > 0:
         size -= 1
         changed = waiting[size]

@@ -70,6 +70,7 @@ def child(
         ):
             return int(node)
         slot = (slot + 1) & mask
+
     table[slot] = count
     up = nodes[parent, JUMP]
     upper = nodes[up, JUMP]
@@ -319,6 +320,7 @@ def one_change(
                 tip = child(nodes, table, count, ROOT, index, BASE, index, k)
                 count = max(count, tip + 1)
             floor = min(floor, index + 1)
+
     states[k, TAKEN_FOR] = UNKNOWN
     if another or term == ANY:
         tip = log_up_to(nodes, table, named, count, index, term, k, give_up)
@@ -357,6 +359,7 @@ def one_change(
                 if named[slot] < 0:
                     named[slot] = tip
             count = max(count, tip + 1)
+
     replaced = 0
     if old >= 0 and tip >= 0 and old != tip and agrees >= 0:
         if nodes[old, DEPTH] > nodes[tip, DEPTH]:
@@ -364,6 +367,7 @@ def one_change(
         lowest = lowest_difference(nodes, old, tip, 1 if installs else max(start, 1))
         if lowest:
             replaced = lowest
+
     tips[p] = tip
     floors[p] = floor
     states[k, LOG] = tip

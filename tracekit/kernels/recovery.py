@@ -42,6 +42,7 @@ def place_of(known_from: Int64, begin: int, end: int, value: int) -> int:
     """
     if value <= 0 or begin == end or known_from[begin] > value:
         return begin - 1
+
     # This is the right position if every event ticks.
     guess: int = begin + value - known_from[begin]
     if (
@@ -50,6 +51,7 @@ def place_of(known_from: Int64, begin: int, end: int, value: int) -> int:
         and (guess + 1 == end or known_from[guess + 1] > value)
     ):
         return guess
+
     low = begin
     high = end
     while low < high:

@@ -129,6 +129,7 @@ class Blanks:
             )
             ended = columns.get("end", columns.get("duration", outcome)).present
             self._reject(outcome.among(strange) & calls & ended, reason)
+
         blank = ~outcome.present & calls
         kinds = _as_info(kinds, blank & self.presence["outcome"].found)  # it has no translation
         self._guess_success(
@@ -159,6 +160,7 @@ class Blanks:
                     **changes,
                 )
             )
+
         self.guesses.add(
             "a call without an outcome succeeded",
             "assumed",
@@ -204,6 +206,7 @@ class Blanks:
             blank |= swaps & without_new_value.present
         if self._means_nil(target):
             return np.zeros(len(writes), np.bool_)
+
         blank &= ~self._says(blank, f"{self._nil(target, NIL)}|{_word(DELETES)}")
         advice = f"if that means nil, add `nil = true` to `{target}` in {self.mapping.title}"
         return self._reject(

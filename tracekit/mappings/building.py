@@ -135,6 +135,7 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
     if target == "op":
         labels = values.distinct if values.is_text else pa.array(values.labels, pa.string())
         return _expand(values, labels.dictionary_encode().indices.cast(pa.int64()), pa.int64())
+
     kinds = {str} if values.is_text and len(items) else set(map(type, values.items))
     if (
         target not in FIELD
@@ -142,6 +143,7 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
         and kinds in ({bool}, {float}, {int, float})
     ):
         return _expand(values, values.items, pa.bool_() if kinds == {bool} else pa.float64())
+
     as_json = target == "value" or (target == "key" and kinds != {str})
     if as_json and values.is_text and not matching(items, r'["\\\x00-\x1f]').any():
         return _expand(values, pc.binary_join_element_wise('"', items, '"', ""), pa.string())
@@ -194,12 +196,14 @@ def _clocks(
     values = [None if code < 0 else recorded.items[code] for code in recorded.codes.tolist()]
     if not any(isinstance(value, dict) for value in values):
         return tuple(declared), from_values(values, pa.list_(pa.int64())), ()
+
     for row, value in enumerate(values):
         if isinstance(value, list):
             line = int(reader.table.lines[rows[row]])
             reader.rejects.add(
                 line, "this clock is a list, but the others are objects", str(value), target
             )
+
     clocks = [value if isinstance(value, dict) else {} for value in values]
     names = list(dict.fromkeys(name for clock in clocks for name in clock))
     code = {name: k for k, name in enumerate(names)}

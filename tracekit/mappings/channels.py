@@ -153,6 +153,7 @@ def _collect_messages(events: Events) -> Events:
             and (takes_notes or is_implied[row])
         )
         lists.append(noted.pop((process, sender), []) if closes else None)
+
     codes = absent.codes.copy()
     codes[rows] = np.arange(len(rows))
     if any(messages is not None for messages in lists):

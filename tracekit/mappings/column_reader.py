@@ -236,6 +236,7 @@ class ColumnReader:
             and (numbers := parse_integers(values.distinct)) is not None
         ):
             return Values(values.codes, numbers)
+
         convert = {**dict.fromkeys(VECTORS, parse_clock), LISTED: channel_contents}.get(
             target, _CONVERT[wanted]
         )

@@ -38,6 +38,7 @@ def read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Log
         filled = np.flatnonzero(~matching(texts, EMPTY_ROW))
     if not len(filled):
         return LogTable(filled, texts[:0], {})
+
     filled = filled[:FIRST_LINES]
     header = _read_header(
         texts.take(filled).to_pylist(), (filled + 1).tolist(), layout, needs.paths, rejects
@@ -66,6 +67,7 @@ def _read_header(
     if layout.columns:
         validate_columns([name for name in layout.columns if name in paths], at)
         return Header(0, delimiter, list(layout.columns), padded=True)
+
     reader = csv.reader(
         (text.replace("\r", " ") for text in texts[start:]),
         delimiter=delimiter,
@@ -78,6 +80,7 @@ def _read_header(
         raise TracekitError(
             "TK201", "cannot read the table's header", at=at, found=str(error), help=hint
         ) from None
+
     validate_columns([name for name in names if name], at)
     end = start + reader.line_num
     rejects.use(lines[start:end])

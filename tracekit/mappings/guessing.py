@@ -87,6 +87,7 @@ class Guesses:
         written: dict[str, str] = {}
         for source in mapping.sources:
             written.setdefault(source.target, _describe(source))
+
         # `doubt_choices` tests these two against the whole run.
         if mapping.drafted and mapping.lines:
             written["kind"] = "given by the verbs"
@@ -96,6 +97,7 @@ class Guesses:
                 for clause in line.clauses
             ):
                 written["lock.name"] = "given by the templates"
+
         for target in dict.fromkeys(
             [*written, *(other.target for other in mapping.other_readings)]
         ):
@@ -170,6 +172,7 @@ class Guesses:
             return Alternative(
                 other.reading, other.evidence, advice, reverses=(verdict,), fields=fields
             )
+
         own = [
             source
             for source in self.mapping.sources

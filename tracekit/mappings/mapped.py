@@ -199,12 +199,14 @@ def _apply(
                 ),
             )
         )
+
     every = keep_understood(reduce(Events.merge, events), table, mapping, rejects, mapped_columns)
     every = complete_channels(every, mapping)
     if mapping.tests:
         from tracekit.mappings.separate_tests import separate_tests
 
         every = separate_tests(every, rejects.line_of(table.lines[every.rows]), headers, guesses)
+
     return build_trace(
         path,
         guesses,
@@ -321,6 +323,7 @@ def _suggest_kind_column(table: LogTable, name: str) -> str | None:
             best = key
             most = hits
             held = words
+
     if not best:
         return None
     common = held.most_common(SHOWN)

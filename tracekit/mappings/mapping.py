@@ -602,6 +602,7 @@ class _Parser:
             raise self.invalid(
                 "servers", table, "a mapping with [text], and with [templates] or [patterns]"
             )
+
         once = {
             meaning: columns[0]
             for meaning, columns in self.condition("once", table.get("once", {})).items()
@@ -729,6 +730,7 @@ class _Parser:
             raise self.invalid(
                 "encoding", encoding, "the name of an encoding, such as latin-1, utf-16 or cp1252"
             ) from None
+
         mark = raw.get("decimal", "")
         if mark not in ("", *NOTATIONS):
             raise self.invalid("decimal", mark, 'the decimal mark, "." or ","')
@@ -749,6 +751,7 @@ class _Parser:
                     "an empty table; to select spans, put `only` or `ignore` above it",
                 )
             return Layout("spans", **shared)
+
         text = raw.get("text")
         csv = raw.get("csv")
         if text is not None:
@@ -769,6 +772,7 @@ class _Parser:
             return Layout("text", pattern=pattern, ignore_rest=rest, pattern_text=written, **shared)
         if csv is None:
             return Layout("jsonl", **shared)
+
         delimiter = csv.get("delimiter", "") if isinstance(csv, dict) else None
         if not isinstance(delimiter, str) or len(delimiter) > 1 or delimiter in ("\r", "\n", '"'):
             raise self.invalid(
@@ -777,6 +781,7 @@ class _Parser:
                 "a [csv] table, optionally with a one-character `delimiter` and a list of "
                 "`columns`",
             )
+
         return Layout(
             "csv",
             delimiter=delimiter,

@@ -222,6 +222,7 @@ def compile_second_match(text: str, used: Collection[str], at: str) -> SecondMat
     numbers = {number for name, number in tree.state.groupdict.items() if name in used}
     if _ends_in_any_text(tree, numbers):
         return None
+
     first = _ShortWriter(_ENDS).pattern(tree)
     again = _ShortWriter((*_STARTS, *_ENDS, op.AT_BOUNDARY)).pattern(tree)
     body = again.partition(")")[2]  # without the flags

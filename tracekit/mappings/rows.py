@@ -104,11 +104,13 @@ def select_rows(table: LogTable, layout: Layout, file: Path, rejects: Rejects) -
             path: values.only(~values.among(layout.absent))
             for path, values in table.columns.items()
         }
+
     for kept in layout.filters:
         if kept.column and kept.keep:
             table.comparisons.append(
                 (f"only.{kept.column}", kept.wanted, table.column(kept.column))
             )
+
     for kept in layout.filters:
         if kept.column:
             table = keep_rows(
@@ -117,6 +119,7 @@ def select_rows(table: LogTable, layout: Layout, file: Path, rejects: Rejects) -
                 rejects,
                 IGNORED,
             )
+
     name = layout.file_names.get(file.name) or stem(file)
     table.columns |= {
         FILE: Values.constant(name, len(table)),
@@ -252,6 +255,7 @@ def _read_text(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> L
         search = SecondRecords(layout, first_names([*needs.paths, PAIRS]), records, rejects.scope)
         damaged[matched] = search.in_records(lines[matched])
         damaged[ignored] = search.in_ignored(_only(texts, ignored))
+
     _skip_lines(ignored & ~damaged, lines, texts, rejects, IGNORED)
     _skip_lines(damaged, lines, texts, rejects, DAMAGED)
     rejects.doubt(lines[others])

@@ -68,6 +68,7 @@ def separate_tests(
         guesses.made.append(
             Guess(Assumed.READER, chosen, "inferred from the test runner's headers", declare)
         )
+
     # A later piece may have another test.
     if is_several or not scope.is_whole:
         return _name_after(events, tests.test, with_keys=False)

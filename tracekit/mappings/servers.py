@@ -163,6 +163,7 @@ class Servers:
         """Starts a piece at each caption, where the time goes back, and for each process id."""
         steps = np.diff(self.stamps.ns)
         direction = 1
+
         # The newest line comes first, as in a search's results.
         if (steps < 0).sum() > 2 * (steps > 0).sum() + 2:
             direction = -1

@@ -73,11 +73,13 @@ def with_span_rows(
             found=f"the spans have {', '.join(table.names())}"[:400],
             help="check `only` and `ignore`",
         )
+
     trace = close_account(apply(table, ledger), table, mapping, ledger)
     if why := why_incomplete(spans):
         trace = replace(trace, run=replace(trace.run, other={**trace.run.other, SAMPLED: why}))
     else:
         trace = replace(trace, inferred=(*trace.inferred, "no span was dropped by sampling"))
+
     return replace(
         trace,
         accounts=(*spans.trace.accounts, *trace.accounts),

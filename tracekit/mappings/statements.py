@@ -31,6 +31,7 @@ def transactions(columns: Mapping[str, Values], kinds: Values) -> tuple[Int64, d
     last = np.append(first[1:], len(order)) - 1
     commits = (f.among(["commit"]) | alone)[last]
     aborted = f.among(["abort"])[last] | (commits & failed[last])
+
     # After an error, some databases respond to a commit by rolling back.
     committed = commits & np.logical_and.reduceat(ok, first)
     steps = _steps(

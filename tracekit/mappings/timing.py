@@ -102,6 +102,7 @@ def written_times(times: Values, table: LogTable, guesses: Guesses | None = None
     usual = table.notation
     if not times.is_text or not may_have_separators(times.distinct, usual):
         return as_typed(times, None)
+
     notation = notation_of(times.distinct, usual)
     if guesses and notation in (None, EITHER_MARK):
         # A call's end may have a separator in every row, where its start has not.
@@ -194,6 +195,7 @@ class Timeline:
         any_time = np.zeros(len(self.lines), np.int64)
         for times, present in reversed(columns):
             any_time = times if present.all() else np.where(present, times, any_time)
+
         self.times = [
             times if present.all() else np.where(present, times, any_time)
             for times, present in columns
@@ -320,6 +322,7 @@ class Timeline:
         )
         if self.zones != {None} or self.mapping.in_order is False:
             return
+
         hour = (
             rollovers.repeated_hour(self._readings(), has_year=not period)
             if period in (0, YEAR)

@@ -61,6 +61,7 @@ def require_events(path: Path, mapping: MappingFile, table: LogTable, data: byte
         not calls or mapping.selects_rows or any(table.column(name).present.any() for name in calls)
     ):
         return
+
     from tracekit.formats.words import WORDS, split_words
 
     if calls:
@@ -71,6 +72,7 @@ def require_events(path: Path, mapping: MappingFile, table: LogTable, data: byte
     for rule in mapping.layout.filters:
         if rule.expression is not None and not rule.keep:
             ledger.ignore(np.flatnonzero(rule.expression.found_in(ledger.texts)) + 1)
+
     account, _ = ledger.settle(Clues(by_words=True))
     suspect = next(
         (s for s in account.shapes if s.fields or verbs.intersection(split_words(s.example))), None
@@ -120,12 +122,14 @@ def keep_understood(
         unfitted = table.columns[UNFITTED].present
     else:
         unfitted = np.zeros(size, np.bool_)
+
     has_event = _rows_with(events.rows[valid], size)
     has_content = _rows_with(events.rows[content], size)
     if any(source.target == "transaction" for source in mapping.operation):
         sources_of_f = [source for source in mapping.operation if source.target == "f"]
         has_event |= apply(table, sources_of_f)["f"].present
         has_content |= has_event
+
     # such an event says only that its process wrote something
     blank = has_event & unfitted & ~has_content
     ledger.use(table.lines[has_event & ~blank])
@@ -194,6 +198,7 @@ def _enter_unused(
         for source in mapping.sources
         if _is_content(source.target) and _reads_own_value(source)
     ]
+
     # its author chose these columns, so an unknown word in them is an unknown event
     if not mapping.drafted:
         verbs = [
@@ -202,6 +207,7 @@ def _enter_unused(
             if source.target in ("kind", "f") and _reads_own_value(source)
         ]
         own += [replace(source, values=None) for source in verbs]
+
     by_table = (list(alike) for _, alike in groupby(own, key=lambda source: source.only))
     given = [values.present for sources in by_table for values in apply(part, sources).values()]
     substantial = np.any([meaning, *given], axis=0)
@@ -246,6 +252,7 @@ def _enter_vague(
                 if text.startswith(name.partition(".")[0] + ".")
             ]
             recorded |= {name: columns["name"].among(ours)} if ours else {}
+
     for name, present in recorded.items():
         if present.any():
             _judge(

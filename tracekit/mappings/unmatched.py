@@ -51,6 +51,7 @@ class Comparisons:
                 guesses.append(
                     Guess(Assumed.READER, chosen, "it matches no line", declare, [other], **facts)
                 )
+
         guesses += self._left_out_by_spelling()
         *earlier, account = trace.accounts
         account = replace(account, notes=(*account.notes, *notes))

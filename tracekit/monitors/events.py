@@ -141,6 +141,7 @@ class EventTable:
             return [labels[kind] for kind in self.kind.tolist()]
         if field == "seq":
             return list(self.trace.seq[self.first].tolist())
+
         name = self._full_name(field)
         values = _either(self._values(name, self.last), self._values(name, self.first))
         if field == "name":

@@ -72,6 +72,7 @@ def _in_file(text: str) -> list[Monitor]:
         raise _unusable(
             "the monitor's file cannot be run", file, describe_failure(failure.error)
         ) from failure.error
+
     bases = {
         base
         for monitor in monitors.values()

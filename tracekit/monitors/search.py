@@ -89,6 +89,7 @@ class Search:
             self._reach(0, self.schedule.start, state, None)
         if not self._waiting and self.budget.left > 0:
             raise ValueError("initial() yields no state")
+
         depth = 0
         while self._waiting and self.budget.left > 0:
             while depth not in self._levels or not self._levels[depth].moves:
@@ -163,6 +164,7 @@ class Search:
             except Exception as error:
                 error.add_note(f"in {action.__name__}, at the event {event}")
                 raise
+
         if not states and depth == self.longest and number < self.schedule.certain:
             progress, why = max(
                 reasons or [(0, f"{action.__name__} yields no state")], key=lambda reason: reason[0]

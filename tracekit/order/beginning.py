@@ -67,6 +67,7 @@ def _equal_prefixes(one: HappensBefore, other: HappensBefore, names: list[str]) 
         there = other.program.of_process(codes[1][name])
         length = counts[codes[0][name]] = min(len(here), len(there))
         partner[here[:length]] = there[:length]
+
     fields = sorted((ours.columns.keys() | other_trace.columns.keys()) - INCIDENTAL)
     comparisons = [
         _comparison(ours.columns.get(name), other_trace.columns.get(name)) for name in fields

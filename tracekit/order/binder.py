@@ -78,11 +78,13 @@ class Binder:
             operator = NEGATED[expression.operator] if negated else expression.operator
             levels, reason = self.total(expression.left)
             return Sum(levels, operator, expression.right.value - expression.left.constant, reason)
+
         assert isinstance(expression.left, FieldOf), "as parsed"
         first = self.process(expression.left)
         if isinstance(expression.right, Literal):
             truth = self._against_literal(expression, first)
             return Local(first, ~truth if negated else truth)
+
         second = self.process(expression.right)
         left, right = self._both(expression, first, second)
         if first == second:
@@ -153,6 +155,7 @@ class Binder:
                 )
                 reason = reason or Statement(Why.FIELD_MISSING, why)
             chosen &= known.receivers == receiver
+
         amount = np.ones(len(known.sends), np.int64)
         if term.field is not None:
             column = self._numeric(FieldOf(term.field, None, term.at))
@@ -164,6 +167,7 @@ class Binder:
             raise_error(
                 self.text, term.at, "the total may become too large", want="numbers below 2^62"
             )
+
         weights = np.zeros(len(self.trace), np.int64)
         np.add.at(weights, sends, amount)
         np.subtract.at(weights, receives[receives >= 0], amount[receives >= 0])

@@ -202,6 +202,7 @@ class Pair:
         while end - low > 1:
             middle = (low + end) // 2
             low, end = (middle, end) if fits(0, middle) else (low, middle)
+
         # Then find the shortest suffix of that prefix that does not.
         begin = 0
         high = end - 1
@@ -235,12 +236,14 @@ def _line(x: Int64, y: Int64, upper: NDArray[np.bool_], work: int) -> Line | Non
     slowest = _slowest(above, below)
     if slowest is None:
         return None
+
     fastest = _fastest(above, below)
     high = min((py - slowest * px for px, py in above), default=None)
     if fastest is None:
         low = max((Fraction(py) for px, py in below if px == 0), default=None)
     else:
         low = max((py - fastest * px for px, py in below), default=None)
+
     shift = y0 - x0
     return Line(
         (slowest, fastest),

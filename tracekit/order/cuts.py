@@ -306,6 +306,7 @@ def consistent_cuts(low: Cut, high: Cut) -> Iterator[Counts]:
     last = high.largest_below()
     if not first <= last:
         return
+
     ends: Counts = tuple(last.counts.tolist())
     level: set[Counts] = {tuple(first.counts.tolist())}
     needed: dict[tuple[int, int], Counts] = {}

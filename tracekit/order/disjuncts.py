@@ -63,6 +63,7 @@ def _expand_count(condition: Number, limit: int) -> list[Conjunction] | None:
         parts = [Number(condition.parts, ">", k), Number(condition.parts, "<", k)]
         lists = [_expand_count(part, limit) for part in parts]
         return None if None in lists else [c for part in lists if part is not None for c in part]
+
     least = max(least, 0)
     most = min(most, n)
     if least > most:
@@ -80,6 +81,7 @@ def _expand_count(condition: Number, limit: int) -> list[Conjunction] | None:
         return [{p: ~truths[p] for p in chosen} for chosen in combinations(may_not, n - most)]
     if comb(len(may), least) > limit:
         return None
+
     exact = (
         {p: truths[p] if p in chosen else ~truths[p] for p in truths}
         for chosen in combinations(may, least)

@@ -412,6 +412,7 @@ class _Reader:
                 return Literal(-value, self.place(node))
         if isinstance(node, ast.Call):
             return self.call(node, inside)
+
         arithmetic = (
             (ast.Add, ast.Sub, ast.Mult) if isinstance(node, ast.BinOp) else (ast.UAdd, ast.USub)
         )
@@ -433,6 +434,7 @@ class _Reader:
                 "this is not supported in an expression",
                 "fields, literals, totals, count(...), and, or, not",
             )
+
         name = self.name(node)
         if inside and process is not None:
             self.refuse(node, "a field cannot name a process here", ALONE)

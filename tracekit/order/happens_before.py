@@ -249,6 +249,7 @@ class HappensBefore:
                     "because earlier ones may be missing"
                 )
             return f"within processes only ({why})"
+
         unknown = int(
             np.count_nonzero((self.trace.kind == Kind.RECEIVE) & (self.messages.send_of < 0))
         )

@@ -59,6 +59,7 @@ def largest_causes(order: HappensBefore, physical: Int64, logical: Int64, presen
         last = np.flatnonzero(np.diff(targets[by_target], append=-1))
         sources = sources[by_target[last]]
         targets = targets[by_target[last]]
+
     here = cause[targets]
     larger = (here < 0) | _less(physical, logical, here, sources)
     cause[targets[larger]] = sources[larger]

@@ -51,6 +51,7 @@ def flights(order: HappensBefore) -> Flights:
         to = np.full(len(trace), -1, np.int64)
     else:
         to = trace.process_codes(peer).astype(np.int64)
+
     lost = np.setdiff1d(lost, _sent_again(order, to), assume_unique=True)
     return Flights(
         np.concatenate([messages.send_of[receives], lost]),

@@ -156,6 +156,7 @@ class Messages:
             to = self.trace.process_codes(peer)
         else:
             to = np.full(len(self.trace), -1, np.int32)
+
         wide = len(self.trace.processes) + 2
         codes, counts = np.unique(
             self.identity[self.sends] * wide + to[self.sends] + 2, return_counts=True
@@ -165,6 +166,7 @@ class Messages:
             key = self.identity[rows] * wide + receiver + 2
             at = np.minimum(np.searchsorted(codes, key), len(codes) - 1)
             possible += np.where(codes[at] == key, counts[at], 0)
+
         # Exactly one candidate means a multicast that was logged as one send per receiver.
         several: NDArray[np.int64] = rows[possible != 1]
         return several
@@ -193,6 +195,7 @@ def match(trace: Trace, program: ProgramOrder) -> Messages:
             return by_timestamp
         if by_position:
             return _match_by_position(trace, program)
+
     identity, count = _dense(trace.get("message"), n)
     send = np.full(count, -1, np.int64)
     state = np.zeros(count, np.int8)
@@ -233,6 +236,7 @@ def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
             lambda rows: loops.dense(values[rows], valid[rows], low, dense[rows]), slices(n)
         )
         return dense, max(high - low + 1, 0)
+
     # Only the ids far below the highest are sorted. In a window of a long run, those are a few old
     # messages.
     low = max(low, high - 3 * n)

@@ -70,6 +70,7 @@ def offsets_of(order: HappensBefore) -> Offsets | None:
     time = order.trace.get("time_ns")
     if time is None or time.values.dtype != np.int64:
         return None
+
     usable = time.present & (np.abs(time.values) < UNBOUNDED)
     timed = usable[edges.sources] & usable[edges.targets]
     sources = edges.sources[timed]
@@ -77,6 +78,7 @@ def offsets_of(order: HappensBefore) -> Offsets | None:
     involved, ends = factorize(trace.process[np.append(sources, targets)].astype(np.int64))
     if len(involved) > MAX_PROCESSES:
         return None
+
     ahead = np.full((len(involved) + 1, len(involved) + 1), UNBOUNDED)
     np.minimum.at(
         ahead,

@@ -236,6 +236,7 @@ def extremes(
         reason = clocks
     elif not reason:
         reason = EMPTY if scope.empty else ""
+
     bounds = [
         Extreme(None, None, reason) if reason else extreme(scope, levels, largest)
         for largest in (False, True)
@@ -285,6 +286,7 @@ def _conjunctive(scope: Scope, condition: Condition, conjunctions: list[Conjunct
     relevant = None if scope.clocks is None else scope.relevant(changes(condition))
     if isinstance(relevant, str):
         return Detection(None, method, reason=relevant)
+
     for i, conjunction in enumerate(conjunctions):
         if i and time.monotonic() > scope.ends:
             return Detection(None, method, reason=_out_of_time(i, len(conjunctions)))
@@ -357,6 +359,7 @@ def _definitely(scope: Scope, condition: Condition) -> Detection:
         return Detection(False, method)
     if reason := doubt(condition):
         return Detection(None, method, reason=reason)
+
     whole = (
         not scope.low.counts.any() and scope.high == Cut.whole(scope.order) and scope.clocks is None
     )
@@ -365,6 +368,7 @@ def _definitely(scope: Scope, condition: Condition) -> Detection:
         if not whole or conjunctions is None or len(conjunctions) > 1
         else None
     )
+
     # If one disjunct definitely holds, so does the disjunction. The converse is not true.
     for i, conjunction in enumerate(conjunctions or ()):
         if i and time.monotonic() > scope.ends:
@@ -379,6 +383,7 @@ def _definitely(scope: Scope, condition: Condition) -> Detection:
             cut = None if counts is None else relevant.cut(counts)
         if cut is not None:
             return Detection(True, method, cut)
+
     if isinstance(relevant, str):
         return Detection(None, method, reason=relevant)
     if conjunctions is not None and len(conjunctions) == 1:

@@ -89,6 +89,7 @@ class Contradictions:
             loops.closed_pasts(
                 chain, starts, known_from, offsets, values, total, order_by(total), closed
             )
+
         limit = _most_recorded(trace, present, own)
         loops.contradictions(chain, starts, known_from, offsets, values, limit, closed, back, why)
         good = back == np.arange(size)

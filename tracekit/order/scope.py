@@ -134,6 +134,7 @@ class Scope:
                 at = np.empty(0, np.int64)
             states.append(np.concatenate([[low], at]).astype(np.int64))
             rows.append(self.order.program.of_process(p)[at - 1])
+
         every = np.concatenate(rows)
         if len(every) * processes > MAX_COMPONENTS:
             return Statement(
@@ -141,6 +142,7 @@ class Scope:
                 f"{len(every):,} events of {processes:,} processes change the expression, "
                 f"more than {MAX_COMPONENTS // processes:,}; try a window",
             )
+
         needs = np.empty((len(every), processes), np.int32)
         for begin in range(0, len(every), CHUNK):
             past = self.frontiers(every[begin : begin + CHUNK])

@@ -134,11 +134,13 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     column = trace.get(clock)
     if column is None or column.values.dtype != np.int64:
         return Statement(Why.FIELD_MISSING, f"the trace has no clock readings ({clock})")
+
     readings = column.values[column.present]
     if not 0 <= skew_ns < READING_LIMIT or bool(
         ((readings >= READING_LIMIT) | (readings <= -READING_LIMIT)).any()
     ):
         return Statement(Why.UNSUPPORTED, f"readings of {clock} and the skew must be below 2^62 ns")
+
     places = []
     times = []
     for p, name in enumerate(trace.processes):

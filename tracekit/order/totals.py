@@ -126,8 +126,10 @@ class _Network:
                 "try a window"
             )
             return Statement(Why.UNSUPPORTED, why)
+
         seen = np.concatenate([[0], np.cumsum(first, dtype=np.int64)])
         node = seen[1:] - 1
+
         # Every heaviest cut contains these.
         node[seen[1:] == np.repeat(seen[self.starts[:-1]], np.diff(self.starts))] = -1
         begins = np.flatnonzero(first)
@@ -173,6 +175,7 @@ def _closure(
     if sum(supply.tolist()) > UNBOUNDED:
         why = "the numbers to be added are too large for the minimum cut (their sum exceeds 2^62)"
         return Statement(Why.UNSUPPORTED, why)
+
     apart = (sources >= 0) & (sources != targets)
     arcs = unique(targets[apart] * count + sources[apart])
     tails = arcs // count
@@ -213,6 +216,7 @@ def _of_events(scope: Scope, levels: Levels) -> _Network:
     weights = np.zeros(int(starts[-1]), np.int64)
     for p, level in levels.items():
         weights[starts[p] : starts[p + 1]] = np.diff(level[low[p] : high[p] + 1])
+
     edges = order.edges()
     process = order.trace.process
     index = order.program.index
@@ -301,6 +305,7 @@ def possible(scope: Scope, condition: Sum) -> Extreme:
         if bound.value is None or (OPERATORS[condition.operator](bound.value, condition.number)):
             return bound
         ends.append(bound)
+
     if condition.operator != "==":
         return Extreme(None, None)
     high, low = ends
@@ -312,6 +317,7 @@ def possible(scope: Scope, condition: Sum) -> Extreme:
     ), "as found"
     if not low.value < condition.number < high.value:
         return Extreme(None, None)
+
     hit = between(scope, condition, low.cut, high.cut)
     if isinstance(hit, str):
         return Extreme(None, None, hit)

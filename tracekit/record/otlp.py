@@ -91,6 +91,7 @@ class Receiver(ThreadingHTTPServer):
                 found=error.strerror,
                 help="stop the collector that uses this port, or let --port 0 choose a free one",
             ) from None
+
         self.path = path
         self.endpoint = f"http://127.0.0.1:{self.server_port}"
         self.spans = 0

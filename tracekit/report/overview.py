@@ -47,6 +47,7 @@ def overview(execution: Execution, width: int = 100) -> str:
         lines.append(
             f"  {clean(trace.processes[p]):<{widest}}{numbers}   {_bars(heights[p], peak)}".rstrip()
         )
+
     if processes > SHOWN:
         rest = int(total.sum() - total[busiest].sum())
         lines.append(

@@ -56,12 +56,14 @@ def sketch(violation: Violation, execution: Execution | None) -> str:
                 f'<path d="M{right} {other}L{left} {y}" stroke="{BLUE}" '
                 f'stroke-dasharray="{dashes}"/>'
             )
+
     for number, (step, box) in enumerate(zip(steps, boxes, strict=True), 1):
         parts.append(
             _mark(
                 number, clean(step.text), *box, RED if step.rival or number == len(steps) else BLUE
             )
         )
+
     return (
         f'<svg role="img" aria-label="{html.escape(clean(violation.summary))}" '
         f'font-family="sans-serif" font-size="12" viewBox="0 0 {WIDTH} {LANE * len(lanes)}" '

@@ -429,6 +429,7 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
         lines += [" " * LABEL + line for line in wrapped(later, width - LABEL)]
     for violation in check.violations[:shown]:
         lines += ["", *(f"  {line}".rstrip() for line in finding(violation, width - 2, style))]
+
     lines += (
         ["", *(f"  {line}" for line in wrapped(clean(check.common_cause), width - 2))]
         if check.common_cause
@@ -509,6 +510,7 @@ def _unknown_family_block(
         lines += ["", *(f"  {line}" for line in wrapped(", ".join(names), width - 2))]
         first, *rest = wrapped(clean(reason), width - 9)
         lines += [f"    why: {first}", *(f"         {line}" for line in rest)]
+
     lines += [
         f"  try: {clean(what)}"
         for what in dict.fromkeys(what for check in checks for what in check.tried)

@@ -36,6 +36,7 @@ def assert_holds(source: Source, *patterns: Names, **settings: Unpack[Settings])
         result = analyze(source, **settings)
     except TracekitError as error:  # it names its place; our frames would only bury it
         raise error.with_traceback(None) from error.__cause__
+
     asked = {glob: frozenset(select_checks(glob, monitors=result)) for glob in globs}
     examined = {
         check.check for check in result.required if check.verdict is not Verdict.NOT_APPLICABLE

@@ -72,6 +72,7 @@ def history_of(calls: Sequence[Call], model: str | None) -> Trace:
             "if it changes nothing, use wrap(client, METHOD=None)"
         )
         raise keyless[0].error_of("other calls have a key, but this one seems to have none", step)
+
     keys = key_texts([operation.key for operation in operations]).to_pylist()
     events = []
     for number, (call, op, key) in enumerate(zip(calls, operations, keys, strict=True)):
@@ -92,6 +93,7 @@ def history_of(calls: Sequence[Call], model: str | None) -> Trace:
                     | {"kind": op.outcome, "value": json_text(op.answer), "error": call.error},
                 )
             )
+
     whole = {op.client: {"start": True, "end": True} for op in calls}
     builder = TraceBuilder(run=Run(coverage=whole).inferring(with_counts(implied)))
     for (index, time_ns), event in sorted(events, key=lambda pair: pair[0]):
@@ -124,6 +126,7 @@ def _implied_model(calls: Sequence[Call], operations: Sequence[Operation]) -> st
         return "counter"
     if called == {"add"} and all(type(op.answer) is bool for op in operations):
         return "set"
+
     special = {
         *COUNTING,
         "replace",

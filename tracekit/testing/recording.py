@@ -258,6 +258,7 @@ class Recording:
             raise CheckFailed(
                 f"no recorded call succeeded, so there is nothing to check{next(errors, '')}"
             )
+
         only_calls = not self.logs and not transactional(execution_of(trace, settings))
         if only_calls and not patterns_of(settings) and not settings.get("expect"):
             return assert_holds(trace, LINEARIZABLE, **settings)

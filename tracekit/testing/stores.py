@@ -114,6 +114,7 @@ def _without_options(call: Call, end_ns: int) -> Call:
     if options.get("noreply"):
         step = "pass noreply=False, or create the client with default_noreply=False"
         raise call.error_of("the call returns before the server has carried it out", step)
+
     for name in LIFETIMES_NS.keys() & options.keys():
         lifetime = options[name]
         if lifetime and not (
@@ -124,6 +125,7 @@ def _without_options(call: Call, end_ns: int) -> Call:
             raise call.error_of(
                 "the key may have expired during the test, which no built-in model allows", step
             )
+
     f = call.f
     answer = call.answer
     if options.get("nx") or options.get("xx"):
@@ -155,6 +157,7 @@ def _of_memcached(call: Call, seen: dict[tuple[str, str], Any]) -> Call:
         return replace(call, f="get", answer=value)
     if call.f != "cas" or len(given) not in (2, 3):
         return call
+
     key, new, token = (*given, call.client)[:3]
     # A token also goes stale if the same value is written again, so a refusal says nothing about
     # the value.

@@ -77,9 +77,11 @@ def _wanted(name: str, kind: pa.DataType) -> pa.DataType | None:
         return pa.string()
     if name == "value" and (types.is_floating(kind) or types.is_boolean(kind)):
         return pa.string()
+
     # pandas' integers with gaps
     if field.type in (Type.INT, Type.TEXT_OR_INT) and types.is_floating(kind):
         return pa.int64()
+
     # as JavaScript writes 64-bit integers
     if name in INSTANTS and is_text(kind) and not types.is_null(kind):
         return pa.int64()
@@ -129,6 +131,7 @@ def plain(array: pa.Array) -> pa.Array:
         return _from_decimals(array)
     if types.is_fixed_size_binary(kind) and kind.byte_width == UUID_BYTES:
         return _from_uuids(array)
+
     try:
         return array.cast(pa.string())
     except pa.ArrowInvalid:

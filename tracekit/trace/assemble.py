@@ -79,6 +79,7 @@ def assemble(
             ),
             help='or record clocks as maps from process to number: {"n1": 3, "n2": 1}',
         )
+
     log = _SkipLog(columns, path or at)
     process_column = _text(columns["process"])
     if process_column.texts is not None and len(process_column.texts) > MAX_PROCESSES:
@@ -90,6 +91,7 @@ def assemble(
             want=f"at most {MAX_PROCESSES:,}",
             help="`process` should name a node, a thread or a client, not a request",
         )
+
     names = _texts(process_column)
     kind = _kind_codes(_text(columns["kind"]))
     bad = log.rows(_blank(process_column), NO_PROCESS, columns["process"])
@@ -112,6 +114,7 @@ def assemble(
         kind = kind[good]
         rest = {name: column.take(good) for name, column in rest.items()}
         seq = seq.take(good) if isinstance(seq, Column) else None
+
     return Trace(
         processes=order,
         components=components,
@@ -384,6 +387,7 @@ def _invalid_vectors(name: str, vectors: ListColumn, components: int, log: _Skip
     values = vectors.items.values
     for start in range(0, len(long), SLICE):  # Small temporary arrays are much faster.
         long[start : start + SLICE] = np.diff(offsets[start : start + SLICE + 1]) > components
+
     log.fields(long, "a vector clock has more entries than there are processes", vectors, name)
     lowest = min(parallel_map(lambda part: int(values[part].min(initial=0)), slices(len(values))))
     wrong = np.flatnonzero(values < 0) if lowest < 0 else np.empty(0, np.int64)

@@ -126,6 +126,7 @@ class TraceBuilder:
                 good = middle
             except _CONVERSION_ERRORS:
                 bad = middle
+
         value = values[good]
         first = values[0]
         found = f"{_quote(value)} ({type(value).__name__})"

@@ -192,6 +192,7 @@ class ListColumn:
             unlike = column.differs(offsets[first[same]], offsets[second[same]])
             differ[same[unlike]] = True
             same = same[~unlike]
+
         owner = np.repeat(same, sizes[same])
         place = np.arange(len(owner)) - np.repeat(np.cumsum(sizes[same]) - sizes[same], sizes[same])
         here = offsets[first[owner]] + place
@@ -218,6 +219,7 @@ class ListColumn:
             np.cumsum(lengths, out=offsets[1:])
             members = np.repeat(starts[rows] - offsets[:-1], lengths)
             members += np.arange(offsets[-1])
+
         items: Column | dict[str, Column]
         if isinstance(self.items, Column):
             items = self.items.take(members)
@@ -404,6 +406,7 @@ class ColumnReader:
                 values[target] = values[room] if flat is None else numbers_of(flat)
             if valid is not None and flat is not None and flat.null_count:
                 valid[target] = _mask(flat)
+
         if values is not None:
             return ListColumn(
                 offsets, Column(values[:used], None if valid is None else valid[:used]), self.valid

@@ -64,12 +64,14 @@ def parse_context(text: object) -> Context | str:
         return f"a {type(text).__name__}, not text"
     if len(text) > MAX_LENGTH:
         return f"longer than {MAX_LENGTH} characters"
+
     try:
         entry = orjson.loads(text)
     except (ValueError, RecursionError):
         return "not JSON"
     if not isinstance(entry, dict):
         return "no JSON object"
+
     process, message, lamport, vclock = (
         entry.get(name) for name in ("process", "message", "lamport", "vclock")
     )

@@ -141,6 +141,7 @@ def mark_of(trace: Trace) -> Mark | None:
                 found=f"{name}: {value!r:.80}",
                 help="run tracekit shrink on the original again",
             )
+
     values: dict[str, Any] = {
         name: tuple(one) if isinstance(one, list) else one for name, one in known.items()
     }

@@ -47,6 +47,7 @@ def _order(run: Trace, rows: Int64, log: Int64, logs: Sequence[Trace]) -> Int64:
     time = run.get("time_ns")
     if time is None or not time.present[rows].all():
         raise _unordered(name, paths, "events without a time or a `seq`")
+
     # A clock that steps back must not reorder a log's lines.
     own_times = [np.maximum.accumulate(times) for times in np.split(time.values[rows], cuts)]
     times = np.concatenate(own_times)
@@ -58,6 +59,7 @@ def _order(run: Trace, rows: Int64, log: Int64, logs: Sequence[Trace]) -> Int64:
     is_tie = np.diff(times[order])[turns] == 0
     if name == NEMESIS or (len(turns) == len(cuts) and np.diff(middles[order])[turns].all()):
         return order
+
     # Only calls that do not overlap can show that the logs have one client, and not two with the
     # same name.
     if is_tie.any() or not _is_one_call_at_a_time(run.kind[rows[order]]):

@@ -122,6 +122,7 @@ def _join(traces: Sequence[Trace], *, is_asked: bool) -> Trace:
             trace for trace in traces if trace.fragment and trace.fragment.combine is combine
         ]
         return join_again(combine(fragments, [trace for trace in traces if trace not in fragments]))
+
     guesses = joint_guesses(traces, join_again)
     _refuse_spans(traces)
     shared = shared_without_seq(traces) if is_asked else []
@@ -359,6 +360,7 @@ def concatenate(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyCo
     alike = [part for part in parts if isinstance(part, Column)]
     if len(alike) == len(parts) and len({(part.dtype, part.texts is None) for part in alike}) == 1:
         return concatenate_alike(alike)
+
     # A column without values says nothing about its type, so it counts only if all are empty.
     some = [part if part is not None and part.present.any() else None for part in parts]
     parts = some if any(part is not None for part in some) else parts
@@ -367,8 +369,10 @@ def concatenate(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyCo
     }
     if len(shapes) == 1 and shapes.pop()[0] is ListColumn:
         return _concatenate_lists(parts, rows)
+
     arrays = [pa.nulls(n) if p is None else _scalars(p) for p, n in zip(parts, rows, strict=True)]
     kinds = {a.type for a in arrays} - {pa.null()}
+
     # Only some logs' clocks are stored in 32 bits.
     kinds -= {pa.int32()} if pa.int64() in kinds else set()
     numbers = pa.float64() if kinds == {pa.int64(), pa.float64()} else pa.string()

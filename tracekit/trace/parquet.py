@@ -120,6 +120,7 @@ def _limit_strings(file: SharedFile, place: str) -> None:
         raise too_large(place, f"{stored / 1e6:,.0f} MB after decompression")
     if stored * file.metadata.num_rows <= room:
         return
+
     names = [
         field.name
         for field in file.schema_arrow
@@ -280,6 +281,7 @@ def _assemble(
         processes = processes or _in_order_of_appearance(
             process_batches() if "process" in wanted else ()
         )
+
     twice_named: list[SetAside] = []
     data = read(wanted, processes, twice_named)
     unsigned = _handle_unsigned(schema, data)
@@ -356,6 +358,7 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
         stream.seek(max(0, size - 4))
         tail = stream.read(4)
         in_memory = stream.getvalue() if hasattr(stream, "getvalue") else None
+
     if size == 0:
         raise TracekitError(
             "TK102",
@@ -383,6 +386,7 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
                 "without its footer"
             ),
         )
+
     try:
         source = _source(path) if in_memory is None else pa.BufferReader(in_memory)
         with pq.ParquetFile(source) as file:
@@ -421,6 +425,7 @@ def _validate_chunks(source: pa.NativeFile, meta: pq.FileMetaData) -> None:
         for group in range(meta.num_row_groups)
     ):
         raise pa.ArrowInvalid("a row group's columns differ from the file's")
+
     with suppress(pa.ArrowInvalid):  # The file is closed. Damage is an OSError.
         planner.read(use_threads=False)
     types = [meta.schema.column(leaf).physical_type for leaf in range(meta.num_columns)]

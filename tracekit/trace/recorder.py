@@ -366,6 +366,7 @@ class Recorder:
                 if context
                 else {"recorder.context": carried}
             )
+
         row: dict[str, Any] = {"process": self.process, "seq": seq, "kind": kind.label}
         if name is not None:
             row["name"] = name

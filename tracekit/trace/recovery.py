@@ -93,6 +93,7 @@ def recover_state(file: int, path: Path, process: str) -> tuple[ClockState | Non
     if b"\n" not in head and size < STEP:
         os.ftruncate(file, 0)  # the header itself is torn, so nothing was recorded
         return None, None
+
     span = STEP
     while True:
         start = max(0, size - span)

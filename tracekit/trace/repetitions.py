@@ -42,6 +42,7 @@ def _without_repetitions(trace: Trace) -> Trace:
         return _without(trace, equal_rows(trace, _sharing(trace, place))[1])
     if trace.run.repeats == "keep":
         return trace
+
     time = _times(trace)
     for clock in (time, trace.get("lamport")):
         if (
@@ -50,6 +51,7 @@ def _without_repetitions(trace: Trace) -> Trace:
             and advances(trace.process, clock.values, clock.values)
         ):
             return trace  # No two rows of a process are equal.
+
     order = order_by(trace.process)
     pairs = equal_rows(trace, (order[:-1], order[1:]))
     again = pairs[1]

@@ -100,8 +100,10 @@ def read_columns(
     sizes = [meta.row_group(group).num_rows for group in range(meta.num_row_groups)]
     if sum(sizes) != rows or min(sizes, default=0) < 0:
         raise pa.ArrowInvalid("the row groups do not add up to the file's number of rows")
+
     readers = {name: new_reader(name) for name in names}
     whole = range(len(sizes))
+
     # Named clocks number the processes in order of appearance, so they are read in order.
     parts = [
         (name, groups)
@@ -139,6 +141,7 @@ def read_columns(
             cells_read = cells_read + count
             if progress:
                 progress(cells_read // len(names), rows)
+
         if is_last:  # Packing at once keeps only a few columns in full at any time.
             column = readers.pop(name).finish()
             stays = rows < MIN_PACKED or name in (*REQUIRED, "seq")
@@ -196,6 +199,7 @@ def _read_groups(
         size = TEXT_BATCH
     else:
         size = BATCH
+
     row = first
     member = 0 if room is None else room.start
     for batch in file.iter_batches(
@@ -212,6 +216,7 @@ def _read_groups(
         else:
             reader.add(array)
         row = end
+
     if row < first + count:
         raise pa.ArrowInvalid(f"column {name} has fewer rows than the file declares")
     if room is not None and member > room.stop:  # They would have overwritten the next row group's.

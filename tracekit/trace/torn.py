@@ -63,6 +63,7 @@ def with_torn_line(trace: Trace, lines: Int64, recent: Mapping[int, str]) -> Tra
     lines = lines[rows]
     if not (lines == last).any():
         return trace
+
     columns = {
         name: column for name in near.columns if (column := _writable(near, name)) is not None
     }
@@ -70,6 +71,7 @@ def with_torn_line(trace: Trace, lines: Int64, recent: Mapping[int, str]) -> Tra
     name = max(shares, key=lambda name: (shares[name], name == "value"), default="")
     if not name or shares[name] <= 0.5:
         return trace
+
     own = np.flatnonzero(lines == last)
     torn = [
         row
@@ -132,6 +134,7 @@ def _share_ending_in(name: str, trace: Trace, lines: Int64, texts: Mapping[int, 
     atoms: dict[int, set[str]] = {}
     for row, line in enumerate(lines.tolist()):
         atoms.setdefault(line, set()).add(_last_atom(name, column.at(row)))
+
     written = {line: some - {""} for line, some in atoms.items() if some != {""}}
     if not any(_ends_in(texts[last], atom) for atom in written.get(last, {""})):
         return 0
@@ -193,11 +196,13 @@ def guess_whole_lines(trace: Trace) -> Guess | None:
         values = islice(_completions(trace, name, rows[-1]), limit)
         if completions := [_Completion(place, name, tuple(rows), value) for value in values]:
             choices.append(completions)
+
     if not choices:
         return None
     files = listed(
         [completions[0].place.rpartition(":")[0] or "the log" for completions in choices]
     )
+
     # A crash may tear the logs of several processes at once.
     joint = (
         tuple(filter(None, some))

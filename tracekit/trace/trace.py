@@ -501,6 +501,7 @@ class Trace:
             rows = np.flatnonzero((self.process == code) & (self.run_seq == int(seq)))
             if len(rows):
                 return int(rows[0])
+
         source = self.get("source")
         line = self.get("line")
         if (

@@ -59,6 +59,7 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
         return words[name] + where
     if "consensus.message_round" not in fields:
         return name.removeprefix("consensus.")
+
     content = fields.get("consensus.message_value", "no majority")
     labels = {
         "coordinate": "coordinator's",

@@ -35,6 +35,7 @@ def misspellings(trace: Trace) -> Guess | None:
     meant = {**columns, **events}
     if not meant:
         return None
+
     written = listed(list(meant))
     known = listed(list(dict.fromkeys(meant.values())))
     several = len(meant) > 1

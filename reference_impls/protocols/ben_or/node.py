@@ -115,6 +115,7 @@ class BenOr:
             self.instance = max(self.decisions, default=0)
             self._begin()
             return self._effects
+
         self.sent = {(own.instance, own.round, own.step): own for own in stable.log}
         self._logged = len(stable.log)
         self.instance = last.instance

@@ -103,6 +103,7 @@ class Copies(Lookups):
             )
             if items:
                 complete &= (yield Ask(node.host, Keep(node.position, call, items))) is not None
+
         if not complete:
             return
         holders = tuple(node for node, _ in replies.values())

@@ -101,6 +101,7 @@ class DhtHost(Copies):
                     peer, following[-1], following, self.length, known=True
                 )
                 self.on_ring = True
+
         for node in self.nodes.values():
             self.run(self._maintain(node))
         if not self.on_ring:

@@ -66,16 +66,19 @@ class MultiPaxosNode:
         self.others = [member for member in members if member != name]
         self.rank = members.index(name)
         self.random = random
+
         # Acceptor (stable): one promise for all slots, and what it accepted in slots with an
         # unknown decision (2.5)
         self.promised = 0
         self.accepted: dict[int, Pvalue] = {}
+
         # Replica: the gap-free prefix of decisions (stable), those after a gap, and the machine up
         # to `applied`
         self.decided: list[Command | None] = []
         self.ahead: dict[int, Command | None] = {}
         self.machine = self.make_machine()
         self.applied = 0
+
         # Leader (volatile): its ballot, the promises for it, and the pending proposals with their
         # acceptors
         self.role = FOLLOWING
@@ -397,6 +400,7 @@ class MultiPaxosNode:
                 "smr.request": f"{command.client} #{command.number}",
                 "smr.executed": executed,
             }
+
         self._effects.append(Note(fields, "smr.apply"))
         if index % CHECKPOINT == 0:
             self._effects.append(Persist({"checkpoint": (index, self.machine.contents())}))

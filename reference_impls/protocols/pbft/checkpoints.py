@@ -45,6 +45,7 @@ class Checkpoints(Replica):
             self.ahead = max(self.ahead, last)
         if last not in self.states or last <= self.stable.sequence:
             return
+
         self.stable = proof
         self._effects.append(Persist({"stable": (proof, self.states[last])}))
         fields = {
@@ -87,6 +88,7 @@ class Checkpoints(Replica):
         )
         if not proven or proof.sequence <= self.executed:
             return
+
         self.machine = machine
         self.executed = proof.sequence
         self.states[proof.sequence] = message.contents

@@ -136,6 +136,7 @@ class PbftNode(Views):
             self.executed = self.stable.sequence
             self.machine.restore(contents)
             self.states = {self.executed: contents}
+
         entries = {cell: value for cell, value in cells.items() if " " in cell}
         prepared = [value for cell, value in entries.items() if cell.startswith("prepared ")]
         self.prepared = {
@@ -152,6 +153,7 @@ class PbftNode(Views):
                 self.accepted[proposal.sequence] = proposal
                 self.open.add(proposal.sequence)
                 self.prepares[proposal] = [] if self._leads() else [self.name]
+
         for sequence, (proposal, backups) in self.prepared.items():
             if self.accepted.get(sequence) == proposal:
                 self.open.discard(sequence)

@@ -79,6 +79,7 @@ class Replication(Server):
         previous = message.prev_log_index
         entries = message.entries
         log = self.log
+
         # 7: the snapshot's entries are committed, so they match the leader's
         if previous < log.base:
             entries = entries[log.base - previous :]
@@ -92,8 +93,10 @@ class Replication(Server):
                 ),
             )
             return
+
         self._store(previous, entries)  # 3 and 4
         match = previous + len(entries)
+
         # 5; a stale message may know less than this server has committed
         if message.leader_commit > self.commit:
             self.commit = max(self.commit, min(message.leader_commit, match))

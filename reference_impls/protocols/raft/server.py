@@ -62,11 +62,13 @@ class Server(ABC):
         self.effective = effective
         self.compaction = compaction
         self.now = 0
+
         # Persistent state on all servers (Figure 2; 7)
         self.term = 0
         self.vote = ""
         self.log = Log()
         self.snapshot: Snapshot | None = None
+
         # Volatile state on all servers
         self.commit = 0
         self.applied = 0
@@ -74,23 +76,27 @@ class Server(ABC):
         self.leader = ""
         self.quiet = False
         self.store = KvStore()
+
         # The configurations in the log, each with its index. The first is the snapshot's or the
         # initial one. `configuration` is the one in use.
         self.configurations: list[tuple[int, Configuration]] = [(0, Configuration(tuple(members)))]
         self.used = 0
         self.configuration = self.configurations[0][1]
         self.others = [member for member in members if member != name]
+
         # Volatile state on candidates and leaders
         self.votes: set[str] = set()
         self.next: dict[str, int] = {}
         self.match: dict[str, int] = {}
         self.waiting: set[str] = set()
         self.asked: set[tuple[str, int]] = set()
+
         # Membership changes and transfers: the requested voters and learners, and the requested
         # leader
         self.goal: tuple[tuple[str, ...], tuple[str, ...]] | None = None
         self.transfer = ""
         self.handed_over = False
+
         # Heartbeat rounds: the latest one, when each started, the latest that each follower and a
         #     majority have acknowledged, and the reads that wait for one
         self.round = 0
@@ -101,6 +107,7 @@ class Server(ABC):
         self.confirmed_at = 0
         self.lease_void = False
         self.pending: deque[tuple[Command, int, int]] = deque()
+
         # What was last recorded, and what the current step has yet to record and do
         self._recorded: tuple[str, int, str] = ("", -1, "")
         self._recorded_commit = -1

@@ -212,6 +212,7 @@ class ThreePhaseCommitNode(Site):
             )
             self._answer(client, t.txn, ABORT)
             return
+
         self.locks.take(keys, t.txn)
         self._write(Record("start", t.txn, self.name, participants, keys))
         self._note(t.txn, "commit.begin", participants=participants, vote=YES, held=keys)
@@ -231,6 +232,7 @@ class ThreePhaseCommitNode(Site):
             if t.state == ABORTED:
                 self._send(sender, Vote(t.txn, NO))
             return
+
         t = self.transactions[message.txn] = Transaction(
             message.txn, sender, message.participants, message.keys
         )

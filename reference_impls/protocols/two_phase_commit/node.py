@@ -141,8 +141,10 @@ class TwoPhaseCommitNode(Site):
             )
             self._answer(client, t.txn, ABORT)
             return
+
         t.vote = t.votes[self.name] = YES
         self.locks.take(keys, t.txn)
+
         # The start record, with the participants, is in the log before the first VOTE-REQ (7.4)
         self._write(Record("start", t.txn, self.name, participants, keys))
         self._note(t.txn, "commit.begin", participants=participants, vote=YES, held=keys)

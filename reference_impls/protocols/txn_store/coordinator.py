@@ -133,6 +133,7 @@ class Coordinator:
             parts = yield dict.fromkeys(self._shards(span.keys), Read(txn, start, span))
             rows = dict(row for part in parts for row in part) | writes
             step[2] = rows.get(key) if f == "r" else [[k, rows[k]] for k in span.keys if k in rows]
+
         if writes:
             yield {
                 shard: Prepare(
@@ -140,6 +141,7 @@ class Coordinator:
                 )
                 for shard in self._shards(writes)
             }
+
         (commit,) = yield {self.oracle: Certify(txn, start, tuple(reads), tuple(writes.items()))}
         decision = self.decisions[txn]
         response = Response(decision.response.number, json.dumps(steps))

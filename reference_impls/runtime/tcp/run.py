@@ -56,6 +56,7 @@ def run_processes(plan: Plan) -> tuple[Trace, Nemesis]:
             found=str(len(plan.nodes)),
             want=f"{MAX_NODES} or fewer",
         )
+
     caught: list[int] = []
     try:
         with TemporaryDirectory(prefix="tracekit-") as folder:
@@ -117,6 +118,7 @@ def _signals(caught: list[int]) -> Iterator[None]:
     ]
     for number in handled:
         loop.add_signal_handler(number, end, number)
+
     try:
         yield
     finally:

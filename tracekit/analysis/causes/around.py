@@ -80,6 +80,7 @@ def find_surroundings(
         start, end = run.clock.values[rows[[0, -1]]].tolist()
         chosen = [candidates[at] for at in _choose(times, start, end)]
         surroundings[name] = _describe(chosen, drawn, (start, end), run.is_timed)
+
     unquoted = [
         one.source
         for some in surroundings.values()

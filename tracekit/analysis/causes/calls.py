@@ -100,6 +100,7 @@ def miss_of(violation: Violation, execution: Execution) -> Miss | None:
     read = history.call(witness[-1])
     if read.f not in READS:
         return None
+
     key = history.operations.keys[0]
     earlier = [
         one for one in reversed(witness[:-1]) if one is not None and key[one] == key[witness[-1]]
@@ -183,6 +184,7 @@ class _History:
             if f == "cas" and isinstance(value, list) and len(value) == 2:
                 value = value[1]
             is_unique = value is not None and len(self._writes_of(number, value)) <= 1
+
         start = time_at(self.trace, first)
         end = time_at(self.trace, last)
         return Call(

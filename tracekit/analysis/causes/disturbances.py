@@ -172,12 +172,14 @@ class Disturbances:
         own_reigns = [(term, reign) for term, reign in begun if reign.leader == server]
         if not own_reigns:
             return None
+
         own_term, own = own_reigns[-1]
         if own.ended_before(read.end):
             return None
         new = next((reign for term, reign in begun if term > own_term), None)
         if new is None:
             return None
+
         replaced = f"{new.leader} had been elected{_in_term(new)}"
         return (
             new.first_row,

@@ -47,6 +47,7 @@ def draw_run(execution: Execution, violations: Sequence[Violation]) -> Execution
         added = builder.build()
     else:
         return execution
+
     both = in_sequence(trace, replace(added, components=0))
     rows = {
         name: getattr(both, name)
@@ -76,6 +77,7 @@ def _merge(events: pa.Table, of_causes: Sequence[Mapping[str, Any]]) -> Trace:
         if event["message"] is None:
             event |= {field: merged[name].get(field) for field in ("kind", "message", "peer")}
         merged[name] = event
+
     parts = [
         events.filter(pc.invert(is_shared)),
         pa.Table.from_pylist(list(merged.values()), events.schema),

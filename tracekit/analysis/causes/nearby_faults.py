@@ -35,6 +35,7 @@ class NearbyFaults:
         ]
         if not own or not _share_clock(execution, [row, *(one.start for one in own)]):
             return
+
         for episode in own:
             if self.measure(row, episode.start) > 0:
                 self.later.append(episode)

@@ -41,10 +41,12 @@ class ServerEvents:
         logs = ServerLogs(execution, self._written, center_ns).read()
         if not logs:
             return
+
         labeled = [self._label(server, log) for server, log in logs.items()]
         lines = pa.concat_tables(labeled).combine_chunks()
         send_of = _match_messages(lines)
         lines = _inherit_writes(lines, send_of)
+
         # Explicit messages would replace the order that the clocks give.
         if "vclock" in self._trace:
             send_of[:] = -1

@@ -56,6 +56,7 @@ def name_responders(violation: Violation, execution: Execution) -> Cause | None:
         sentences, faults = _describe_servers(history, calls)
     if not sentences:
         return None
+
     events = list(violation.events)
     for row in dict.fromkeys(faults):
         position = _find_position(execution.trace, [event.event for event in events], row)

@@ -52,6 +52,7 @@ def with_causes(
         causes |= {
             id(one): name_responders(one, execution) for one in violations if id(one) not in causes
         }
+
     explained = [
         replace(
             check,

@@ -93,6 +93,7 @@ class _Story:
             explanation = self._arrival(source, own, sightings)
         else:
             explanation = self._absence(source, write, sightings)
+
         code, summary = (
             explanation
             or self._by_participants(write)
@@ -162,6 +163,7 @@ class _Story:
         order = self._order(first)
         if order is Order.UNKNOWN:
             return None
+
         took = self._add_message(source, first, everywhere)
         if order is Order.AFTER:
             self._add(first, is_late=True)
@@ -177,6 +179,7 @@ class _Story:
                 "applied-late",
                 f"{self.server} had received {self.write}, but applied it only {when}.",
             )
+
         assert self.miss.write is not None, "only a missed write is followed"
         if (
             not applied
@@ -188,6 +191,7 @@ class _Story:
                 "not-applied",
                 f"{self.server} had received {self.write}, but no record shows that it applied it.",
             )
+
         had = applied if applied and self._order(applied) is Order.BEFORE else first
         self._add(had)
         code, loss = self._loss(source, had)
@@ -204,6 +208,7 @@ class _Story:
                 self._add_row(row)
                 what = "lost its state" if trace.named("replica.reset")[row] else "restarted"
                 return "restart", f" In between, it {what}."
+
         for one in source.of_write(older) if older else ():
             is_later = (one.server, one.log, one.stage) == (had.server, had.log, Stage.APPLIED)
             if (
@@ -249,12 +254,14 @@ class _Story:
         readers = events.participants(self.miss.read)
         if not writers or not readers or set(writers) & set(readers):
             return None
+
         self.involved.update(writers)
         others = [name for name in readers if name != self.server]
         if others:
             heard = f"after hearing only from {listed(others)}"
         else:
             heard = "without hearing from another server"
+
         return (
             "no-overlap",
             (
@@ -282,6 +289,7 @@ class _Story:
         )
         if bound is None or read.start is None or read.end is None:
             return None
+
         times = [
             one.time for one in sightings if one.server == self.server and one.time is not None
         ]
@@ -430,6 +438,7 @@ class _Story:
             else:
                 earliest = self._after_write(steps)
             steps.insert(max(later[0] if later else len(steps), earliest), (time, event))
+
         events = [event for _, event in steps]
         if self.served and self.served.event.event != culprit.event:
             self._add_step(self.served, "serves the read")
@@ -438,6 +447,7 @@ class _Story:
                 self.served.row, self.miss.read.completion
             ):
                 self.edges.append(self.execution.edge(self.served.row, self.miss.read.completion))
+
         unique = {event.event: event for event in (*events, culprit, *self.after)}
         edges = (*self.violation.edges, *self.edges)
         return Cause(

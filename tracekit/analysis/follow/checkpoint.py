@@ -84,6 +84,7 @@ class CheckpointFile:
             raise self._refusal(
                 "cannot read the state file", "name another file", error.strerror
             ) from None
+
         if not data:
             return None
         line, _, rest = data.partition(b"\n")
@@ -94,6 +95,7 @@ class CheckpointFile:
             raise self._refusal(
                 "the state file is damaged", "delete it to start from the beginning"
             ) from None
+
         try:
             progress = _decode_progress(sections)
         except UNUSABLE:
@@ -110,6 +112,7 @@ class CheckpointFile:
             head = json.loads(line)
         if not isinstance(head, dict) or not str(head.get("schema")).startswith("tracekit.state/"):
             raise self._refusal("this is not a state file saved by --follow", "name another file")
+
         hint = "repeat the command that saved it, or delete it to start from the beginning"
         expected = self.task.get(str(head["schema"]))
         if expected is None:

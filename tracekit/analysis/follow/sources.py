@@ -72,9 +72,11 @@ class Tail:
         self._inode: int = checkpoint["inode"]
         self._modified: int = checkpoint["modified"]
         self._lost: str = checkpoint["lost"]
+
         # The fingerprints of files before the open one.
         self._older: set[int | None] = set(checkpoint.get("older", ()))
         self._file: IO[bytes] | None = None
+
         # The previous file, and how much of it was read.
         self._left: tuple[IO[bytes], int] | None = None
         self._later: tuple[object, list[Path]] = (None, [])
@@ -152,6 +154,7 @@ class Tail:
             self._offset = 0
         if lost := self._written_late():
             return Chunk(has_more=True, lost=lost, is_loss_earlier=True)
+
         # A writer that has begun the next file is done with this one.
         following = self._open_following()
         if self._file is not None and not self._mark:

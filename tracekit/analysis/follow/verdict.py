@@ -126,6 +126,7 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
     )
     for group in groups:
         feed(group, backlog.rows, job, True)
+
     sample = Execution(replace(outline.sample, outline=outline), settings.options)
     request = Request.of(settings.check, settings.expect, settings.all, sample)
     applicable = request.applicable(sample)
@@ -139,6 +140,7 @@ def _finish_windows(checker: Checker, backlog: Backlog, job: Job, is_cut_short: 
         answer = ladder.follows(name, decided, models)
         if answer is not None:
             results[name] = answer
+
     left_out = sorted(applicable.keys() - results.keys() - (required - checker.measuring))
     results |= dict.fromkeys(checker.measuring & required, CheckResult(applicable=False))
     why = Statement(

@@ -40,6 +40,7 @@ def analyze_in_parts(
     request = Request.of(settings.check, settings.expect, settings.all, sample)
     applicable = request.applicable(sample)
     chosen, required = request.choose(applicable, sample)
+
     # A check that lacks its bound has no verdict, so the run can pass without it.
     deciding = frozenset(name for name in required if not chosen[name].only_measures(sample))
     job = Job(
@@ -61,6 +62,7 @@ def analyze_in_parts(
         chosen[LINEARIZABLE] = applicable[LINEARIZABLE]
         # It must not be skipped.
         schedule.job = replace(schedule.job, required=job.required | {LINEARIZABLE})
+
     schedule.work(list(chosen), sample)
     results = request.label(schedule.results, required, sample)
     not_checked = _describe_skipped(schedule.skipped) + describe_unchecked(

@@ -62,6 +62,7 @@ class Cluster:
         )
         with _failing_as(self.at):
             futures = deque(islice(submitted, TASKS_PER_WORKER * self.workers))
+
         while futures:
             with _failing_as(self.at):
                 worker_has, succeeded, outcome = self._wait(futures.popleft())

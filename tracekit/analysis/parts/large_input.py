@@ -190,6 +190,7 @@ class LargeInput:
             ]
         if log.kind is not ErrorKind.NOT_IN_PIECES:
             raise log
+
         needed = sum(file_bytes(one, 0).loaded for one in files_of(file) or [file])
         memory = self.place.engine.memory
         with suppress(MemoryError):
@@ -199,6 +200,7 @@ class LargeInput:
                 return traces
             if needed <= memory:
                 return read(file, formats)
+
         log.found = "\n".join(
             filter(
                 None, (log.found, f"reading it all at once needs more than {size(needed + BASE)}")

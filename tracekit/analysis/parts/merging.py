@@ -152,6 +152,7 @@ class Merged:
             result = replace(
                 result, reasons=reasons, tried=result.tried if reasons or self.parts == 1 else ()
             )
+
         # This kind of log has the evidence, so the split may be why another part lacks it.
         if self.held:
             result = replace(result, reasons=tuple(map(make_inexcusable, result.reasons)))

@@ -90,6 +90,7 @@ def in_time(
             chunk for source in run.sources for chunk in source.chunks(run.outline, columns)
         )
         return
+
     times = readings(sample, clock)
     order = order_by(times)
     bounds = times[order][
@@ -106,6 +107,7 @@ def in_time(
         shuffle.add(
             write_buckets(chunk, Labels(np.searchsorted(bounds, moment)), len(bounds) + 1, scratch)
         )
+
     for bucket in sorted(shuffle.buckets):
         chunk = scratch.read(shuffle.buckets[bucket], sample)
         moment = moments(chunk, readings(chunk, MOMENT), np.full(len(sample.processes), EARLIEST))
@@ -158,6 +160,7 @@ def must_wait(rows: Trace, following: Trace, horizon: int) -> Bool:
     later_ids = following.get("message")
     if ids is None or later_ids is None:
         return waits
+
     soon = np.flatnonzero(following.is_kind(Kind.SEND)[:horizon] & later_ids.present[:horizon])
     start = max(0, len(rows) - 4 * horizon)
     tail = np.arange(start, len(rows))

@@ -73,6 +73,7 @@ def stack(traces: Sequence[Trace]) -> Trace:
         names = dict.fromkeys(name for trace in traces for name in trace.processes)
         processes, count = process_order(list(names), list(components))
         traces = [_with_processes(trace, processes, count) for trace in traces]
+
     sizes = [len(trace) for trace in traces]
     numbers = [trace.kept for trace in traces if trace.kept is not None]
     return replace(

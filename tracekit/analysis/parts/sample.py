@@ -60,6 +60,7 @@ def _examples(trace: Trace) -> Bool:
     has_calls_and_others = calls.any() and not calls.all()
     for rows in (everything, calls) if has_calls_and_others else (everything,):
         chosen |= first_of_each(rows, trace.process) | last_of_each(rows, trace.process)
+
     for name, column in trace.columns.items():
         present = column.present
         if present.any():
@@ -69,12 +70,14 @@ def _examples(trace: Trace) -> Bool:
             if not present.all():
                 times = np.where(present, times, times[present.argmax()])
             chosen[[times.argmin(), times.argmax()]] = True
+
     for name in ("peer", "source", "fault.process"):
         values = trace.get(name)
         if values is not None and values.texts is not None and len(values.texts):
             chosen |= first_of_each(
                 values.present, values.values, trace.kind, _names(trace) * (name == "fault.process")
             )
+
     if is_unlinked(trace):
         for names in filter(None, map(trace.get, NAMES)):
             chosen |= first_of_each(names.present, names.values)

@@ -114,6 +114,7 @@ def log_of(scanned: Sequence[Scanned], path: Path) -> Log:
             [reader for reader, _ in scanned],
             path,
         )
+
     scans = []
     start = 0
     for reader, some in scanned:
@@ -134,6 +135,7 @@ def _describe_table(
             k.decode(): v.decode("utf-8", "replace")
             for k, v in (file.schema_arrow.metadata or {}).items()
         }
+
     sample = replace(
         with_metadata_of_all(sample, chunks, path.name, skipped_before(metadata)), path=str(path)
     )
@@ -145,6 +147,7 @@ def _describe_table(
     is_order_shown = is_timed and (sample.numbered or not goes_back)
     if is_one_folder or is_order_shown:
         return sample
+
     other = Alternative(
         "they happened in a different order",
         "a table that is read in pieces is not sorted",

@@ -156,6 +156,7 @@ class Schedule:
         divided = self._divided(name, sample)
         if self.sizes.part:
             return divided or [whole]
+
         needed = self._bytes(whole)
         if needed <= memory:
             shared = [
@@ -275,6 +276,7 @@ class Schedule:
         findings: Findings = {name: Merged() for name in names}
         largest = max(map(rows_in, parts), default=0)
         capacity = self._capacity(splitter)
+
         # One part was estimated to fit when it was chosen.
         is_chosen = self.sizes.part or type(splitter) is Splitter
         tasks = [
@@ -287,12 +289,14 @@ class Schedule:
             what = f"the largest part has {largest:,} events, and"
             needed = round(largest * self._row_bytes(splitter))
             doubts.append(_too_large(what, needed, self.place.engine.memory))
+
         try:
             for more in self.place.tasks(f"checking {splitter.name}", _judge_or_refuse, tasks):
                 add_findings(findings, more, self.job)
                 _pass_on_interruption(more)
         except KeyboardInterrupt:  # The violations so far are worth showing.
             doubts.append(CheckResult(reasons=(INTERRUPTED,)))
+
         for merged in findings.values():
             for reason in (*shuffle.doubts, *shuffle.excuses):
                 merged.excuse(reason)
@@ -320,6 +324,7 @@ class Schedule:
         for one in windows:
             if one.ids.may_repeat and not one.stopped:
                 one.confirm_ids(self._traffic.ids)
+
         for splitter, one in zip(splitters, windows, strict=True):
             findings = {name: one.findings.get(name, Merged()) for name in one.names}
             self._record(

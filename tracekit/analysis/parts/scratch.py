@@ -196,6 +196,7 @@ def from_tables(tables: list[pa.Table], like: Trace) -> Trace:
         columns[name] = (
             pack(column, narrow=False) if len(row) >= MIN_PACKED and len(kinds) > WIDE else column
         )
+
     if order is not None:
         process = process[order]
         seq = seq[order]

@@ -245,6 +245,7 @@ def with_metadata_of_all(
         shapes[shape.example] = (
             replace(before, count=before.count + shape.count) if before else shape
         )
+
     total = sum(account.total for account in accounts)
     used = sum(account.used for account in accounts)
     return replace(

@@ -82,6 +82,7 @@ class SentIds:
                 and int(ids.values[fresh].min()) > self.highest
             )
             self.may_repeat |= not grow
+
         distinct = int(np.count_nonzero(_by_id(messages, fresh)))
         self.count += distinct
         is_reused = window.is_live and self._remember(number_ids(ids, fresh), distinct)

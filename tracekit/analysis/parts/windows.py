@@ -159,6 +159,7 @@ class Windows:
                 )
             )
             return {}
+
         recent = np.arange(len(rows)) >= len(rows) - self.horizon
         window = Window(
             execution,
@@ -174,6 +175,7 @@ class Windows:
         if self.splitter.forgets_messages and self.ids.note(window, carry.keep):
             self.doubt_ids()
         still_open = np.zeros(len(rows), np.bool_) if carry.open is None or final else carry.open
+
         # A splitter need not doubt anything in a window that is the whole run, so nothing may be
         # left to earlier ones.
         deferred = (np.isin(state, (SETTLED, SPARE)) & (self.forgot or not final)) | still_open
@@ -183,6 +185,7 @@ class Windows:
                 name: _postpone(result, execution.trace, still_open)
                 for name, result in results.items()
             }
+
         for forgotten, touching in carry.touches.items():
             for name in results.keys() - forgotten.exempt:
                 results[name] = _doubt_touch(name, results[name], window, forgotten, touching)
@@ -191,6 +194,7 @@ class Windows:
                 name: replace(one, rests_on=(NEW_IDS, *one.rests_on))
                 for name, one in results.items()
             }
+
         for glob, why in carry.doubts.items():
             for name in results:
                 if fnmatchcase(name, glob):
@@ -237,6 +241,7 @@ class Windows:
         )
         if not any(result.violations for result in results.values()):
             return results
+
         lenient = self._subtract_kept(rows, execution, deferred, job)
         why = (
             "an earlier operation whose outcome is unknown may explain it, "
@@ -267,6 +272,7 @@ class Windows:
             )
             execution.options = job.options
             before = self._judge_kept(kept, job) if _some_unlisted(before) else before
+
         settled = np.isin(state, (SETTLED, SPARE))
         return {
             name: self._subtract(
@@ -407,6 +413,7 @@ def _doubt_touch(
         certain = tuple(
             violation for violation in certain if not touching[_rows_of(violation, part)[-1:]].any()
         )
+
     is_doubted = any(facts_of(reason).get("touches") for reason in result.reasons)
     if len(certain) == len(result.violations) and (is_doubted or not new.any()):
         return result

@@ -195,11 +195,13 @@ class Transactions(Timeline):
         acts = Acts(at, self.txn[at], self.process[at], value[at])
         if not len(lost):
             return acts, ()
+
         first = lost[np.argmin(self.rows[lost])]
         if value[first] == OTHER:
             why = f"is neither {' nor '.join(act.values)}"
         else:
             why = "has no commit.txn"
+
         return acts, (
             Statement(
                 Why.FIELD_MISSING,
@@ -271,6 +273,7 @@ class Transactions(Timeline):
         for field, words in act.value_fields.items():
             stated = self._codes(field, words, at)
             value = np.where(stated == NOT_KNOWN, value, stated)
+
         received = kind == Kind.RECEIVE
         process = self.process[at]
         peer = self.peer[at]

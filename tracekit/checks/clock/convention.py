@@ -93,6 +93,7 @@ class Convention:
                         "declares that none are)",
                     )
                 )
+
         words = "; ".join(still) if still else "every event ticks"
         if odd:
             words += f" (inferred: {', '.join(odd)})"

@@ -191,6 +191,7 @@ def unmatched(clocks: LamportClocks) -> Finding:
     stamped = (trace.kind == Kind.RECEIVE) & present
     if joined or execution.happens_before.recovered is not None or not stamped.any():
         return Finding(0)
+
     candidates = Candidates.of(trace, clocks.clock, present)
     counts, narrowed = _narrow(clocks, candidates)
     none = (candidates.addressed > 0) & (candidates.earlier == 0)

@@ -172,6 +172,7 @@ def merge_systematic(errors: Errors, *ways: tuple[Bool, NDArray[Any], NDArray[An
         larger = count > most[some]
         best[some[larger]] = (key * len(ways) + number)[larger]
         most[some[larger]] = count[larger]
+
     some = np.flatnonzero(most >= MIN_EVIDENCE)
     _, first, which, count = np.unique(
         best[some], return_index=True, return_inverse=True, return_counts=True

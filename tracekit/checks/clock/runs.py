@@ -84,6 +84,7 @@ def _rows_by_run(clocks: CountingClocks) -> list[Int64]:
     times_started = np.bincount(trace.process[starts], minlength=len(trace.processes))[processes]
     if len(processes) < 2 or len(unique(times_started)) > 1:
         return []
+
     run = _number_runs(clocks, starts)
     has_beginning = (
         len(unique(run[starts[clocks.clock[starts] <= FIRST_STAMP]])) == times_started[0]

@@ -399,6 +399,7 @@ class VectorClocks(CountingClocks):
             ),
             (late, process[rows], errors.code),
         )
+
         # Late merges look too low and too high in turn, so each explains the next. Choose the
         # fewest causes.
         apart = errors.caused_by(np.where(late, -1, errors.cause))

@@ -51,6 +51,7 @@ def judge_with_corrected_clocks(
             f"{duration(slack)}, and an error of that size could hide a violation"
         )
         return replace(undecided, reasons=(Statement(Why.CLOCKS_DIFFER, sentence),))
+
     chosen = f"real time: each client's clock, corrected to within {duration(slack)}"
     guess = Guess(
         Assumed.REAL_TIME,
@@ -74,6 +75,7 @@ def correct_clocks(execution: Execution) -> tuple[Execution, Execution | None, i
     column = trace.get("time_ns")
     if corrections is None or column is None:
         return None
+
     offset = np.zeros(len(trace.processes), np.int64)
     slack = corrections[1]
     offset[clients] = corrections[0]

@@ -176,6 +176,7 @@ def _skipped_rows_are_halves(execution: Execution) -> bool:
         return False
     if trace.outline:  # A part has only some of the operations, but counts all skipped rows.
         return False
+
     shapes = [shape for account in trace.accounts for shape in account.shapes if shape.fields]
     skipped = max(
         trace.set_aside.count_of(SkipKind.UNREADABLE), sum(shape.count for shape in shapes)
@@ -184,6 +185,7 @@ def _skipped_rows_are_halves(execution: Execution) -> bool:
     halves = (operations.invoke < 0) | (operations.completion < 0)
     rows = operations.row[halves]
     process = operations.process[halves]
+
     # A log may begin or end in the middle of a call without having lost a line.
     inner = (order.index[rows] > 0) & (
         order.starts[process] + order.index[rows] + 1 < order.starts[process + 1]
@@ -225,6 +227,7 @@ def _gaps_with_room(execution: Execution) -> Int64:
     rows = rows[isin(trace.process[rows], operations.process)]
     if not len(rows) or not (operations.invoke >= 0).any():
         return rows
+
     place = order.starts[trace.process[rows]] + order.index[rows]
     single = (order.index[rows] > 0) & (trace.seq[rows] - trace.seq[order.rows[place - 1]] == 2)
     calls = np.flatnonzero(trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)[order.rows])
@@ -292,8 +295,10 @@ def _unrecorded_sends(execution: Execution, time: Int64) -> Iterator[tuple[State
     sender = sender[sender >= 0]
     if not len(rows):
         return
+
     ended = _last_times(trace, time)[sender]
     later = time[rows] > ended
+
     # A client that logs no sends at all lacks only those messages that come after its last event.
     lost = np.where(
         isin(sender, trace.process[trace.is_kind(Kind.SEND)]), isin(rows, messages.orphans), later
@@ -319,6 +324,7 @@ def _absent_clients(execution: Execution) -> list[str]:
         absent -= {peer.text(code) for code in unique(peer.values[asked])}
     if not absent:
         return []
+
     history = execution.derive(history_of)
     if (
         history.choice is not None
@@ -363,6 +369,7 @@ def _writes_new_values(history: History) -> bool:
         or _skips_fields(history.execution.trace)
     ):
         return False
+
     writes = actions.effect != ANY
     pairs = (
         history.keys[0][actions.operation[writes]] * len(actions.values) + actions.effect[writes]
@@ -372,6 +379,7 @@ def _writes_new_values(history: History) -> bool:
         or isin(actions.effect, [COMPUTED, ABSENT, actions.initial]).any()
     ):
         return False
+
     # Each write after the first, of its key or of the whole run, was a chance to repeat a value.
     if len(unique(actions.effect[writes])) == len(pairs):
         groups = 1
@@ -398,6 +406,7 @@ class _WithUnknownWrites(History):
             key[a.operation] * len(a.values) + a.equals,
             (key * len(a.values) + a.given)[a.given > ABSENT],
         )
+
         # A line that could not be read may be a delete.
         if not self.execution.derive(Gaps).skipped(_matters):
             known |= (a.equals == a.initial) | (a.or_equals == a.initial)
@@ -486,6 +495,7 @@ def _certain_by_kind(execution: Execution, result: CheckResult) -> CheckResult |
         return None
     if history.model.name in SELF_CONTAINED_MODELS:
         return result
+
     inserting = isin(
         calls.function,
         [n for n, f in enumerate(calls.functions) if f in ("enqueue", "push", "insert")],

@@ -361,11 +361,13 @@ class _Set:
         absent = self.absent_from(read)
         if not absent:
             return None
+
         before = actions.end < actions.start[read]
         self.budget.take(STEPS_PER_ELEMENT * len(absent))
         lost = [text for text in absent if before[self.added[text]] or self.last_seen(text, before)]
         if not lost:
             return None
+
         who = history.who(actions.operation[read])
         where = subhistories.name(0)
         how = f"had been {'acknowledged' if before[self.added[lost[0]]] else 'read earlier'}"
@@ -374,6 +376,7 @@ class _Set:
             clause = f"{which}, which {how}"
         else:
             clause = f"{len(lost)} elements that {how}: {which}"
+
         text = f"{who} read {where} without {clause}."
         core = {
             entry

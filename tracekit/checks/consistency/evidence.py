@@ -443,6 +443,7 @@ class _Response:
                 "removed."
             )
             return _Evidence(tuple(put[taken:][-MAX_ADDED:].tolist()), sentence)
+
         put = self._in_order(inserts & self.begun & ~self.failed & (self.given == code))
         earlier = self._in_order(removals & self.finished_before & (self.returned == code))
         if not len(put) or len(earlier) < len(put):

@@ -153,6 +153,7 @@ def broken_by(
             key=lambda e: int(actions.end[e]),
             default=shown[-1],
         )
+
     tied = [
         (actions.operation[one], actions.operation[other], reason) for one, other, reason in ties
     ]

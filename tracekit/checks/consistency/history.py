@@ -363,6 +363,7 @@ class History:
                 and start[write] <= end[read] < end[write]
             ):
                 shown[write] = False
+
         rows = {o: self.row(o, ended) for o, ended in shown.items()}
         ordered = sorted(
             rows, key=lambda o: (o == culprit, int(end[o] if shown[o] else start[o]), rows[o])

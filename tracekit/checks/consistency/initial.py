@@ -61,6 +61,7 @@ class FirstReads:
         written = bool(self.written[chosen].any())
         if not written and doubts.began_late:
             return inferred(choice, None)
+
         agreed = (
             value is not None
             and self._are_read_early(chosen)
@@ -68,6 +69,7 @@ class FirstReads:
         )
         if agreed and not written and not doubts.missing:
             return inferred(choice, value)
+
         return doubtful(
             choice,
             self.subhistories.listed(keys),

@@ -142,6 +142,7 @@ class SessionHistory(History):
             culprit = max(
                 shown, key=lambda o: (self.call(o) == "read", int(self.operations.completion[o]))
             )
+
         violation = self.violation(
             anomaly, summary, culprit, [o for o in shown if o != culprit], plain, facts
         )
@@ -285,6 +286,7 @@ def _ambiguity(history: History, sessions: Sessions) -> Statement | None:
         written = f"{times} times"
     else:
         written = "and is also the initial value"
+
     return Statement(
         Why.AMBIGUOUS,
         f"it is unclear which write {count(len(reads), 'read')} saw, "
@@ -352,6 +354,7 @@ def result_of(
         )
     elif findings.vacuous and not reasons and not total:
         reasons.append(nothing_examined(findings.vacuous))
+
     # A violation that remains with the most lenient initial values needs no comparison with others.
     assumes = [guess.with_alternatives(()) if total else guess for guess in history.assumes]
     counts = {"sessions": sessions.count, "reads": reads, "writes": int(sessions.write.sum())}
@@ -412,6 +415,7 @@ def session_check(
                 )
                 if guess.verdict is Verdict.HOLDS:
                     return _add_guess(guess, history, other)
+
             result = result_of(history, judge(history, options), method, repeated)
             if result.violations_total and len(early := reads_of_initial_values(history)):
                 # A violation that remains without these reads does not depend on the initial
@@ -419,6 +423,7 @@ def session_check(
                 other = _without_reads(execution, early)
                 certain = result_of(other, judge(other, options), method, repeated)
                 result = certain if certain.violations_total else doubt_empty_start(result, history)
+
             undecided = result.verdict is Verdict.UNKNOWN and [*map(code_of, result.reasons)] == [
                 Why.AMBIGUOUS
             ]
@@ -466,6 +471,7 @@ def _add_guess(result: CheckResult, history: SessionHistory, other: SessionHisto
             for r in reads
         }
         certificate = certificate | {"reads_from": matched}
+
     matched_by = f"{len(reads):,} reads of repeated values each matched to the latest earlier write"
     return replace(
         result,
@@ -494,6 +500,7 @@ def guess_reads_from(execution: Execution) -> SessionHistory:
     code = sessions.key.astype(np.int64) * values + sessions.value
     row = operations.row[sessions.operation]
     order = writes[order_by(code[writes], row[writes])]
+
     # Look each read up in a sorted list of (key and value, row) pairs of the writes.
     pairs = factorize(code)[1] * (len(execution.trace) + 1)
     asked = pairs[reads] + operations.completion[sessions.operation[reads]]
@@ -505,6 +512,7 @@ def guess_reads_from(execution: Execution) -> SessionHistory:
         chosen = np.where(later, order[following], INITIAL)
     else:
         chosen = np.full(len(reads), INITIAL)
+
     chosen[isin(sessions.value[reads], sessions.initial)] = INITIAL
     chosen[earlier] = order[at[earlier]]
     source[reads] = chosen

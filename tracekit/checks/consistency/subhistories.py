@@ -177,6 +177,7 @@ def expect_failed_writes(subhistories: Subhistories) -> Bool:
     failed = np.flatnonzero((history.operations.outcome == Outcome.FAIL) & (actions.given > ABSENT))
     if not len(failed):
         return np.zeros(len(actions.equals), np.bool_)
+
     failed = failed[order_by(history.operations.start[failed])]
     pairs, first = np.unique(
         history.keys[0][failed] * size + actions.given[failed], return_index=True
@@ -186,6 +187,7 @@ def expect_failed_writes(subhistories: Subhistories) -> Bool:
     expects: Bool = (actions.equals > ABSENT) & (pairs[place] == wanted)
     if history.skew is None:
         return expects
+
     return expects & (
         history.operations.start[failed[first[place]]]
         <= np.minimum(actions.end, NEVER - history.skew) + history.skew

@@ -80,6 +80,7 @@ def _nodes(ring: Ring, at: int, position: int, key: int, last: bool) -> list[dic
         near = order_by(abs(states.node - position))[:MAX_NODES]
     else:
         near = np.arange(len(states))[:MAX_NODES]
+
     nodes = []
     for k in np.sort(near).tolist():
         process = int(states.process[k])

@@ -207,6 +207,7 @@ class Ring(Timeline):
         status = self.texts("dht.status", lambda text: STATUSES.get(text, MAYBE_IN), at)
         unstated = ~self.present("dht.status")[at]
         member = np.where(unstated & (successor >= 0), IN, status)
+
         # In Chord a node joins before anyone knows it. The first node to learn of it becomes its
         # predecessor.
         known = (

@@ -365,6 +365,7 @@ def _measure_share(ring: Ring, replicas: int) -> dict[str, Any]:
     nodes = len(ring.members)
     if not len(puts) or not len(moved) or not nodes or replicas < 1:
         return {}
+
     came = ring.time.before(np.full(len(ring.inside), puts.at[0]), ring.inside.at)
     changes = max(int(came.sum()) + len(ring.outside), 1)
     events = np.concatenate([puts.at, moved.at])

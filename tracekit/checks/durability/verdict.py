@@ -176,6 +176,7 @@ class _Proof:
         )
         if self.objects.sort is Sort.REGISTER:
             return f"{did}, but every final read found an older state."
+
         is_repeated = (self.writes.value == self.value).sum() > 1
         often = f" as often as it was {verb}" if is_repeated else ""
         if self.objects.unanswered is None:

@@ -106,6 +106,7 @@ def shortest(
             cost = len(ORDERS) if inferred else rank, int(_begins(candidate).sum()), inferred
             if kind not in best or cost < best[kind][0]:
                 best[kind] = cost, cycle
+
     kinds = sorted(best, key=lambda kind: (best[kind][0][0], KINDS.index(kind)))
     cycles = [_justify(txns, decision, best[kind][1]) for kind in kinds]
     return [
@@ -230,6 +231,7 @@ def _justify(txns: Transactions, decision: Decision, cycle: Int64) -> Cycle:
         shown = _merge_stretches(all_edges[_justification(txns, decision, edge)]) + missed
         grounds = _merge_stretches(all_edges[rest])
         inferred = rest[rest >= decision.inferred].tolist()
+
     for _, edge in zip(range(MAX_JUSTIFIED_EDGES), inferred, strict=False):
         path = _justification(txns, decision, edge)
         grounds += _merge_stretches(all_edges[path])
@@ -255,6 +257,7 @@ def _justification(txns: Transactions, decision: Decision, edge: int) -> Int64:
         )
     else:
         return np.empty(0, np.int64)
+
     usable = (np.arange(len(all_edges)) < edge) & ~(
         decision.by_visibility & (all_edges.kind == Kind.WW)
     )
@@ -266,6 +269,7 @@ def _justification(txns: Transactions, decision: Decision, edge: int) -> Int64:
     )
     if len(direct):
         return direct[[np.argmin(all_edges.to[direct])]]
+
     among = np.append(np.flatnonzero(usable), np.arange(len(all_edges), len(graph.tail)))
     tail, head = graph.nodes.ends(opposite)
     paths = graph.paths(np.stack([head, tail], axis=1), _length_mask(graph), len(among), among)

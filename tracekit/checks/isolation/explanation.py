@@ -218,6 +218,7 @@ def of_steps(txns: Transactions, anomaly: str, at: int, other: int) -> Violation
     sentence = SENTENCES[anomaly]
     if anomaly == "thin-air-read" and txns.steps.f[at] != F.READ:
         sentence = "Thin-air read: {who} {did}, but no written value explains that."
+
     # A read of a list may end with the reader's own appends.
     if anomaly == "lost-update" and did != also:
         sentence = sentence.replace(

@@ -131,6 +131,7 @@ def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int
         restored = write[looked.at[read] <= writes.at[write]]
         # Writing back what was read does not introduce the value.
         writes = writes[np.delete(np.arange(len(writes)), restored)]
+
     writes = writes[order_by(began[writes.txn])]
 
     def earliest(some: MicroOps) -> Int64:

@@ -64,6 +64,7 @@ class Replay:
         size = 0
         if not versions.ambiguous:
             return Choices.joined(parts)
+
         budget.take(len(self._ambiguous) + len(versions.writes))
         place = inverse_permutation(order)
         store, counters = (

@@ -96,6 +96,7 @@ def expand_steps(
             malformed += [] if txns.failed[txn] else [txn]
         made.extend(chain.from_iterable(new))
         sizes[row] = len(new)
+
     txns.skip(np.array(malformed), "with a cas, scan or set read in an unknown form")
     return steps[~chosen] + MicroOps(
         old.at.repeat(sizes), old.txn.repeat(sizes), *np.asarray(made).reshape(-1, 3).T

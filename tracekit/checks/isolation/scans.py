@@ -73,6 +73,7 @@ class Scans:
         self.not_returned: set[tuple[int, int]] = set()
         if not (steps.f == F.SCAN).any():
             return
+
         self._work_left = most_reads(txns)
         self._preloaded: list[int] = []
         self._parsed = cache(txns.values.parsed)

@@ -128,6 +128,7 @@ def _keep_certain(versions: Versions, result: CheckResult) -> CheckResult:
         return replace(only(result, kept), rests_on=(*result.rests_on, NEW_VALUES))
     if not unreadable:
         return result
+
     why = Statement(
         Why.FIELD_MISSING, "But the steps of some transactions are not known, which may explain it."
     )
@@ -182,10 +183,12 @@ def _decide(
             stronger = _decide(versions, reads, LEVELS["strong-session-snapshot"], budget, search)
             return decision if stronger.order is None or stronger.reason else stronger
         return decision
+
     graph = strong.dependencies(versions, reads, level, budget)
     order = graph.sorted(graph.nodes.in_order(likely_order(versions.txns)))
     if order is None or not search:
         return Decision(graph, len(graph.edges), order)
+
     # Most stores keep session order, and assuming it leaves far fewer choices.
     if not level.sessions:
         share = Budget(budget.left / 2)
@@ -214,6 +217,7 @@ def _violations(
     ]
     if decision.conflict is not None:
         return [explanation.of_conflict(txns, decision.conflict)], 1
+
     repeats = _describe_repeats(versions, anomalies)
     if decision.order is None:
         reported = np.concatenate(

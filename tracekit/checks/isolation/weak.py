@@ -69,6 +69,7 @@ def decide(versions: Versions, level: str, budget: Budget) -> Decision:
             attempt = _decide(versions, guessed, level, budget)
             if attempt.order is not None:
                 return attempt
+
     why = (
         f"it is unclear which writes {count(len(ambiguous), 'read')} saw (first: "
         f"{txns.event(ambiguous.min())})"
@@ -231,6 +232,7 @@ class _Sweep:
         run = kernels("visibility", work=16 * len(seen))
         while (size := run.seen_directly(*arguments, pairs)) > len(pairs):
             pairs = np.empty((size, 2), np.int32)
+
         write = by_writer[pairs[:size, 0]]
         read = pairs[:size, 1]
         order = order_by(reads.txn[read], writes.txn[write])
@@ -245,6 +247,7 @@ class _Sweep:
         turn = inverse_permutation(self.txns.by_session)
         written = paired(writes.key, turn[writes.txn], width)
         order = order[order_by(written[order])]
+
         # Sorted queries stay in the cache.
         by_key = order_by(reads.key)
         last = np.empty(len(reads), np.int64)

@@ -271,6 +271,7 @@ def _describe_leaders(groups: Sequence[Leadership]) -> str:
         return f"{count(total, 'leader')} elected, most recently {leader}" + (
             f" ({word} {term})" if term >= 0 else ""
         )
+
     reigns = [
         reign.leader + ("" if reign.term is None else f" ({word} {reign.term})")
         for group in groups

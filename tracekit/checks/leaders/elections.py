@@ -97,6 +97,7 @@ def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
     term = term[lost]
     tentative = tentative[lost]
     alone = np.where(tentative | (term < 0), view.process[at], -1)
+
     # Candidacies without a term cannot be matched with each other.
     election = combine_codes(view.sections.of(at), term, alone, np.where(term < 0, at, -1))
     failed = Candidacies(
@@ -124,6 +125,7 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
     records_responses = view.sections.having(view.named(*RESPONSES) & view.kind(Kind.RECEIVE))[
         section
     ]
+
     # The candidate has its own vote. A peer counts as unreachable only if the candidate waited for
     # it in vain.
     voters = 1 + peers(asked.peer >= 0)
@@ -136,6 +138,7 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
         contested = by_term.where(np.diff(by_term.bounds) > 1).facts
         was_contested = _terms(view, failed.at, failed.term).among(contested, "section", "term")
         split = np.where(records_requests, split, was_contested & ~roles.tentative[failed.at])
+
     crashed = view.kind(Kind.CRASH)[failed.until]
     higher = np.maximum.reduce(
         [

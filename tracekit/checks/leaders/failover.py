@@ -157,6 +157,7 @@ def outages(execution: Execution) -> Int64:
     ok = operations.outcome[timed] == Outcome.OK
     if not ok.any():
         return np.empty(0, np.int64)
+
     successes = np.sort(end[ok])
     # Period k lies between success k - 1 and success k. It runs from its first attempt to its last.
     starts = np.append(begin.min(), successes)

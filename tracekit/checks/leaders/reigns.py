@@ -119,6 +119,7 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
     """
     view = roles.view
     leads = roles.leads
+
     # The term of a reign may be recorded only after its start.
     same_term = (view.before(roles.term) == roles.term) | (view.before(roles.term) < 0)
     goes_on = leads & (view.before(leads) == 1) & same_term & ~view.kind(Kind.RESTART)
@@ -127,6 +128,7 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
     last = stop - 1
     following = np.minimum(stop, len(leads) - 1)
     log_ends = (stop == len(leads)) | view.first[following]
+
     # These events show that the process has lost the lead, but not when.
     noticed_late = view.kind(Kind.RESTART) | view.named(
         "raft.restart", "raft.init", "zab.start", "lock.lack"
@@ -143,11 +145,13 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
         reigns += Reigns(
             named.at, named.process, named.term, named.at, np.full(len(named), UNKNOWN)
         )
+
     section = view.sections.of(reigns.at)
     by_term = ~view.sections.having(reigns.at[reigns.term < 0])[section]
     order = order_by(section, reigns.term * by_term, time[reigns.at], view.rows[reigns.at])
     latest = order[_ends_section(section[order]) & (order < len(at))]
     latest = latest[log_ends[latest]]
+
     # A log also ends when its process is killed. A later election suggests that.
     last_election = view.sections.maximum(np.flatnonzero(roles.stands), time[roles.stands])
     is_challenged = (last_election[section[latest]] > time[last[latest]]) & (not roles.all_recorded)

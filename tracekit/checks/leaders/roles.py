@@ -90,6 +90,7 @@ def raft_roles(raft: ServerStates) -> Roles:
     """The roles in a view of one or more Raft groups."""
     campaigns = isin(raft.role, (PRE_CANDIDATE, CANDIDATE))
     changed = (raft.role != raft.before(raft.role)) | (raft.term != raft.before(raft.term))
+
     # A pre-vote leaves the state as it is, so only the event's name shows that it is repeated.
     stands = campaigns & ((changed & raft.states_role) | raft.named("raft.become_pre_candidate"))
     known = known_leaders(raft)
@@ -152,6 +153,7 @@ def _pbft(view: Timeline) -> Roles:
     enters = view.named("pbft.enter_view")
     current = view.running_max(np.where(proposes | asks | enters, number, -1))
     rises = current != view.before(current)
+
     # Backups pass on the primary's proposals, but only after they have received them.
     proposed = np.flatnonzero(proposes & (number >= 0))
     first = proposed[

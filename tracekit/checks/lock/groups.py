@@ -43,6 +43,7 @@ def guess_one_group(trace: Trace) -> tuple[Guess, ...]:
     evidence = _find_disagreement(periods, linked) or _find_mention(trace)
     if not evidence:
         return ()
+
     groups = [min(linked.get(process, [process])) for process in trace.processes]
     other = Alternative(
         "each group has its own lock",
@@ -93,6 +94,7 @@ def _find_periods(trace: Trace) -> list[_Following]:
         time = clock.values[at]
     else:
         time = np.zeros(len(at), np.int64)
+
     pairs, pair = factorize(trace.process[at].astype(np.int64) * len(holders) + follows.values[at])
     since = np.full(len(pairs), time.max(initial=0))
     until = np.zeros(len(pairs), np.int64)

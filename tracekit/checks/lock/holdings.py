@@ -344,6 +344,7 @@ def _assign_holdings(events: Events, mode: Int64) -> Events:
     n = len(events)
     grants = events.what == GRANT
     ends = events.what == END
+
     # How many grants are open after each event. An end without a grant does not count.
     total = np.cumsum(np.where(grants, 1, np.where(ends, -1, 0)))
     total -= np.append(0, total)[alike.bounds[:-1]][group_of]

@@ -333,10 +333,12 @@ def _ended_unrecorded(holdings: Holdings, which: Int64, at: Int64, other: Int64)
     missed &= ~isin(which, events.holding[events.what == END]) & ~_claims_throughout(
         holdings, which, at
     )
+
     # Its holder has the lock for as long as it runs.
     if "lease_ns" in holdings.locks.trace.run.bounds:
         missed &= periods.process != periods.holder
     leased = missed & isin(which, ends.holding[~ends.recorded])
+
     # Any lock may show that.
     if holdings.locks.trace.names & set(GIVEN_BACK) or holdings.locks.by_column:
         return missed

@@ -54,12 +54,14 @@ def holdings_around(locks: Locks, positions: Sequence[int]) -> dict[str, Any] | 
         known = locks.process == locks.process[last]
     if not len(holdings) or not known[list(positions)].all():
         return None
+
     same = np.flatnonzero((holdings.all.lock == locks.lock[last]) & known[holdings.all.at])
     if (
         not holdings.time.clock
         and not known[holdings.ends.at[isin(holdings.ends.holding, same)]].all()
     ):
         return None
+
     nearest = same[order_by(np.abs(reading[holdings.all.at[same]] - reading[last]))[:MAX_HOLDINGS]]
     shown = [_holding(locks, holdings, reading, int(which), last) for which in nearest]
     shown += [

@@ -156,6 +156,7 @@ class Paxos(Timeline):
                 table.add(
                     at, row or self.names[process], f"ballot {ballot}", text, value=what or None
                 )
+
         note = (
             "A value is chosen once a majority accepts it in one ballot. "
             "Later ballots must propose that value."

@@ -370,6 +370,7 @@ class Pbft(Timeline):
                 else:
                     when = ""
                 table.add(one, name, phase, self.text_of(code) + when, value=code)
+
         note = (
             "The primary proposes a request (pre-prepare). Replicas vote on it twice (prepare, "
             "commit), then run it."

@@ -255,6 +255,7 @@ def prepared_certificate(p: Pbft) -> Finding:
     is_own = p.commits.process == p.commits.signer
     commits = p.commits[is_own & p.honest[p.commits.signer]].first("process", *MATCH)
     had_pre_prepare, primary = _had_pre_prepare(p, commits)
+
     # The primary counts toward the quorum through its pre-prepare, and not through a prepare.
     had_prepares = _quorum_signed(
         p, commits, p.prepares, "pbft.prepare", others=1, excluded=primary

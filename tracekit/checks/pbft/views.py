@@ -99,6 +99,7 @@ def _mistakes(p: Pbft, at: Int64) -> tuple[Entries, Entries, Bool]:
     latest = prepared[order_by(prepared.at, prepared.sequence, -prepared.view)].first(
         "at", "sequence"
     )
+
     # Two requests are prepared for one number and view only if too many replicas are Byzantine.
     # Either will do then.
     latest_too = prepared[prepared.among(latest, "at", "sequence", "view")]

@@ -57,6 +57,7 @@ def find_clusters(
         evidence = f"{late.server} goes on in its terms from {late.late_from}, and then starts over"
         used.append(Sign((), evidence, f"these lines are recorded as part of {late.cluster}"))
         lives = [replace(life, cluster=life.late_from or life.cluster) for life in lives]
+
     waiting = [lives]
     while waiting:
         some = waiting.pop()
@@ -83,6 +84,7 @@ def _by_ids(trace: Trace, lives: Cluster) -> Iterator[Sign]:
         by_id.setdefault(life.cluster, []).append(life)
     if len(by_id.keys() - {""}) < 2:
         return
+
     evidence = "the events have different cluster ids or are from different tests"
     clusters = list(by_id.values())
     if "" in by_id:

@@ -35,6 +35,7 @@ def _actual_damage(raft: Raft, at: int, entry: int) -> str:
             f"{raft.name(leads)} led term {lacking.term[0]} without entry {index} "
             f"({raft.event(leads)}), so a committed entry was lost."
         )
+
     cuts = logs.changes.at[(logs.changes.replaced > 0) & (logs.changes.replaced <= index)]
     lost = (logs.entries(cuts - 1, index) == entry) & (logs.entries(cuts, index) != entry)
     for cut in cuts[lost & (raft.term[cuts] >= raft.term[at])]:

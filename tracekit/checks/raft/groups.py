@@ -100,6 +100,7 @@ def _find_all_clusters(trace: Trace, *, trust_weak: bool) -> list[Group]:
     hinted = may_have_clusters(trace, [group.rows for group in groups], weakly=trust_weak)
     if not hinted.any():
         return groups
+
     # The columns are read once, since reading a packed one takes as long for a few rows as for all.
     selected = trace.select(
         np.concatenate([groups[number].rows for number in np.flatnonzero(hinted)])

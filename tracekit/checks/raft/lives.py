@@ -174,6 +174,7 @@ def lives_of(trace: Trace) -> list[Life]:
     owner = np.full(len(trace), -1)
     for number, rows in enumerate(spans):
         owner[rows] = number
+
     ids = strings_by_owner(trace, owner, (CLUSTER,))
     members = strings_by_owner(trace, owner, CONFIGURATIONS)
     named = strings_by_owner(trace, owner, ("raft.vote", "raft.leader"))

@@ -339,6 +339,7 @@ class Logs:
         lacking = self.ahead | (
             (self.log >= 0) & (raft.numbers("raft.apply_index") > self.index_of(self.log))
         )
+
         # Entries that arrive at an event which states the end of the stored log were not there
         # before.
         arriving = raft.named(*CARRY_ENTRIES) & raft.kind(Kind.RECEIVE) & (self.ends[0] >= 0)
@@ -644,6 +645,7 @@ class Logs:
             Kind.RECEIVE
         )
         responses &= (raft.numbers("raft.message_reject") == 0) & (raft.peer >= 0)
+
         # Responses count within one term.
         term_run = np.cumsum(raft.first | (raft.term != raft.before(raft.term)))
         voters = unique(raft.peer[responses])
@@ -708,6 +710,7 @@ class Logs:
         entries = np.full((3, int(counts.sum())), -1)
         for column, length, out in zip(lists, lengths, entries, strict=True):
             _copy_lists(column, rows, np.minimum(length, counts), begin, out)
+
         term = np.maximum(raft.numbers("raft.snapshot_term"), -1)
         changes = [
             start[at],

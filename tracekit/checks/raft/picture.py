@@ -59,6 +59,7 @@ def logs_at(
     focus = int(index) if isinstance(index, int | np.integer) else last
     if not servers or last <= 0 or focus >= MAX_INDEX:
         return None
+
     first = max(1, focus - BEFORE)
     indexes = np.arange(first, focus + AFTER + 1)
     steps = [[_log(logs, p, _state(raft, at, p), indexes) for p in servers] for at in positions]
@@ -69,6 +70,7 @@ def logs_at(
     longest = max(lengths, default=len(indexes))
     for log in shown:
         log["terms"] = log["terms"][: max(1, longest)]
+
     return {
         "picture": "logs",
         "first": first,
@@ -98,6 +100,7 @@ def _log(logs: Logs, process: int, at: int, indexes: np.ndarray[Any, Any]) -> di
             "commit": 0,
             "terms": [-1] * len(indexes),
         }
+
     entries = logs.entries(np.full(len(indexes), at), indexes)
     terms = logs.term_of(entries)
     return {

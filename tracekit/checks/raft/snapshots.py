@@ -108,6 +108,7 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     if not logs.past.by_messages:  # Then the past may include what followed the last line of a log.
         ended = ~raft.assumed_whole.reaches(runs, snapshots.at[installed][:, None])
         doubt |= (ended & same_group[:, runs]).any(axis=1)
+
     # The snapshot may have come by an unrecorded route, or from a process that does not record its
     # commits.
     sent = raft.execution.messages.send_of[raft.rows[snapshots.at[installed]]]

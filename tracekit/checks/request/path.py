@@ -55,6 +55,7 @@ def critical_path(
         end = min(limit, spans[span].end)
         limit = min(spans[span].start, end)
         waiting.append((span, limit, end, 0))
+
     while waiting:
         span, start, end, shift = waiting.pop()
         until = end

@@ -57,6 +57,7 @@ class Requests:
                 np.int64
             )
             parent = np.append(among, -1)[parent]
+
         kinds = self.trace.get("span.kind")
         names = (
             []

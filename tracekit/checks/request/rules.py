@@ -61,6 +61,7 @@ def time(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
             {"requests": len(r.roots)},
             (),
         )
+
     took = r.took[ended]
     slowest = int(ended[np.argmax(took)])
     median, high = (int(np.quantile(took, share, method="inverted_cdf")) for share in (0.5, 0.99))
@@ -68,6 +69,7 @@ def time(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
         usual = f" (median {duration(median)}, 99th percentile {duration(high)})"
     else:
         usual = ""
+
     shown = waterfall(r, slowest)
     assert shown.moment is not None, "a waterfall is a picture"
     most = max(shown.moment["spans"], key=lambda span: span["own"])
@@ -76,6 +78,7 @@ def time(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
         where = f" and started work that finished after {duration(whole)}"
     else:
         where = ""
+
     where += (
         f", {duration(most['own'])} of it in {most['name']}"
         if len(shown.moment["spans"]) > 1
@@ -154,6 +157,7 @@ def clocks(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     early = early[early > 0]
     if not len(called):
         return "", {"early": 0}, ()
+
     by: dict[str, int] = {}
     pairs = combined(
         *(r.codes("span.service", r.begin[some]) for some in (called, r.family.caused_by[called]))
@@ -162,6 +166,7 @@ def clocks(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
     for worst in order[np.sort(np.unique(pairs[order], return_index=True)[1])[:MAX_KEPT]].tolist():
         ends = (r.service(int(s)) for s in (called[worst], r.family.caused_by[called[worst]]))
         by["{} from {}".format(*ends)] = int(early[worst])
+
     worst_first = sorted(by.items(), key=lambda entry: (-entry[1], entry[0]))
     remark = listed(
         [f"at {ends} (up to {duration(ns)} early)" for ends, ns in worst_first[:MAX_LISTED]]
@@ -229,6 +234,7 @@ def repeated(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
     has_query = np.zeros(len(r.begin), np.bool_)
     for column in columns:
         has_query |= column.present[r.begin]
+
     calls = np.flatnonzero(r.is_call & has_query & ~r.failed)
     if not len(calls):
         return "", {"repeated": 0}, ()
@@ -239,6 +245,7 @@ def repeated(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
     several = np.flatnonzero(times > 1)
     if not len(several):
         return "", {"repeated": 0}, ()
+
     requests = len(np.unique(_request(r)[calls[first[several]]]))
     most = int(several[np.argmax(times[several])])
     span = int(calls[first[most]])

@@ -451,6 +451,7 @@ class DeclaredWhole:
         )
         if not len(rows):
             return _missing("the other process has no recorded events")
+
         name = self.trace.processes[process]
         if name not in self.gaps.declared_whole:
             hint = "if the log is complete, declare that with `coverage` in tracekit.run"
@@ -462,6 +463,7 @@ class DeclaredWhole:
             )
         if outline and name in outline.missing:
             return _missing(f"some events of {name} are not recorded (gaps in seq)")
+
         recorded = outline.events.get(name, np.inf) if outline else np.arange(len(rows)) + 1
         if (self._own_clock[rows] > recorded).any():
             return _missing(f"the vector clock of {name} counts events that are not recorded")

@@ -83,6 +83,7 @@ class Past:
         )
         any_matched = sections.any(receives[matched])
         sound = any_matched and not requests_unrecorded and not sections.any(unclear)
+
         # The whole run may record the receipts that a part lacks. The recorder's order would then
         # show too much.
         self._has_index = timeline.one_recorder

@@ -79,6 +79,7 @@ class PictureTable:
         )
         if not kept:
             return None
+
         distinct = list(dict.fromkeys(self.values.values()))
         return {
             "picture": "table",

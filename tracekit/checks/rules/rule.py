@@ -351,11 +351,13 @@ def _allow_for_gaps(
             finding.doubt,
         )
         return replace(finding, reasons=(*finding.reasons, *filter(None, doubts)))
+
     missing = (
         None if allows_for_missing else skipped or finding.doubt or gaps.in_seq() or gaps.lost_line
     )
     if not missing or finding.describe is None:
         return finding
+
     certain = finding.certain()
     if len(certain):
         return replace(finding, broken=certain)

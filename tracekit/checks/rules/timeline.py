@@ -407,6 +407,7 @@ class Timeline:
         ]
         if not self.sections.agree((self.sections.count(rows) >= 2) & np.array(begins_alike)):
             return ()
+
         command_texts, index_texts = (
             column.take(rows).to_arrow().cast("string") for column in (commands, indices)
         )
@@ -415,6 +416,7 @@ class Timeline:
         )
         if self.sections.any(rows[differs]):
             return ()
+
         return (
             Statement(
                 Why.NOTHING_EXAMINED,

@@ -126,6 +126,7 @@ class Amounts:
         stated = s.present("snapshot.balance")
         if not stated.any() or messages.stray.any():
             return None
+
         at_start = stated & s.named(INIT)
         members = np.flatnonzero(s.members)
         shows_transfers = len(messages) > 0 and self.is_carried.all()
@@ -133,12 +134,14 @@ class Amounts:
             stated = at_start
         elif not shows_transfers or not np.array_equal(unique(s.process[stated]), members):
             return None
+
         change = np.zeros(len(stated), np.int64)
         received = messages.received < UNRECORDED
         change[messages.at] -= self.carried
         change[messages.received[received]] += self.carried[received]
         gained = np.cumsum(change)
         gained -= (gained - change)[s.begin]
+
         # A line may show the balance after its event, or before it.
         readings = (s.numbers("snapshot.balance") - gained + early for early in (0, change))
         pairs = min(

@@ -146,11 +146,13 @@ class Verdicts:
             )
         if check.verdict is not Verdict.VIOLATED:
             return
+
         self._add_violations(check, covered)
         if is_input_doubted:
             self._doubts.append(
                 (covered, "No violation was found in it, but some input was skipped or guessed.")
             )
+
         has_total = (
             len(self.catalog.s.execution.derive(Amounts).totals) or "conserved total" in check.facts
         )
@@ -181,6 +183,7 @@ class Verdicts:
             number = catalog.find(violation)
             if number is not None:
                 self.is_violated[number] = True
+
         finding = JUDGES[check.check](catalog.r)
         if len(finding.broken) == check.violations_total:
             proven = finding.broken
@@ -191,6 +194,7 @@ class Verdicts:
                 (covered, "The result does not say which other snapshots are violated.")
             )
             return
+
         numbers = self._locate(check, finding, proven)
         self.is_violated[numbers[numbers >= 0]] = True
         self._broken.append((finding, proven, numbers))

@@ -97,6 +97,7 @@ def _recorded_once(r: Recorded) -> Finding:
     earlier = states.at[repeats - 1]
     later = states.at[repeats]
     differs = stated[earlier] & stated[later] & (value[earlier] != value[later])
+
     # Ids that start over are those of another run.
     fresh_starts = np.cumsum(s.named(RECORD, INIT) | s.kind(Kind.RESTART))
     is_next: Bool = fresh_starts[later] - fresh_starts[earlier] == 1

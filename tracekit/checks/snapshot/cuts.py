@@ -136,6 +136,7 @@ def _why_unplaced(r: Recorded) -> list[Statement]:
             "(snapshot.record)"
         )
         reasons.append(Statement(Why.EVENTS_MISSING, sentence))
+
     receives = messages.receiver[messages.received < UNRECORDED]
     silent = messages.receiver[(messages.receiver >= 0) & ~isin(messages.receiver, receives)]
     if len(silent):

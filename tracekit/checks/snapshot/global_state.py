@@ -219,6 +219,7 @@ def _why_undecided(s: Snapshots, c: Channels, whole: Channels) -> Iterator[State
         yield Statement(
             code, f"no snapshot is complete: each lacks the state of a process {lacking}"
         )
+
     amounts = s.execution.derive(Amounts)
     states = c.channel_recorded[c.channel_recorded < UNRECORDED]
     totals = amounts.totals

@@ -262,6 +262,7 @@ class Snapshots(Timeline):
         )
         before = self.flags("snapshot.before_receive")
         stated = self.present("snapshot.before_receive")
+
         # A process that never says so is assumed to record its state before the red message that it
         # just received.
         silent = (
@@ -343,6 +344,7 @@ class Snapshots(Timeline):
             wrong = isin(channel, channel[self.own[sent] != self.own[receipts]])
             sends = np.where(wrong, -1, sends)
             sent = np.where(wrong, receipts, sent)
+
         again = isin(self.rows[receipts], matched.repeated)
         unreceived[sent] = False
         others = np.flatnonzero(unreceived)

@@ -174,6 +174,7 @@ def _describe(sums: Sums, number: int, total: int, model: int | None) -> Violati
             f"Snapshot {{s}} adds up to {held:,}, but snapshot {{model}} adds up to {total:,}. "
             "Every snapshot must have the same total."
         )
+
     parts = sums.amounts.source[r.parts_of(number)]
     if len(parts) > MAX_SHOWN:
         parts = parts[sums.value[parts] != 0] if sums.value[parts].any() else parts
@@ -219,6 +220,7 @@ def _what_is_missing(sums: Sums, number: int, subject: str) -> str:
             f"{names[sums.unknown_channels[0]]} may have channels that are not logged (declare "
             "snapshot.outgoing)"
         )
+
     return (
         sums.why_open
         or "reused ids may be from runs with different totals (declare snapshot.total)"

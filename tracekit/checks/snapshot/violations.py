@@ -147,6 +147,7 @@ def describe_violation(
     they = "it was" if len(messages) == 1 else "they were"
     words |= {"p": p, "q": q, "s": snapshot, "messages": name_messages(messages), "they_were": they}
     shown = [at for at in dict.fromkeys(positions.tolist()) if at < UNRECORDED]
+
     # It was done too early.
     later = [at for at in shown if at > shown[-1] and s.process[at] == s.process[shown[-1]]]
     events = [(at, s.text(at) + (" (later)" if at in later else "")) for at in shown]

@@ -75,6 +75,7 @@ def _run(dialect: str, url: str | None, isolation: str, workload: str, **given: 
                 "clients cannot share an in-memory database",
                 "name a file: sqlite:///test.db",
             )
+
     runs = Runs.take_from(given)
     load = Load(WORKLOADS[workload], faults=faults, **given)
     variables = Database(url, isolation).variables() if url else {}

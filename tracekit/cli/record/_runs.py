@@ -131,6 +131,7 @@ class Runs:
                     return INTERRUPTED
         finally:
             summary.show()
+
         if code != VIOLATED:
             return max(summary.codes.values())
         emit(f"The violated run is in {self.output}. To repeat its workload and faults:")

@@ -50,6 +50,7 @@ def command(name: str, output: str | None) -> int:
         analyses: list[demos.Analysis] = importlib.import_module(f"{demos.__name__}.{name}").run(
             folder, narrator()
         )
+
     surprises = []
     for analysis in analyses:
         arguments = [

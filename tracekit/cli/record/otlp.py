@@ -70,6 +70,7 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
         raise click.UsageError(
             f"{received} exists and would be overwritten; move it, or choose another --output"
         )
+
     with Receiver(received, port) as receiver:
         _listen(receiver, math.inf if duration is None else duration)
     if not receiver.spans:

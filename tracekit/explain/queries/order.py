@@ -92,6 +92,7 @@ class Order:
         process_codes = pc.index_in(pc.struct_field(parts, "process"), processes)
         process = numbers_of(process_codes.fill_null(-1)).astype(np.int64)
         seq = numbers_of(pc.struct_field(parts, "seq").cast(pa.int64()).fill_null(-1))
+
         # For a seq that does not occur, both ends are the same.
         low, high = (
             np.searchsorted(codes, process * len(places) + np.searchsorted(places, place))

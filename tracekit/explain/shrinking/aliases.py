@@ -114,6 +114,7 @@ class Aliases:
             keys = [text for text in texts if text in self._keys]
             others = [t for t in texts if t not in self._keys]
             self._texts = _numbered("k", keys) | _numbered("v", others)
+
         # Dividing by the common divisor discards the unit. The factor keeps amounts without one
         # from staying the same.
         divisor = math.gcd(*self._amounts) or 1

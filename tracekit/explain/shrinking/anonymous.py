@@ -160,6 +160,7 @@ class _Rewriter:
         self.compared = mentioned & trace.columns.keys()
         model = (trace.run.model or "").partition(":")[0]
         self.sums = model in ("counter", "bank", "redis") or "increment" in _steps(trace)
+
         # An increment without an argument adds 1, and Redis's calls return counts, so neither can
         # be scaled.
         counting = [
@@ -300,6 +301,7 @@ class _Rewriter:
                 lambda m: aliases.name(m[0]),
                 text,
             )
+
         value, is_json = parsed(text)
         if name in VALUES:
             return json_text(self._value(value)) if is_json else aliases.text(text)

@@ -152,6 +152,7 @@ def excerpt_of(
             ),
             help="shrink it without --anonymize",
         )
+
     steps = (*violation.events, *(violation.cause.events if violation.cause else ()))
     pinned = [row for step in steps if (row := execution.trace.find(step.event)) is not None]
     budget = Budget(execution.options.budget_s)
@@ -191,6 +192,7 @@ def _first_violation(result: RunResult, execution: Execution, patterns: Sequence
     )
     if violated:
         return replace(violated[0].violations[0], check=violated[0].implied_by or violated[0].check)
+
     undecided = [check for check in chosen if check.verdict is Verdict.UNKNOWN]
     others = [
         check.check for check in result.checks if check.violations and check.implied_by is None
@@ -360,6 +362,7 @@ def _tidy(search: Search, original: Trace) -> tuple[Target, Trace]:
             select(original, isin(np.arange(len(original)), search.rows)), run=trace.run
         )
         trace = with_clocks if target.is_in(with_clocks) else trace
+
     used = replace(
         trace,
         columns={name: column for name, column in trace.columns.items() if column.present.any()},

@@ -101,6 +101,7 @@ class _Explainer:
                 "Ask about the original run."
             )
             return explained | {one: Explanation(self._subject(one), "", (why,)) for one in left()}
+
         for attempt in self._attempts():
             explained |= attempt(left()) if left() else ()
         explained |= {
@@ -203,6 +204,7 @@ class _Explainer:
             subhistories.actions.malformed
         ):
             return None
+
         actions = subhistories.actions
         key = int(subhistories.history.keys[0][operation])
         kept = (subhistories.key == key) & (

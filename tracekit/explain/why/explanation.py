@@ -158,6 +158,7 @@ class Phrases:
             return ""
         if timing is Timing.OVERLAPS:
             return f"overlapped {other_name}"
+
         first, second = (one, other) if timing is Timing.BEFORE else (other, one)
         gap = int(operations.start[second]) - int(operations.end[first])
         if operations.real_time.column in ("time_ns", "true_time_ns"):
@@ -168,6 +169,7 @@ class Phrases:
             phrase = f"finished{by} before {other_name} started"
         else:
             phrase = f"started{by} after {other_name} finished"
+
         within = skew and gap <= skew and operations.process[one] != operations.process[other]
         if not within:
             return phrase

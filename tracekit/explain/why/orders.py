@@ -234,6 +234,7 @@ def _replay(part: Subhistories, budget: Budget) -> Int64 | None:
         states = effects[
             np.maximum.accumulate(np.where(effects != ANY, np.arange(len(effects)), 0))
         ]
+
     before = states[:-1]
     fits = (
         (actions.equals == ANY) | (actions.equals == before) | (actions.or_equals == before)
@@ -258,6 +259,7 @@ def _follow_steps(part: Subhistories, initial: int, budget: Budget) -> Int64 | N
         if not layer or (len(layer) > 1 and budget.left < 0):
             return None
         layers.append(layer)
+
     path = [next(iter(layers[-1]))]
     for layer in layers[:0:-1]:
         path.append(layer[path[-1]])

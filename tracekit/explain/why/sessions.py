@@ -86,11 +86,13 @@ class SessionCertificate:
             return (
                 f"This model constrains only the values that reads return. {RULES[self.check]}",
             ), ()
+
         position = self._order_for(operation)
         writes = self._writes_of(int(self.sessions.key[read]))
         source = self._source(read, writes, position)
         if source is None:
             return None
+
         missed = self._missed(operation, source, writes)
         sentences = [*self._about_source(operation, source, position)]
         sentences += [self._why_missed(write, operation, source, position) for write in missed]
@@ -190,6 +192,7 @@ class SessionCertificate:
         if source == INITIAL:
             yield f"{opening} sees the initial value of {key}."
             return
+
         yield f"{opening} sees {self.phrases.name(source)}."
         that = f"That {self.phrases.noun(source)}"
         if self.phrases.is_open(source):

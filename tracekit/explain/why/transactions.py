@@ -62,12 +62,14 @@ class CommitOrder:
                     "There is an order that explains every read without it."
                 ),
             ), ()
+
         mentioned: dict[int, dict[int, None]] = {txn: {}}
         sentences = [*self._where(txn)]
         bounds = np.array([txn, txn + 1], self.reads.txn.dtype)
         low, high = np.searchsorted(self.reads.txn, bounds).tolist()
         for row in range(low, min(high, low + MAX_READS)):
             sentences += self._about_read(txn, row, mentioned)
+
         if high - low > MAX_READS:
             sentences.append("Its other reads are not shown.")
         ordered = sorted(
@@ -91,6 +93,7 @@ class CommitOrder:
             after = f", right after {self.phrases.name(int(self.order[position - 1]))}"
         else:
             after = ""
+
         yield f"In one {kind} that this level allows, it is number {position + 1:,} of {len(self.order):,}{after}."
         if (
             self.level.snapshots
@@ -124,6 +127,7 @@ class CommitOrder:
             seen = rows[self.position[writes.txn[rows]] < self.sees[self.position[txn]]]
             writer = int(writes.txn[seen[-1]]) if len(seen) else self.txns.initial
             source = int(writes.at[seen[-1]]) if len(seen) else NONE
+
         read = f"It {self.txns.describe(at)}"
         mentioned[txn][at] = None
         if writer == NONE or (writer == self.txns.initial and not is_plain):

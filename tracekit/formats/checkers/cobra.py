@@ -91,6 +91,7 @@ def read(path: Path) -> list[Trace]:
             found=f"{count(others, 'other log')} in the same folder",
             help=f"name the folder instead: {path.parent}",
         )
+
     logs = _logs(path) if path.is_dir() else [path]
     tables, counts = zip(*map(_read_accesses, logs), strict=True)
     session = np.repeat(np.arange(len(logs)), [table.shape[1] for table in tables])
@@ -114,6 +115,7 @@ def _read_accesses(log: Path) -> tuple[Int64, tuple[int, int, int]]:
     if end < len(data):
         want = "an S record, then R and W records, then a C record for the same transaction"
         raise malformed(f"{log}, byte {end}", "a transaction that is damaged or cut off", want)
+
     sizes = np.fromiter(
         map(len, re.findall(rb"(?s)W.{24}|R.{32}|.{%d}" % (9 + time), data)), np.int64
     )

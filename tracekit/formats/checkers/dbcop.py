@@ -142,11 +142,13 @@ def _json_sessions(path: Path, data: bytes) -> bytes:
         )
         if is_plain.as_py() and _json_data(data[:start] + b"[]" + data[end:]) == []:
             return data[start:end]
+
     try:
         sessions = _json_data(data)
         data = orjson.dumps(sessions, option=orjson.OPT_SORT_KEYS)
     except (orjson.JSONDecodeError, orjson.JSONEncodeError) as error:
         raise malformed(str(path), str(error), "JSON") from None
+
     if not isinstance(sessions, list) or not all(isinstance(session, list) for session in sessions):
         raise malformed(str(path), "no list of sessions", JSON)
     for number, session in enumerate(sessions, 1):
@@ -195,6 +197,7 @@ def read_bincode(path: Path) -> list[Trace]:
     if (flags > 1).any():
         wrong = places[flags > 1].min()
         raise malformed(f"{path}, byte {wrong}", str(data[wrong]), "0 or 1")
+
     write, succeeded, committed = flags == 1
     kept = succeeded | ~committed  # a failed access in a committed transaction had no effect
     key, value = (
@@ -219,6 +222,7 @@ def _bincode_transactions(path: Path, data: bytes) -> Int64:
     length = LENGTH.unpack_from
     if not at:
         raise malformed(f"{path}, byte 0", "no header", "five numbers, a description and two dates")
+
     try:
         (sessions,) = length(data, at)
         at = at + 8
@@ -231,6 +235,7 @@ def _bincode_transactions(path: Path, data: bytes) -> Int64:
                 at += 8 + EVENT * size + 1
     except (struct.error, OverflowError):
         at = len(data) + 1
+
     if at != len(data):
         what = "the end of the file" if at > len(data) else "more data after the last session"
         raise malformed(

@@ -66,6 +66,7 @@ def read(path: Path) -> list[Trace]:
         raise wrong_format(
             path, NAME, first_line(data), "# queue, # stack or # priorityqueue as the first line"
         )
+
     rejects = Ledger(path.name, NAME, data)
     rejects.use([1])
     rejects.ignore(rejects.unexplained(r"^\s*#"))

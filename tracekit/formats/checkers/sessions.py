@@ -104,6 +104,7 @@ class Accesses:
             aborted = np.zeros(len(first), np.int8)
         else:
             aborted = self.aborted[first].astype(np.int8)
+
         items = {
             "f": coded(["r", "w"], self.write.astype(np.int8)),
             "key": self.key,

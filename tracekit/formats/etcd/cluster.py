@@ -101,6 +101,7 @@ def _combine(fragments: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]
         bounds=declared.bounds,
     )
     path = ", ".join(Path(trace.path or "").name for trace in fragments)
+
     # A file does not know its wrapper's.
     lost = sum((trace.set_aside.losses for trace in fragments), SetAsides())
     servers = replace(
@@ -123,6 +124,7 @@ def _servers(files: Sequence[File]) -> Trace:
         members = sorted({file.member for file in files}, key=elections.name)
         wals = {member: Wal([s for s in segments if s.member == member]) for member in members}
         trace = join([_member(member, elections, wal) for member, wal in wals.items()])
+
     coverage = {
         member: _coverage(member, elections, wal, bool(logs)) for member, wal in wals.items()
     }
@@ -171,6 +173,7 @@ def _member(member: str, elections: Elections, wal: Wal) -> Trace:
         sizes.append(len(events))
         for event in events:
             builder.add(event)
+
     logged = builder.build(at=name)
     if not len(wal):
         return logged

@@ -54,6 +54,7 @@ class Elections:
         )
         for log in logs:
             self.steps.setdefault(log.member, []).extend(_with_last_lines(log, wins))
+
         received = {key for kind, key in self._ends() if kind == "receive"}
         self.steps = {member: self._without_unsaved(member, received) for member in self.steps}
         self.ends = set(self._ends())
@@ -171,6 +172,7 @@ class Elections:
             what = "refusal"
         else:
             what = "vote"
+
         fields: Event = {"kind": kind, "name": message.name, "peer": self.name(step.peer)}
         fields["message"] = (
             f"{what}-{message.term}-{self.name(message.sender)}-{self.name(message.receiver)}"
@@ -178,6 +180,7 @@ class Elections:
         fields["raft.message_term"] = message.term
         if message.name == RESPONSE:
             return fields | {"raft.message_reject": message.reject}
+
         term, index = (
             (step.last_term, step.last_index)
             if kind == "send"

@@ -30,6 +30,7 @@ def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
     voted = wal.highest(np.where(wal.value != 0, wal.term, 0))
     appended = np.maximum.accumulate(np.where(wal.type == ENTRY, wal.term, 0))
     earlier = np.append(-1, np.maximum.accumulate(term)[:-1])
+
     # A restart, or the first line of a rotated log, may come long after its term began.
     enters = (term > earlier) & (earlier >= 0) & isin(what, ("follower", "candidate"))
     latest = np.full(len(steps), len(wal))
@@ -42,6 +43,7 @@ def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
         (last_index >= 0, np.searchsorted(committed, last_index, side="right")),
     ):
         latest[which] = np.minimum(latest, bound)[which]
+
     ends = last_index >= 0
     latest[ends] = _while_log_ends_with(wal, last_term[ends], last_index[ends], latest[ends])
     latest = np.minimum.accumulate(latest[::-1])[::-1]

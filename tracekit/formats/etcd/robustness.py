@@ -107,6 +107,7 @@ def read(path: Path) -> list[Trace]:
     builder = TraceBuilder(run=Run().inferring("cas-register"))
     requests: list[Request] = []
     texts = {file: read_bytes(file) for file in (_files(path) if path.is_dir() else [path])}
+
     # Old reports lack the flag, and new ones leave it out where it is false.
     flags_creation = any(b'"IsCreate"' in data for data in texts.values())
     with collector_paused():
@@ -116,6 +117,7 @@ def read(path: Path) -> list[Trace]:
         ]
         for row in _history(requests):
             builder.add(row)
+
     if not requests and not len(builder):
         found = "no usable record" if path.is_dir() else first_line(read_bytes(path))
         raise wrong_format(path, NAME, found, f"records such as  {EXAMPLE}")
@@ -251,6 +253,7 @@ def _request(record: Any, origin: Row) -> Request:
             accesses = list(_reads(request["Range"], output["Range"]))
     elif request["Type"] not in ("leaseGrant", "leaseRevoke", "defragment", "compact"):
         raise ValueError(request["Type"])
+
     return Request(
         {"process": f"c{natural(record['ClientId'])}", **origin},
         natural(record["Call"]),
@@ -361,6 +364,7 @@ def _history(requests: list[Request]) -> Iterator[Row]:
             response = {"kind": "ok", "time_ns": request.end, "history.revision": request.revision}
             completions.append({**row, **response, "value": text})
         yield from completions if request.end is not None else ()
+
     # A revocation deletes a key only if it still has the lease's value, and the response does not
     # say whether it did.
     revocations = {request.revokes: request for request in reversed(requests) if request.revokes}

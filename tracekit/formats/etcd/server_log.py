@@ -167,6 +167,7 @@ def read_logs(path: Path) -> list[ServerLog]:
     members: dict[str, list[Step]] = {}
     for member, step in _in_time_order(list(_steps(path, data, rejects))):
         _append(members.setdefault(member, []), step)
+
     if not members:
         raise TracekitError(
             "TK233",
@@ -175,6 +176,7 @@ def read_logs(path: Path) -> list[ServerLog]:
             found=first_line(data),
             help="run etcd with --log-level info or debug, and keep the log from its start",
         )
+
     match = CLUSTER.search(data)
     cluster = match[1].decode() if match else ""
     names = {member.decode(): name.decode() for member, name in PUBLISHED.findall(data)}
@@ -185,6 +187,7 @@ def read_logs(path: Path) -> list[ServerLog]:
         rejects.ignore(
             rejects.unexplained(PROSE, unless=r'\d\d:\d\d:\d\d|"msg"|[0-9a-f]{6} became')
         )
+
     account, set_aside = rejects.settle(Clues(suspect=ELECTION, may_be_torn=True))
     first, *others = (
         ServerLog(path, member, cluster, steps, names, SetAsides(), own)

@@ -82,6 +82,7 @@ def read_segment(path: Path) -> Segment:
             first_line(data),
             "a file from the folder member/wal of an etcd server",
         )
+
     used = _used_length(data)
     records = np.empty((len(data) // SMALLEST_FRAME, 4), np.int64)
     count, end, checksum = kernels("etcd_wal", work=used // 8).decode(data, _crc_table(), records)
@@ -101,6 +102,7 @@ def read_segment(path: Path) -> Segment:
                 ),
             )
         rejects.add(count + 1, reason, f"{used - end:,} bytes starting at byte {end:,}")
+
     names = _published_names(data, end)
     member = hexadecimal(records[1, VALUE])
     cluster = hexadecimal(records[1, INDEX])

@@ -74,6 +74,7 @@ class Configurations:
             self.unexplained = event.line
         if start is None:
             return None
+
         while held[-1][0] >= start:
             held.pop()
         written = [self.entries.get(entry) for entry in enumerate(terms, start)]

@@ -182,6 +182,7 @@ class _Rows:
             self.loading.add(process)
         elif event.name == "BecomeFollower":
             self.loading.discard(process)
+
         self.started.add(process)
         if process not in self.loading:
             vote = "" if event.vote == "0" else event.vote
@@ -193,6 +194,7 @@ class _Rows:
             row["name"] = NAMES[event.name]
         else:
             row.update(self._message(event, message))
+
         row.update(self.replay.change(event, loaded=process not in self.loading))
         texts = self.configurations.follow(
             event, row.get("raft.log_from"), row.get("raft.entry_terms", [])
@@ -268,6 +270,7 @@ def _parse_event(event: dict[str, Any], ts: object, number: int) -> Event:
             raise ValueError("msg: it is another process's")
     elif name not in NAMES:
         raise ValueError("name")
+
     state = event["state"]
     if not isinstance(state, dict):
         raise TypeError("state")
@@ -279,6 +282,7 @@ def _parse_event(event: dict[str, Any], ts: object, number: int) -> Event:
         isinstance(conf, list) and len(conf) == 2 and all(_is_texts(group or []) for group in conf)
     ):
         raise TypeError("conf")
+
     return Event(
         number,
         name,

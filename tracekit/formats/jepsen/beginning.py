@@ -86,6 +86,7 @@ def with_beginning(trace: Trace, start: Start) -> Trace:
         if _ends_early(trace):
             return _maybe_converging(trace, operations_of(trace))
         return with_fresh_keys(trace)
+
     operations = operations_of(trace)
     clients = [trace.processes[code] for code in unique(operations.process).tolist()]
     trace = _maybe_converging(trace, operations)
@@ -109,6 +110,7 @@ def with_beginning(trace: Trace, start: Start) -> Trace:
     elif "txn" in trace and step_names(trace) == {"r", "w"}:
         # Any other first value comes from a missing write.
         trace = replace(trace, run=trace.run.inferring("rw-register:initial=nil"))
+
     coverage = {name: {"start": False, "end": True} for name in clients}
     note = Statement(
         Assumed.READER, f"the start of the test is not recorded ({evidence})", about="coverage"
@@ -133,6 +135,7 @@ def _maybe_converging(trace: Trace, operations: Operations) -> Trace:
         amounts = value.values[operations.row[f.values == f.code("add")]]
         if calls != {"add", "read"} or value.texts is not None or (amounts == 1).all():
             return trace
+
     declare = (
         "name the test's store, or include its final reads and the line `Waiting for recovery...`"
     )
@@ -185,6 +188,7 @@ def _why_excerpt(trace: Trace) -> str | None:
         return f"Jepsen counts keys from 0, and these are around {lowest}"
     if key is not None and (lowest := int(key.values[key.present].min())) > 1:
         return f"jepsen.independent counts keys from 0, and these start at {lowest}"
+
     numbers = [int(name) for name in trace.processes if name.isdecimal()]
     if key is not None and max(numbers, default=0) >= max(LATE_KEY, 2 * len(numbers)):
         return f"Jepsen counts processes from 0, and most of those below {max(numbers)} are absent"
@@ -320,6 +324,7 @@ def with_fresh_keys(trace: Trace) -> Trace:
         return trace
     if index and index.valid is None and not _may_have_early_values(trace, key, value, index):
         return trace
+
     operations = operations_of(trace)
     if not recorded_functions(operations) <= REGISTER_CALLS or not _is_whole(operations, key):
         return trace
@@ -333,6 +338,7 @@ def with_fresh_keys(trace: Trace) -> Trace:
     ]
     if len(unique(value.values[early[value.present[early]]])) < 2:
         return trace
+
     evidence = (
         "jepsen.independent starts every key empty, and the history begins with the test's first "
         "key"

@@ -215,6 +215,7 @@ def _scan(path: Path) -> tuple[Maps, Pasted | None]:
     is_operation = maps.names["type"].present & (maps.status == 0)
     if maps.source.json or is_operation.all() or maps.whole_text.size > MAX_GROWTH * MAX_BYTES:
         return maps, None
+
     data = with_plain_spaces(read_bytes(path))
     pasted = find_pasted(path, data, CLUES.suspect)
     if pasted is None:
@@ -301,6 +302,7 @@ def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool
     else:
         ends = ~invoke if apart else info
         numbers = np.cumsum(ends) - ends
+
     texts = list(texts_of(process))
     codes = process.values.astype(np.int64)
     codes[unnamed] = len(texts) + numbers
@@ -340,6 +342,7 @@ def _faults(process: Column, kind: Column, f: Column, usable: Bool) -> tuple[Boo
     )
     if not named.any():
         return np.zeros(len(usable), np.bool_), ()
+
     invoke, ok = (
         kind.present & (kind.values == kind.code(name)) & usable for name in ("invoke", "ok")
     )

@@ -83,6 +83,7 @@ def parse_times(written: pa.Array) -> tuple[pa.Array, int]:
         return iso_column(written), 0
     if re.match(r"\d\d:", first):
         return iso_column(pc.binary_join_element_wise("1970-01-01", written, "T")), DAY
+
     values = Values.of_texts(written)
     if first[0].isalpha():
         layout = "%b %d %H:%M:%S.%f" if "." in first else "%b %d %H:%M:%S"

@@ -116,6 +116,7 @@ def read_chunk(path: Path, scope: ChunkScope) -> list[Trace]:
         )
     if not len(spans):
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
+
     starts = np.array(
         [data.rfind(b"\n", 0, match.start()) + 1 for match in SETUP.finditer(data)], np.int64
     )

@@ -71,6 +71,7 @@ def operation_columns(
         columns["value"] = pair_values(values.column(), new, split.has_new)
     else:
         columns["value"] = JsonColumn.of(source.verbatim, client, bad).column()
+
     columns |= value_columns(columns["value"], as_integers=True)
     if fault.any():
         columns["nemesis.value"] = JsonColumn.of(source, without(spans, ~fault), bad).column()

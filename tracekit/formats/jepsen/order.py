@@ -43,6 +43,7 @@ def real_time(trace: Trace) -> Trace:
         why = "no :index"
     else:
         why = f"{count(int((~index.present).sum()), 'operation')} without :index"
+
     by_lines = Guess(
         Assumed.READER,
         "real time: the order of the operations in the file",
@@ -53,11 +54,13 @@ def real_time(trace: Trace) -> Trace:
     time = trace.get("time_ns") or _ranks(trace.get("jepsen.time"))
     if time is None or (row := _first_step_back(time, client)) is None:
         return _with(trace, Column(np.arange(len(trace))), by_lines)
+
     evidence = f":time goes back at {trace.place(row)}"
     guess = Guess(Assumed.READER, "real time: :time, not the order of the lines", evidence, DECLARE)
     by_time = _with(trace, None if "time_ns" in trace else time, guess)
     if not _goes_back_in_a_process(trace, time, client):
         return by_time
+
     other = Alternative(
         ":time orders the operations", evidence, "sort the lines by :time", lambda: by_time
     )

@@ -175,6 +175,7 @@ def _with_versions(trace: Trace, successions: list[tuple[str, str, str]]) -> Tra
             chain.setdefault(later, chain[earlier] + 1)
         elif chain.get(later) == min(chain.values()):
             chain.setdefault(earlier, chain[later] - 1)
+
     f, keys, values = (txn.items[name] for name in ("f", "key", "value"))
     versions = np.full(len(f), -1, np.int64)
     for step in np.flatnonzero(f.values != f.code("r")).tolist():

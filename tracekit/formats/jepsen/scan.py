@@ -143,6 +143,7 @@ class Maps:
                 self._spans.append((piece.number, offset, batch.spans))
             self.open = self.open + opened
             offset += len(piece.data)
+
         self.source = source(values)
         self.status = np.concatenate([batch.status for _, batch in batches])
         self.lines = _shifted([(line, batch.firsts) for line, batch in batches])
@@ -151,12 +152,14 @@ class Maps:
             self.last_lines = _shifted([(line, batch.lasts) for line, batch in batches])
         else:
             self.last_lines = self.lines
+
         self.values = _ranges(np.concatenate([batch.sizes for _, batch in batches]))
         self.columns: dict[str, JsonColumn] = {}
         for key, name in names.items():
             if any(key in batch.parts for _, batch in batches):
                 parts = [b.parts.get(key) or Part.absent(len(b.status)) for _, b in batches]
                 self.columns[name] = JsonColumn(parts).report(self._note)
+
         self.has_values = self.columns.pop("value", None) is not None
         nothing = JsonColumn([Part.absent(len(self.status))])
         named = self.each(JsonColumn.names, [self.columns.get(key, nothing) for key in NAMED])
@@ -378,6 +381,7 @@ def _batch(source: Source, names: dict[str, str], used: int, table: Int64, spans
             parts[key] = Part.of(
                 source, spans[number], is_remark=name not in MEANINGFUL and not source.json
             )
+
     status = table[2].astype(np.int8)
     return _Batch(
         narrow(table[:2]).T, status, narrow(table[3]), narrow(table[4]), parts, values, sizes

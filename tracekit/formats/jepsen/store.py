@@ -66,6 +66,7 @@ def with_test(
         workloads = [folder.parent.name]
     if trace.run.claims is not None or "f" not in trace:
         return trace
+
     workload = workloads[0] if workloads else ""
     model = _model(trace, workload)
     claims = None
@@ -82,6 +83,7 @@ def with_test(
         trace = with_fresh_keys(trace)
     if not model and not claims:
         return trace
+
     recorded = ", ".join(filter(None, [workload, *levels, model if "=" in (model or "") else ""]))
     note = Statement(Assumed.MODEL, f"Jepsen test: {recorded} (from {name})")
     return replace(

@@ -50,12 +50,14 @@ def transactions(
     )
     if not candidates.any():
         return {}, candidates
+
     counts, steps = _micro_operations(source, spans, candidates)
     if (counts[candidates & ~named] < 0).any():
         counts, steps = _micro_operations(source, spans, candidates & named)
     have = counts >= 0
     if not have.any():
         return {}, have
+
     offsets = np.concatenate([[0], np.cumsum(np.maximum(counts, 0))])
 
     def bad_part(part: int, reason: str) -> None:
@@ -64,6 +66,7 @@ def transactions(
     micro_f, key, value = (column.report(bad_part) for column in steps)
     items = {"f": micro_f.names(), "key": key.key(), "value": value.column()}
     texts = [*(f.texts.to_pylist() if f.texts is not None else []), "txn"]
+
     # include the invocation or completion that has no value
     alike = f.present & isin(f.values, f.values[have])
     named_f = coded(texts, np.where(have | alike, len(texts) - 1, f.values))
@@ -171,12 +174,14 @@ def independent(
     splits = [parts for parts in parallel_map(split, row_ranges(len(spans))) if parts]
     if len(splits) < len(row_ranges(len(spans))):
         return None
+
     keys, values, new = (JsonColumn(parts) for parts in zip(*splits, strict=True))
     if (present & (keys.kind == NULL)).any():
         return None
     shows_pairs = present & (cas | (invoke & (values.kind == NULL)))
     if not shows_pairs.any():
         return None
+
     key = keys.key()
     open_row = np.full(int(process.max()) + 2, -1)
     agree = source.kernel.keys_agree(

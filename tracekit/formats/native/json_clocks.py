@@ -111,11 +111,13 @@ class Clocks:
             return pa.ListArray.from_arrays(offsets, pa.array(value), mask=pa.array(~cells.present))
         if cells.kinds != {OBJECT}:
             return None
+
         clocks = read_usual_clocks(
             cells.text.data, cells.spans, kernels("json_clocks", cells.text.work)
         )
         if clocks.bad.any() or not {"", NEMESIS}.isdisjoint(clocks.names):
             return None
+
         lengths = narrow(cells.spread(clocks.lengths))
         return _Maps(
             clocks.names, lengths, narrow(clocks.name), narrow(clocks.value), cells.present
@@ -191,6 +193,7 @@ class Clocks:
             for batch in lists:
                 reader.add(batch)
             return reader.finish()
+
         starts = np.cumsum([0, *map(_rows, self.batches)])
         maps = [
             b if isinstance(b, _Maps) else self._name_components(b, components, int(start))

@@ -61,6 +61,7 @@ def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | 
     split = split_records(piece.data, spans, work)
     if split is None:
         return None
+
     table = split.members
     is_event = table.has("kind")
     is_event[split.refused] = False

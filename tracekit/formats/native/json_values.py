@@ -151,6 +151,7 @@ class Values:
             return Batch(cells.strings())
         if want is None and kinds == {FLOAT, STRING}:
             return None
+
         inferred = _in_bulk(cells, None) if want is None else None
         if inferred is None:
             return Batch(cells.canonical(exact=want == JSON), encoded=True)
@@ -182,6 +183,7 @@ class Values:
             return pa.array(values, pa.int64() if kinds else None), False
         if kinds <= {str} and want != JSON:
             return pa.array(values, pa.string()), False
+
         inferred = _infer_array(values, kinds) if want is None else None
         if inferred is not None:
             return inferred, False
@@ -313,6 +315,7 @@ class Objects:
             columns = [table.column(name) for name in self.members]
         else:
             return None
+
         batches = (
             member.convert(column)
             for member, column in zip(self.members.values(), columns, strict=True)
@@ -431,6 +434,7 @@ def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
         return pa.array(values, pa.bool_())
     if kinds != {list}:
         return None
+
     members = list(chain.from_iterable(v for v in values if v is not None))
     inner = _types_of(members)
     if not inner:

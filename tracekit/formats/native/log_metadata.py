@@ -115,6 +115,7 @@ class Metadata:
                 want=f"a number from 1 to {VERSION}",
                 help="upgrade tracekit",
             )
+
         self._unclosed |= self.sections > 0 and not self._ended
         self.headers.append(line)
         for name in KNOWN:

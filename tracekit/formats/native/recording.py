@@ -331,6 +331,7 @@ class _Log:
             shown = "list of micro-operations"
         else:
             shown = "value"
+
         shown = "vector clock" if name in VECTORS else shown
         field = self.fields[name] = _collector(name, want, bad)
         field.skip(done)
@@ -370,6 +371,7 @@ class _Log:
             # The declared columns come first.
             declared = [name for name in metadata.columns if name in columns]
             columns = {name: columns[name] for name in [*declared, *columns]}
+
         lines = np.concatenate([np.empty(0, np.int64), *self.lines])
         del clocks, vectors, self.lines[:]
         self.text.release()

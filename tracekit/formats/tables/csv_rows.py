@@ -185,6 +185,7 @@ def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int
         raise wrong_format(
             Path(source), "csv", str(error).splitlines()[0], "a header and rows"
         ) from None
+
     lines, long_rows = _lines_of_rows(piece, header, above, start, len(table) + len(wrong))
     listed = [
         (int(lines[row]), text) for row, text in wrong.items() if not re.search(EMPTY_ROW, text)
@@ -196,6 +197,7 @@ def split_rows(piece: Piece, header: Header, source: str) -> tuple[pa.Table, Int
         listed += _with_texts(piece, lines[is_too_wide])
         table = table.remove_column(len(header.names)).filter(~is_too_wide)
         lines = lines[~is_too_wide]
+
     empty = np.empty(0, np.int64)
     if header.line != 1 or wrong or all(cells.null_count for cells in table.columns):
         empty = np.flatnonzero(matching(piece.texts(), EMPTY_ROW)) + piece.line

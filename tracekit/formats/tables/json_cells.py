@@ -62,6 +62,7 @@ class JsonText:
             known = self.kernel.members(
                 self.data, self.source.words, spans, self.source.stack, keys, good, kind, cells
             )
+
         if not good.all():
             kind[:known, ~good] = ABSENT
         names = {

@@ -47,6 +47,7 @@ def split_documents(
     except NestingError as error:
         hint = "write one event on each line, for example with jq -c"
         raise TracekitError("TK117", str(error), at=at, help=hint) from None
+
     if len(ranges) == 1 and not names:
         ranges = (
             list(
@@ -54,6 +55,7 @@ def split_documents(
             )
             or ranges
         )
+
     pieces = [text[start:end] for start, end in ranges]
     if not pieces or pieces == [line.strip() for line in written if line.strip()]:
         return None

@@ -70,6 +70,7 @@ def read(path: Path) -> list[Trace]:
             _add(spans, records, owners)
     if not spans.count:
         raise no_spans(path, NAME, EXAMPLE)
+
     spans.resolve_places(
         np.array([places_of_run.get(run, {}).get(name, -1) for run, name in owners], np.int64)
     )
@@ -110,6 +111,7 @@ def _add(spans: Spans, records: Records, owners: defaultdict[tuple[int, str], in
         for name, tag in tags[k - first].items():
             if name != "span.kind":
                 spans.attributes.add(name, [k], [tag])
+
     start = [microseconds(value.get("startTime")) for value in values]
     took = [microseconds(value.get("duration")) for value in values]
     failed = [

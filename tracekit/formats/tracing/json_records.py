@@ -205,6 +205,7 @@ class _Reader:
                 if noise.strip():
                     self._skip_text(number, noise.decode("utf-8", "replace"))
             line += before.count(b"\n")
+
         shown = text.strip()[:SHOWN].decode("utf-8", "replace")
         if torn and shown:
             if shown[0] not in "{[":

@@ -74,6 +74,7 @@ def read(path: Path) -> list[Trace]:
         ):
             add_spans(spans, records.values, records.run, records.line, _decode)
             runs = max(runs, int(records.run.max(initial=-1)) + 1)
+
     if not spans.count:
         raise no_spans(path, NAME, EXAMPLE)
     spans.resolve_places(np.array([place_of_run.get(k, -1) for k in range(runs)], np.int64))

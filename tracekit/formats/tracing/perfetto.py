@@ -141,8 +141,10 @@ class _Log:
         if phase not in PHASES:
             self.skipped += phase != "M"
             return []
+
         time = _nanoseconds(event["ts"])
         length = _nanoseconds(event.get("dur", -1))
+
         # Flows attach only to slices, so writers draw an instant as the shortest possible slice.
         parts = (INSTANT,) if phase == "X" and 0 <= length <= 1 else PHASES[phase]
         flow = -1

@@ -107,6 +107,7 @@ def _add(spans: Spans, table: SpanTable) -> None:
         spans.attributes.add_array(
             name, spans.count + np.flatnonzero(numbers_of(array.is_valid())), array.drop_null()
         )
+
     spans.links += [
         (spans.count + owner, trace.zfill(DIGITS["trace"]), span.zfill(DIGITS["id"]))
         for owner, trace, span in table.links()

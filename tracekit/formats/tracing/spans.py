@@ -152,6 +152,7 @@ class Spans:
         ids = _text(self.texts.pop("id") + self.texts.pop("parent"))
         rows = np.arange(self.count)
         text = {name: _text(self.texts.pop(name)) for name in list(self.texts)}
+
         # equal ids get equal codes
         text |= {"id": ids.take(rows), "parent": ids.take(self.count + rows)}
         text["source"] = _text(self.sources) if self.sources else constant(path.name, self.count)
@@ -334,6 +335,7 @@ class _TraceMaker:
         )
         fits = self.end[called] - self.start[called] <= self.end[caller] - self.start[caller]
         responded = alone & both_end & fits & (f.kind[caller] == SpanKind.CLIENT)
+
         # a caller that gave up got no response
         responded &= self.number["failed"][self.kept][caller] <= 0
         # a span's end is one event, so it cannot both receive and send a response
@@ -489,12 +491,14 @@ class _TraceMaker:
         backward = receives < sends  # every cycle has such a message, even if times are equal
         if not backward.any():
             return trace
+
         program = ProgramOrder.of(trace)
         dropped = backward & isin(
             receives, HappensBefore.of(trace, program, match(trace, program)).unordered
         )
         if not dropped.any():
             return trace
+
         self.inferred.append(
             f"{count(int(dropped.sum()), 'call')} with contradictory timestamps, "
             "not used to order events"
@@ -540,6 +544,7 @@ class _TraceMaker:
             columns["span.instance"] = coded(
                 [instance for _, instance in places], self.number["place"][at]
             )
+
         start = np.full(self.spans.count, -1)
         start[at[begins]] = np.flatnonzero(begins)
         columns |= self.spans.attributes.columns(start, len(span))

@@ -97,6 +97,7 @@ def read(path: Path) -> list[Trace]:
     valid = numbers_of(pc.invert(pc.match_substring_regex(context, "^0+-|-0+$")).fill_null(False))
     if not valid.any():
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
+
     others = np.flatnonzero(~valid)
     rejects.add_many(numbers[others].tolist(), NO_CONTEXT, lambda k: every[int(others[k])].as_py())
     lines = every.filter(valid).cast(pa.string())
@@ -187,6 +188,7 @@ def _trace(table: pa.Table, path: str, set_aside: SetAsides, *, one_file: bool) 
                 ),
             ),
         )
+
     time = numbers_of(table["time_ns"].combine_chunks()) if timed else np.arange(len(trace))
     sends, receives = _messages(trace, time)
     linked = _with_messages(trace, sends, receives)

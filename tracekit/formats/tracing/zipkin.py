@@ -77,6 +77,7 @@ def _read(path: Path, in_parts: set[Key]) -> tuple[Spans, set[Key]]:
             values = list(compress(values, ~waits))
             lines = lines[~waits]
         _add(spans, values, lines)
+
     merged = [span for parts in held.values() for span in _merge(parts)]
     spans.merged = sum(map(len, held.values())) - len(merged)
     _add(spans, [value for value, _ in merged], np.array([line for _, line in merged], np.int64))

@@ -89,6 +89,7 @@ def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
     rows = sorted(_rows(data, rejects), key=lambda row: row["line"])
     if not rows and not can_read(path, data):
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
+
     rows, guesses = _with_servers(rows, rejects, path, reading)
     timed = [row for row in rows if row["time_ns"]]
     local = np.array([row["time_ns"] for row in timed], np.int64)
@@ -96,11 +97,13 @@ def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
         timed, without_summer_time(local, np.zeros_like(local)).tolist(), strict=True
     ):
         row["time_ns"] = time
+
     started = set()
     for row in rows:
         restart = row["name"] == "zab.start" and row["process"] in started
         started.add(row["process"])
         builder.add({**row, "kind": "restart" if restart else "internal", "source": path.name})
+
     times = [row["time_ns"] or 0 for row in rows] or [0]
     rejects.ignore(rejects.unexplained(LAYOUT, unless=ABOUT_ZAB))
     trace = rejects.close(builder.build(at=str(path), path=str(path)), CLUES)

@@ -27,6 +27,7 @@ def time_limit(seconds: float) -> Iterator[None]:
     ):
         yield
         return
+
     inside = True
 
     def ring(number: int, frame: Any) -> None:

@@ -300,6 +300,7 @@ def fitting_models(operations: Operations) -> list[str]:
     ]
     if not fitting and recorded & REDIS_NAMES and MODELS["redis"].knows(recorded):
         return ["redis"]
+
     fitting = [m for m in fitting if m.name not in {stronger.weaker for stronger in fitting}]
     fitting = [m for m in fitting if len(fitting) == 1 or _answers(operations, m)]
     if MODELS["set"] in fitting and MODELS["counter"] in fitting and _has_read_result(operations):
@@ -347,6 +348,7 @@ def why_none(operations: Operations, draft: str = "") -> tuple[Statement, str]:
     if several:
         why = f"the operations fit several models: {listed(several)}"
         return Statement(Why.AMBIGUOUS, why), f"--model {several[0]}, or another of them"
+
     known = _known_functions()
     strange = sorted(recorded - known) or sorted(recorded)
     why = (
@@ -378,6 +380,7 @@ def _answers(operations: Operations, model: Model) -> bool:
         answers = {"read": lambda value: value is None or isinstance(value, str)}
     if not answers:
         return True
+
     _, returned, values = coded(operations)
     answered = (operations.outcome == Outcome.OK) & f.present
     for code, text in enumerate(f.texts.to_pylist()):

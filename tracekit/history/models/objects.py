@@ -182,10 +182,12 @@ def _set(state: Any, f: str, argument: Any, answer: Any) -> Any:
         if answer is not None and len(set(map(_member, answer))) < len(answer):
             return Refused("a set cannot contain a member twice")
         return Refused(f"the set was {_list(sorted(state, key=str))}")
+
     member = _member(argument)
     there = member in state
     if f == "contains":
         return state if answer is UNKNOWN or answer is there else Refused(_where(member, there))
+
     # Java's sets return whether they changed. Jepsen's clients repeat the argument, which says
     # nothing.
     if (
@@ -209,11 +211,13 @@ def _partly_known_set(
         if answer is not UNKNOWN:
             return members
         return (there, gone)
+
     member = _member(argument)
     informative = type(answer) is bool and (f == "contains" or type(argument) is not bool)
     was = answer is not (f == "add") if informative else None
     if (was is True and member in gone) or (was is False and member in there):
         return Refused(_where(member, member in there))
+
     inside = was if f == "contains" else f == "add"
     if inside is None:
         return there, gone

@@ -122,6 +122,7 @@ class States:
         if isinstance(result, Refused) or result is Refused:
             self._known[state, argument] = ()
             return ()
+
         codes = tuple(
             self._code(s, state, argument)
             for s in (result if isinstance(result, list) else [result])

@@ -49,6 +49,7 @@ def model_of(found: Any, text: str, at: str) -> Model:
         raise _broken(
             text, at, f"{name} cannot be instantiated: {type(error).__name__}: {error}"
         ) from error
+
     step = getattr(model, "step", None)
     if not hasattr(model, "init") or not callable(step):
         raise _broken(
@@ -67,6 +68,7 @@ def model_of(found: Any, text: str, at: str) -> Model:
             "define __eq__ and __hash__"
         )
         raise _broken(text, at, what)
+
     specification = Specification(
         initial,
         step,

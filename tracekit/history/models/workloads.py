@@ -36,6 +36,7 @@ def _bag(state: tuple[Members, Members], f: str, argument: Any, answer: Any) -> 
         if not there:
             return state
         return Refused(f"{_list(there)} {'was' if len(there) == 1 else 'were'} in it")
+
     member = _member(answer)
     if (f == "receive" and member in out) or (f == "peek" and member in there):
         return state

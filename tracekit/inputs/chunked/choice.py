@@ -132,6 +132,7 @@ def adapter_for(path: Path, choice: Mapping[str, str]) -> Adapter:
     }
     if name in own:
         return own[name]
+
     from tracekit.inputs.chunked.mapped import Mapped
     from tracekit.mappings.mapping import UNSAVED, parse_mapping
 

@@ -175,11 +175,13 @@ def _finish(scope: ChunkScope, chunk: Trace) -> Trace:
         memory["start"] = {"model": run.model if is_own_model else None, "late": list(run.coverage)}
         memory["statements"] = list(map(statement_to_json, statements))
         return chunk
+
     start = memory["start"]
     if start["late"]:
         start["late"] = list(
             dict.fromkeys([*start["late"], *(name for name in chunk.processes if name != NEMESIS)])
         )
+
     coverage = {name: {"start": False, "end": True} for name in start["late"]}
     return replace(
         chunk,

@@ -158,6 +158,7 @@ class LogReader:
             self._position = _Position(**checkpoint["position"])
         else:
             self._position = _Position(str(path), path.name)
+
         self._tails = [
             (_Position(**place), text.encode("latin-1"))
             for place, text in checkpoint.get("tails", ())
@@ -274,6 +275,7 @@ class LogReader:
         own, size = (len(data), len(data)) if end else _chunk_sizes(stream, data)
         if not own and not end:
             return None
+
         mark = BOM_UTF8 if position.is_marked else b""
         raw = RawChunk(
             self._path.name,
@@ -292,6 +294,7 @@ class LogReader:
             if end or stream.rows or not is_too_early(error, len(data)):
                 raise
             return None
+
         if chunk is not None:
             position.consumed = position.consumed + own
             position.lines = position.lines + lines

@@ -82,6 +82,7 @@ class Stream:
                 place, gap, text = error.found.partition("  ")
                 error.found = raw.relocate_text(place) + gap + text
             raise
+
         if reading.is_provisional and may_wait:
             return None
         if has_line_order(reading.trace):
@@ -89,6 +90,7 @@ class Stream:
         context = self._next_context(reading, raw, scope)
         if not len(context) and may_wait:
             return None
+
         chunk = self._chunk(reading, raw, scope)
         self.adapter.remember(reading, scope, context)
         self.context = [raw.line(line) for line in context.tolist()]
@@ -138,6 +140,7 @@ class Stream:
             seq = chunk.seq[rows] if chunk.numbered else seq
             if "index" in chunk and not counts_lines:
                 columns["index"] = chunk.columns["index"].take(rows)
+
         totals = before + np.bincount(once.process, minlength=len(before))
         self.counts |= zip(chunk.processes, totals.tolist(), strict=True)
         kept = rows + self.rows

@@ -117,6 +117,7 @@ class Totals:
             )
             for account in self.accounts
         ]
+
         # A line that gave an event may prove to lack a field that the log records only later.
         late = [
             s
@@ -179,6 +180,7 @@ class Totals:
                 current[statement] = (
                     statement.frozen() if isinstance(statement, Guess) else statement
                 )
+
         subjects = [facts_of(note)[UNMATCHED] for note in self.unmatched or ()]
         stand = {
             key: g for key, g in self.guesses.items() if g.facts.get(UNMATCHED) in (None, *subjects)
@@ -200,6 +202,7 @@ class Totals:
                 [other],
             )
             subject = guess.chosen
+
         first = self.guesses.setdefault(subject, guess)
         # It has proved to be a 12-hour clock.
         if guess.facts.get("period_ns", 0) < first.facts.get("period_ns", 0):

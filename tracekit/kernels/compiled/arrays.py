@@ -82,6 +82,7 @@ def view(code: Assembly, array: Array, indices: Sequence[Index]) -> Array:
         data = code.compute(
             POINTER, f"getelementptr i8, {data}, {code.apply('mul nsw', start, stride)}"
         )
+
     rest = len(indices)
     keeps_rows = rest < len(array.shape) or not isinstance(indices[-1], Scalar)
     dense = array.dense and keeps_rows

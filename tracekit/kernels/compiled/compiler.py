@@ -32,6 +32,7 @@ def compile_kernel(function: FunctionType, types: Types) -> bytes:
     body = translate(function, arguments, len(result_types(function)), ENTRY, checks_indices(types))
     module = llvm.parse_assembly(header + body)
     module.verify()
+
     # Higher settings take twice as long to compile, and the kernels run no faster.
     options = llvm.create_pipeline_tuning_options(speed_level=1)
     options.inlining_threshold = 100

@@ -51,6 +51,7 @@ class MachineCode:
             array() is argument for array, argument in zip(arrays, arguments, strict=True)
         ):
             return inputs
+
         words: list[int] = []
         for value in map(as_array, arguments):
             if isinstance(value, np.ndarray):  # The caller keeps the array alive.
@@ -60,6 +61,7 @@ class MachineCode:
             else:
                 # ctypes would silently truncate it.
                 raise OverflowError(f"{value} does not fit into 64 bits")
+
         inputs = (ctypes.c_int64 * len(words))(*words)
         if all(isinstance(argument, np.ndarray) for argument in arguments):
             self._last = list(map(weakref.ref, arguments)), inputs

@@ -70,6 +70,7 @@ def translate(
             f"{function.__name__} must return the integers and truth values that its annotation "
             "names"
         )
+
     for position, scalar in enumerate(result):
         code.do(f"store {scalar}, {word(outputs, position)}")
     wrapper = f"""
@@ -107,6 +108,7 @@ class _Module:
             name = f"{function.__name__}.{len(self._callees)}"
             self._callees[key] = None
             self._callees[key] = _Function(self, function).translate(name, arguments)
+
         callee = self._callees[key]
         if callee is None:
             raise Unsupported("a kernel cannot be recursive")
@@ -431,6 +433,7 @@ class _Function:
                     numbers.compare(code, ast.Eq, left, as_number(member)), present, outcome
                 )
             return outcome
+
         result = code.variable(ZERO)
         done = code.label()
         for operator, operand in zip(operators, operands, strict=True):

@@ -153,6 +153,7 @@ class Description:
             and not has_sums
         ):
             checks.remove("snapshot.consistent")  # The rules for markers include it.
+
         names = (
             name
             for line, clause in self.events

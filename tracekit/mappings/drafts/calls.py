@@ -62,6 +62,7 @@ def calls(log: LogColumns) -> Tables | None:
         len(word) > 1 or is_named(f, "f") or log.named("key") for word in log.words(f)
     ):
         return None
+
     is_clocked = (
         not timed
         and (log.named("vclock") or log.named("lamport"))
@@ -69,6 +70,7 @@ def calls(log: LogColumns) -> Tables | None:
     )
     if is_clocked or any(has_word(word, "entries") for word in log.words(f)):
         return None  # these are messages, as Raft's AppendEntries is
+
     drafter = _Calls(
         log,
         f,
@@ -83,6 +85,7 @@ def calls(log: LogColumns) -> Tables | None:
         drafter.names |= dict.fromkeys(replies, REPLY)
         if not drafter.phase:
             return None
+
     untimed = not (log.named("start") or log.named("duration") or drafter.phase)
     if untimed and not {"read", "cas", "inc"} & set(drafter.names.values()):
         return None  # these are events of a queue or a lock
@@ -104,6 +107,7 @@ def statements(log: LogColumns) -> Tables | None:
         {"commit", "sql"} <= {*names.values()} or {"commit", "read", "write"} <= {*names.values()}
     ):
         return None
+
     rows = log.present(MEANING)
     txn = log.covering(rows, "commit.txn")
     session = next((path for path in log.actors(rows, "client", "process") if path != txn), None)
@@ -133,6 +137,7 @@ def queue(log: LogColumns) -> Tables | None:
     member = log.covering(log.meant(*names), "member", "value", "op", share=0.5)
     if not names or not member:
         return None
+
     # a message that the broker has not confirmed may be lost, unless someone received it
     if names.pop("confirm", None):
         taken, confirmed = (log.labels(member, log.meant(word)) for word in ("dequeue", "confirm"))
@@ -319,6 +324,7 @@ class _Calls:
             for word, name in self.names.items()
             if name != REPLY
         }
+
         # Findings quote it.
         values |= {word: word.lower() for word in self.words("inc") if word.lower() in COUNTING}
         values = {word: name for word, name in values.items() if word != name or word in unknown}
@@ -419,6 +425,7 @@ class _Calls:
         )
         if not (end or lasted) and not self.phase and (pair := self.interval(start or time)):
             return {"start": log.take(pair[0]), "end": log.take(pair[1])}
+
         vague = lasted and not end and words(lasted)[0] == "response"
         if (
             start
@@ -431,6 +438,7 @@ class _Calls:
             log.units[lasted] = log.units[start]
         if start and (end or (time and not lasted)):
             return {"start": start, "end": end or str(time)}
+
         stamp = start or end or time
         if not stamp:
             return {}
@@ -686,6 +694,7 @@ class _Calls:
             paths and re.search(rf"(?i)\b(?:{any_of('@missing').pattern})\b", first)
         ):
             return []
+
         answer = max(filled or paths, key=lambda path: bool(log.labels(path, asked) & written))
         nothing = {
             p: list(filter(MISSING.fullmatch, log.table.column(p).labels))

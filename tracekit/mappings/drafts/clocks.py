@@ -217,6 +217,7 @@ class Clocks:
                     (who, k) for k, was in enumerate(last.get(who, [0] * size)) if clock[k] > was
                 )
                 last[who] = clock
+
         usual = dict(enumerate(parties.names))
         own = {
             max(range(size), key=lambda k: (grown[who, k], k == n), default=0): who
@@ -284,6 +285,7 @@ class Clocks:
                 "Some sends or receives lack their own process's clock. "
                 "Is it in another column or on another line?"
             )
+
         is_blind = any(parties.acts[step.row] == RECEIVE and step.size <= 1 for step in steps)
         if is_blind and not matched and RECEIVE not in parties.peers:
             return (

@@ -84,6 +84,7 @@ def with_questions(lines: list[str], questions: Iterable[Doubt]) -> list[str]:
         key = f"{doubt.sort}.{as_key(doubt.target)} ="
         if not any(line.startswith(key) for line in lines):
             doubts.setdefault(key, doubt)
+
     for sort, target, question in doubts.values():
         ends = (
             k
@@ -100,6 +101,7 @@ def with_questions(lines: list[str], questions: Iterable[Doubt]) -> list[str]:
         lines.insert(
             next(k for k in ends if k > table), f"{sort}.{as_key(target)} = {inline(entry)}"
         )
+
     if doubts and not any(line.startswith("# Answer each") for line in lines):
         lines.insert(
             table,
@@ -138,6 +140,7 @@ class _Trial:
         wanted = [~log.present(None), *map(log.present, log.needed)]
         wanted += [~log.table.column(path).matching(some) for path, some in log.ignore.items()]
         kept = np.flatnonzero(np.all(wanted, axis=0))
+
         # per file
         kept = kept[np.arange(len(kept)) - np.searchsorted(log.log[kept], log.log[kept]) < SAMPLE]
         is_kept = isin(np.arange(len(log.log)), kept)
@@ -263,6 +266,7 @@ class _Trial:
                     "or the operation (`op`)?",
                 )
             return
+
         named = any(is_named(path, "client") for path in self.sources("process"))
         named |= any(
             re.search(r"(?i)client \{subject", template.text) for template in self.log.templates
@@ -301,6 +305,7 @@ class _Trial:
                 "duration",
                 "Most calls last half of the run or longer. Are the units right?",
             )
+
         target = "start" if "start" in self.targets else "end"
         # A logger stamps a line when the call ends. A table may have either time, and without
         # clients we cannot test it.
@@ -431,6 +436,7 @@ class _Trial:
                 "outcome",
                 "Most calls do not count as ok. Which words of the log mean success?",
             )
+
         writes = [
             template.text for template in self.log.templates if template.meaning == "write ok"
         ]
@@ -441,6 +447,7 @@ class _Trial:
                 "outcome",
                 f"Other writes say that they succeeded. Did writes like `{silent}` succeed too?",
             )
+
         effective = {k for pair in self.reads_from for k in pair}
         for path, cells in self.dividers(rows):
             states = {cells[k] for k in rows}
@@ -494,6 +501,7 @@ class _Trial:
             )
         if not self.where("f", "write") or self.where("f", "cas", "append", *COUNTING, "add"):
             return
+
         reads = self.succeeded("read")
         seen = {self.value(k, "answer") for k in reads}
         written = {self.value(k, "argument") for k in self.where("f", "write")} - {None}
@@ -554,6 +562,7 @@ class _Trial:
             )
         if all(self.of["name"]):
             return
+
         rows = self.where("name", "lock.grant", "lock.release", "lock.expire")
         if self.repeated("name", rows, "lock.grant") and "lock.lease_ns" not in self.targets:
             yield Doubt(
@@ -561,6 +570,7 @@ class _Trial:
                 "name",
                 "A process acquires a lock twice in a row. Does another message release it?",
             )
+
         are_mostly_releases = 2 * len(self.where("name", "lock.release")) > len(rows)
         if are_mostly_releases or self.repeated("name", rows, "lock.release"):
             yield Doubt(

@@ -81,6 +81,7 @@ class Exchange(Parties):
             senders[s[:width]] != s[1] or None in s[:width] for s in sends
         ):
             return 0
+
         matched = [
             (receive, sender) for receive in receives if (sender := senders.get(receive[:width]))
         ]
@@ -88,6 +89,7 @@ class Exchange(Parties):
             if len(self.names) == 1:
                 return bool(sends or receives) and not matched
             return len(matched) / (len(receives) or 1)
+
         fitting = {
             (value, sender, receiver)
             for (value, named, receiver), sender in matched

@@ -180,6 +180,7 @@ def rank(path: str, role: str) -> int | None:
         return None  # item_version is not an item
     if role == "message" and len(parts) > 1 and parts[-1] in ("id", "uuid"):
         return len(names)  # the id of whatever is sent, such as job_id
+
     # A unit after the name, as in took_ms, says nothing about the role.
     whole = "".join(parts[:-1] if len(parts) > 1 and parts[-1] in UNIT_WORDS else parts)
     depth = path.count(".") * 3
@@ -189,6 +190,7 @@ def rank(path: str, role: str) -> int | None:
         return names.index(within[0] if within and within[0] in names else whole) + depth * (
             not set(within) & {*names}
         )
+
     inside = [
         names.index(part) for part in {*parts[:1], *parts[-1:]} if part in names and len(part) > 2
     ]

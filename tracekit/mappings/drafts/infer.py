@@ -389,6 +389,7 @@ def _with_layout(
     table = read_table(data, layout, files[0], Needs(paths), Rejects(""))
     if not len(table):
         return None
+
     top = [DRAFTED, *_remove_absent(table)]
     begins = np.cumsum([0, *(log.count(b"\n") + 1 for log in logs[:-1])])
     record_of = np.searchsorted(begins, table.lines - 1, side="right") - 1
@@ -457,6 +458,7 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
             return [([], paths[:PATHS])]
     if max(map(len, lines)) > MAX_LINE:
         raise _no_draft(path, shorten(lines[0]))
+
     cells = [line for line in some if not re.search(RULED, line)]
     for title in range(min(MAX_TITLE_LINES, len(cells) - 1)):
         if names := _header(cells[title:]):
@@ -464,6 +466,7 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
             if len(cells) < len(some):
                 toml = [f"ignore = '{RULED}'    # the table's borders and footer", "", *toml]
             return [(toml, names)]
+
     layouts = _aligned_layout(cells) + _without_header(cells)
     for pattern in patterns_of(lines):
         quotes = "'''" if "'" in pattern else "'"
@@ -492,6 +495,7 @@ def _aligned_layout(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
         len(line.split()) == len(names) and re.search(r"\d", line) for line in lines[1:]
     ):
         return []
+
     header = r"\s+".join(names)
     cells = r"\s+".join(rf"(?<{name}>\S+)" for name in names)
     return [

@@ -217,6 +217,7 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
         is_plain = exchange.claims and not fields.lines
         claims += exchange.claims if claims or is_plain else []
         claims += ["channel.delivery"] if is_plain and exchange.ids else []
+
     mapped += log.time("time_ns", log.take(log.time_column("time", fields.rows)))
     if not any(line.startswith("name =") for line in fields.lines):
         mapped += _name(log, kind, raft="raft.term-monotonic" in claims) or idle
@@ -225,6 +226,7 @@ def _events(find: Callable[[LogColumns], Fields | None], log: LogColumns) -> Tab
             f"claims = {inline([*claims, DEFAULTS])}    # what these fields decide, "
             "and whatever else they show"
         )
+
     lines = ["[event]", *mapped, *fields.lines, *clocks, *(["", "[run]", *run] if run else [])]
     what = "one line per message or other event" if kind else ONLY_EVENTS
     return Tables(
@@ -241,6 +243,7 @@ def _intervals(log: LogColumns) -> Tables | None:
     name = log.take(log.named("job", about) or next(iter(about), None))
     if not (start and end and (name or "acquired" in words(start))):
         return None
+
     process = log.process(rows, "client", "process", threads=True)
     lines = []
     for event, time in (("lock.grant", start), ("lock.release", end)):

@@ -125,6 +125,7 @@ def snapshot(s: Sentence) -> Reading | None:
             "contents": contents,
             "from": first(slots.get("from"), *map(s.name_after, s.positions("@channel"))),
         }
+
     balance = None if steps[:1] == ["channel"] else s.labelled("@balance")
     numbers = [
         k for k, token in enumerate(s.tokens) if re.fullmatch(r"\$?-?\d+(?:\.\d+)?\$?", token.text)
@@ -135,6 +136,7 @@ def snapshot(s: Sentence) -> Reading | None:
     reading = _with_other_values(s, Reading(" ".join(filter(None, words)) or "note", verb, slots))
     if reading.meaning == "note" and not {"lamport1", "list1"} & {*reading.slots}:
         return None
+
     free = [
         k
         for name, k in reading.slots.items()

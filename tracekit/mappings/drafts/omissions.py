@@ -89,6 +89,7 @@ class Omissions:
             # message's.
             rows = without_clock & self.left_out if field in self._targets() else without_clock
             yield field, self._matching(rows, expression), "a clock value"
+
         for field in self._targets() & CLOCKS.keys():
             yield field, self._unread_receipts(), "what may be the receipt of a message"
         for part in self.parts:
@@ -96,6 +97,7 @@ class Omissions:
         requests = set(request_ids(self.texts.filter(self._has("f"))).labels)
         repeats = self._repeats(requests)
         suspects = self.left_out & ~repeats
+
         # A line that was understood as a role or a term may go on to say more.
         of_servers = self._has("raft.term", "raft.role") & ~self._has("smr.command") & ~repeats
         for field, rows in self._signs(suspects | of_servers):
@@ -104,6 +106,7 @@ class Omissions:
                 rows if field == "raft.vote" else rows & suspects,
                 f"what looks like {SIGNS[field]}",
             )
+
         entries = self._matching(self._matching(suspects | of_servers, _INDEX), _COMMAND)
         yield (
             "smr.command",

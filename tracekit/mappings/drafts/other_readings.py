@@ -100,6 +100,7 @@ def _split_processes(
     writers = columns["process"]
     if len(paths) != 1:
         return
+
     is_number = all(name.isdecimal() for name in writers.labels)
     used = {path for source in mapping.sources if source.target != "name" for path in source.paths}
     for path in log.paths:

@@ -82,12 +82,14 @@ def partitions(log: LogColumns) -> Fields | None:
     parts = [log.take(path) for path in log.ranked("part")][:2]
     if not offset or not parts:
         return None
+
     names = [{"column": parts[-1], "each": True}]
     if (
         len(parts) > 1
         and len(log.labels(parts[0], rows)) + any("-" in text for text in log.words(parts[1])) > 1
     ):
         names.insert(0, {"column": f"{{{parts[0]}}}-{{{parts[1]}}}", "optional": True})
+
     lines = log.line("name", MEANING, unless=_refusals(log, rows)) + assignment(
         "partition.name", names
     )
@@ -161,6 +163,7 @@ def raft(log: LogColumns) -> Fields | None:
     rows |= (log.meant("follows") & log.present(term)) | (voting & log.present(candidate))
     if not term or not (rows.any() or log.named("raft.commit")):
         return Fields(applied, log.meant("apply"), ("smr.slot-agreement",)) if applied else None
+
     roles = [
         source | _without_hearsay(log)
         for source in ([] if role else _meanings(log, *ROLES_IN_SENTENCES))
@@ -296,6 +299,7 @@ def leadership(log: LogColumns) -> Fields | None:
     }
     if len(set(names.values())) < 2:
         return None
+
     rows = log.table.column(role).among(names)
     if role == MEANING and _alternate(log, rows):  # each message is a change, not a status report
         names["leader"] = "lock.grant"
@@ -341,6 +345,7 @@ def commit(log: LogColumns) -> Fields | None:
     txn = txn or (log.take(log.shared_object(rows, rows)) if rows.any() else None)
     if not decided and not (voted and txn):
         return None
+
     lines = (
         assignment("commit.decision", decided)
         + assignment("commit.vote", voted)
@@ -413,6 +418,7 @@ def lock(log: LogColumns) -> Fields | None:
     refusals = _refusals(log, rows)
     for path, texts in (refusals or {}).items():
         grants &= ~log.table.column(path).among(texts)
+
     if not grants.any():
         return None
     token = log.take(log.covering(grants, "lock.token"))
@@ -430,6 +436,7 @@ def lock(log: LogColumns) -> Fields | None:
         lines += log.line("lock.holder", log.take(holder))
     elif holder and holder != log.actors(rows, "client", "process")[0]:
         lines += log.line("lock.holder", holder)
+
     # A holder that outlives its lease is the bug to find, so leases count only if some locks are
     # never released.
     if lease in log.units and grants.sum() > log.meant("lock.release", "lock.expire").sum():
@@ -483,6 +490,7 @@ def replicas(log: LogColumns) -> Fields | None:
     )
     if not state or (log.table.column(update).present & shows).any():
         return None
+
     lines = log.translation("name", log.take(event), REPLICAS) + log.line(
         "replica.update", log.take(update)
     )

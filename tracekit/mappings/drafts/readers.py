@@ -170,6 +170,7 @@ def _vote(s: Sentence) -> Reading | None:
         s.in_clause(verb, "from") and not s.positions("@asks")
     ):
         return None
+
     named = [
         s.value_after(k, loose=True)
         for word in ("candidate", "to", "for", "from")
@@ -197,6 +198,7 @@ def _apply(s: Sentence) -> Reading | None:
         return None
     if not any(token.variable for token in s.tokens) and len(s.tokens) < 5:
         return Reading("apply", verb)  # the values are in other columns
+
     index = s.labelled("@smr.index @entry")
     command = s.labelled("@smr.command", loose=True)
     if index is not None and command in (None, index):
@@ -208,6 +210,7 @@ def _apply(s: Sentence) -> Reading | None:
     if index is None or command is None or command == index:
         moved = re.search(r"(?i)commit.?index", s.text) and s.labelled("to")
         return Reading("commit", verb, {"commit": moved}) if moved else None
+
     rest = command > index and not any(
         t.says("@term @took at in on from by") for t in s.tokens[command:]
     )
@@ -329,6 +332,7 @@ def lock(s: Sentence) -> Reading | None:
     meaning, verb = action
     token = s.labelled("@lock.token")
     mode = _lock_mode(s)
+
     # a single word serves as the mode itself
     if mode is None and len(s.tokens) > 1 and s.positions("@shared"):
         return None
@@ -380,6 +384,7 @@ def partition(s: Sentence) -> Reading | None:
         # orders [0]
         name = bracket + 1
         topic = bracket - 1
+
     dashed = (s.like(r"\[?[\w.-]+-\d+(?:,.*)?", start) for start in (where, action[1]))  # orders-0
     name = first(name, *dashed, s.value_after(action[1]))
     slots = {
@@ -408,6 +413,7 @@ def call(s: Sentence) -> Reading | None:
     """
     verbs = [k for k in s.stated("@calls") if len(s.at(k).text) > 1 or s.at(k + 1).text == "("]
     labelled = [k for k in verbs if s.at(k - 1).text in ("=", ":") and s.at(k - 2).says("@f")]
+
     # ``op=get`` says more than a word of prose, which may be a logger's name
     verb = first(*labelled, *verbs)
     if verb is None:
@@ -426,6 +432,7 @@ def call(s: Sentence) -> Reading | None:
         k for k in s.positions("@outcomes") if k not in slots.values() and s.at(k + 1).text != "="
     ]
     says = [k for k in says if not s.at(k).says("@levels") or s.at(k).says("@error_levels")]
+
     # not the label in request_id=7
     begins = [k for k in s.positions("@call_begins") if s.at(k + 1).text != "="]
     starts = [*begins, 0] if re.match(r"[-=]*>|→", s.text) else begins
@@ -434,6 +441,7 @@ def call(s: Sentence) -> Reading | None:
         "_".join(token.words[-1] for token in s.tokens if token.words)
     ):
         return Reading("read ok", verb, slots | {"value": None})
+
     outcomes = {OUTCOMES[word] for k in says for word in s.at(k).words if word in OUTCOMES}
     phase = "invoke" if starts and not s.positions("@returns") else "ok"
     kind = next((word for word in ("info", "fail", "ok") if word in outcomes), phase)
@@ -456,6 +464,7 @@ def _fill_operands(
         and s.at(verb).says("@value_first")
     ):
         free[:2] = free[1::-1]
+
     answer = first(s.like(ARROW, verb + 1), *(k for k in s.positions("@returns got") if k > verb))
     late = [k for k in free if answer is not None and k > answer and f != "cas"]
     operands = ("key", "expected", "value") if f == "cas" else ("key", "value")

@@ -159,12 +159,14 @@ class Sentence:
             return position
         if not token.words or self.at(position + 1).text == "=":
             return None
+
         is_label = token.words[-1] in LABELS and len(token.text) > 1
         if is_label and (further := self.value_after(position, loose=loose)) is not None:
             return further if loose else None  # "for node 2"
         plain = len(token.text) == 1 or not (
             any_of("@fillers").fullmatch(token.text.lower()) or token.says("@hedges")
         )
+
         # "lock billing"
         plain |= token.says(r"\w+ing") and not (
             token.says("@hedges") or self.at(position + 1).words
@@ -242,6 +244,7 @@ class Sentence:
         names = [
             k for k in names if self.at(k - 1).text != "=" and not self.at(k - 1).says("@term")
         ]
+
         # "got 2 votes"
         names = [
             k
@@ -264,6 +267,7 @@ class Sentence:
             last = MAX_TOKENS
         else:
             last = self.at(max([reading.verb, *slots])).clause
+
         parts: list[str] = []
         skip = 0
         for position, token in enumerate(self.tokens):
@@ -362,6 +366,7 @@ def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
     texts = pa.array([sentence.text for sentence in sentences], pa.string())
     templates: list[Template] = []
     fitted: dict[int, Template] = {}
+
     # a later template may capture an earlier sentence
     for position in [*range(len(sentences))] * 2:
         reading = readings[position]

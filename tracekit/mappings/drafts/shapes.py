@@ -269,6 +269,7 @@ def _words_pattern(rests: Sequence[str], names: Counter[str]) -> str:
     columns = [[tokens[position] for tokens in alike] for position in range(length)]
     if not all(map(_is_regular, columns)):  # the messages are of different kinds
         return ""
+
     written = []
     before = ""
     known = len(names)
@@ -313,6 +314,7 @@ def _slot(tokens: Sequence[str], before: str, position: int, names: Counter[str]
     name = _name(sign[:-1] or before or look or f"word{position + 1}", names)
     if any(" " in word for word in inner):
         return rf"{re.escape(sign)}\[(?<{name}>[^\]]*)\]"
+
     parts = [
         token.removeprefix(sign).partition(core)
         for token, core in zip(tokens, inner, strict=True)

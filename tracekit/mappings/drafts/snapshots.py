@@ -88,6 +88,7 @@ class _Snapshots:
         }:
             # initiators log nothing else when they record
             self.events["record"] += self.meanings("initiate")
+
         self.records = self.where({MEANING: self.events["record"]})
         self.listing, self.lists = self._find_lists()
         single = [k for k in self.rows("channel") if not isinstance(self.lists.get(k), dict)]
@@ -370,6 +371,7 @@ class _Snapshots:
             return log.lines("peer", peers) + log.lines(
                 "message", exchange.sources(exchange.ids, per=exchange.per)
             )
+
         ids = map(self.name_source, self.naming(self.transfers)[:1])
         sources = [{"constant": "marker", "when": self.marker}, *ids, {"constant": "message"}]
         note = (
@@ -449,6 +451,7 @@ class _Snapshots:
         )
         if path:
             return log.source(log.take(path), unless=unless or None)
+
         repeats = min(Counter(self.channel[k] for k in self.arrivals).values()) > 1
         return (
             {"constant": 1}

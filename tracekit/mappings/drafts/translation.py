@@ -169,6 +169,7 @@ class _LineWriter:
         if "outcome" in fields:
             fields["kind"] = "outcome"
         constants = {"kind": "internal", **verb.constants}
+
         # If a clock also serves as the id of its message, its placeholder is named after the clock.
         for target, origin in sorted(origins.items(), key=lambda entry: entry[0] == "message"):
             if target in TIME_FIELDS:
@@ -177,6 +178,7 @@ class _LineWriter:
                 self._add_column(fields.get(target, target), target, origin)
             elif origin.constant != constants.get(target):
                 self.settings[fields.get(target, target)] = origin.constant
+
         prefix = "".join(self._prefix())
         if "process" in self.settings and (bracketed := f"[{self.settings['process']}]") in prefix:
             # One placeholder takes all of [Node 1].

@@ -60,6 +60,7 @@ def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: 
         calls = latest(
             is_call, combine_codes(columns["process"].codes, _column(events, "op").codes)
         )
+
     is_whole = is_response & _column(events, "f").present
     is_timed = is_whole & (_column(events, "start").present | _column(events, "duration").present)
     is_timed &= (calls < 0) | _column(events, WHOLE).present
@@ -76,9 +77,11 @@ def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: 
     events = _with_arguments(events)
     if not is_timed.any():
         return _without_parts(events)
+
     timed = _split(select(events, np.flatnonzero(is_timed)), log, steps, guesses)
     if is_timed.all():
         return timed
+
     # The requests of other lines may be numbers too.
     timed = replace(
         timed,
@@ -217,6 +220,7 @@ def _split(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses)
             columns["end"].integers() < columns["start"].integers()
         )
         _refuse(events, log, is_reversed, "the call ends before it starts", advice)
+
     # No two lines count as copies.
     table = LogTable(log.numbers[events.rows], pa.array(np.arange(len(is_read))), {})
     split = operations_as_events(

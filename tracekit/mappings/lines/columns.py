@@ -80,6 +80,7 @@ class Columns:
                 name: self._from_table(self.table, name).take(rows).without_unused()
                 for name in names
             }
+
         texts = self.log.texts_at(rows)
         is_json = matching(texts, r'^\s*\{\s*"')
         if is_json.all():
@@ -88,6 +89,7 @@ class Columns:
         pairs = {name: _from_pairs(texts, name).only(~is_json) for name in names}
         if objects.null_count == len(objects):
             return pairs
+
         return {
             name: own.or_else(pairs[name])
             for name, own in _from_json(objects.fill_null("{}"), names).items()

@@ -102,12 +102,14 @@ class Translator:
         columns = {name: Values.constant(value, size) for name, value in constants.items()}
         for field, values in batch.fields.items():
             columns |= self._read_field(batch, field, values)
+
         self._require_fields(batch, columns)
         has_end = "time_ns" in columns or {"start", "duration"} <= columns.keys()
         if self.line_times and not has_end:
             columns["time_ns"] = self._note_times(
                 batch, "time_ns", self.line_times.take(batch.rows)
             )
+
         # Its index and term identify an entry.
         if "entry_term" in columns and "smr.command" not in columns:
             columns["smr.command"] = columns["entry_term"].map(
@@ -245,6 +247,7 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
         return values.map(_sum_of), "an amount or a list of amounts"
     if column.endswith("_ns") and (lengths := parse_times(values, "ns", None)):
         return lengths.ns, "a duration"
+
     wanted = type_of(column)
     if wanted in (Type.TEXTS, Type.VECTOR):
         values = values.map(channel_contents)

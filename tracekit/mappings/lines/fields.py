@@ -118,6 +118,7 @@ class Fields:
             is_of_file = clause.name == HEADER and "process" not in (*some.values, *clause.settings)
             counted = writers if is_of_file else fields.get("process", writers)
             known |= self._count(some, counted, f"verb {some.line.clauses.index(clause)}")
+
         fields |= {name: _fill_in(value, known, len(some.rows)) for name, value in settings.items()}
         return {
             name: values.or_else(inherited.get(name, values)) for name, values in fields.items()

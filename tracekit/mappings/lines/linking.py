@@ -38,6 +38,7 @@ def _link(trace: Trace) -> Trace:
     if facts is None:
         return trace
     active = first_seqs(trace)
+
     # Joining has taken each unresolved name for a process without a log.
     coverage = {name: ends for name, ends in trace.run.coverage.items() if name in active}
     other = {key: value for key, value in trace.run.other.items() if key != UNLINKED}
@@ -159,6 +160,7 @@ def _identify_messages(trace: Trace) -> Trace:
         return trace
     if not peer.present[ids.present & ~is_send].all():
         return trace
+
     per = "channel" if peer.present[ids.present].all() else "sender"
     kinds = Values.of(trace.kind.astype(np.int32), list(KINDS))
     process = Values.of(trace.process, list(trace.processes))
@@ -189,6 +191,7 @@ def _doubt_missing_decisions(trace: Trace, verb: str, processes: Collection[str]
     lacking = np.flatnonzero((deciders > 0) & (deciders < expected))
     if not len(lacking):
         return trace
+
     advice = f"describe such a line, with a question mark if the logs may have none: => {verb}?"
     evidence = (
         f"no template says `{verb}`, and some process has no decision on "

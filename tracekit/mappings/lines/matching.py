@@ -113,6 +113,7 @@ class Matcher:
             is_apart = _without_overlaps(rows, line.height)
             rows = rows[is_apart]
             texts = texts.filter(is_apart)
+
         for offset in range(line.height):
             self.is_free[rows + offset] = False
         groups = expressions.exact.extract(texts).flatten()
@@ -163,6 +164,7 @@ class Matcher:
             map(self._may_hold_match, (before, behind))
         ):
             return np.zeros(len(before), np.bool_)
+
         # A template without words would be found in almost any text.
         others = [
             found.glued.text
@@ -172,6 +174,7 @@ class Matcher:
         own = [expressions.glued.text] if line.has_events else []
         if line.template.endswith("...}") and line.placeholders:
             behind = groups[-2]
+
         # A value that has merged with the next line leaves only the fixed text of the first match.
         remains = [expressions.near.text] if own and len(fixed_words(line)) > 1 else []
         is_second = _any_in([*others, *remains], before)

@@ -210,11 +210,13 @@ def _channel_ends(steps: Sequence[Step], in_flight: str) -> dict[Channel, Step]:
             for peer in owners
             if peer != step.owner
         }
+
     states = {(step.snapshot, step.owner): step for step in records if not step.reported}
     for channel, end in ends.items():  # The first marker arrives before the state is recorded.
         state = states.get((end.snapshot, end.owner), end)
         if state.process == end.process and state.row > end.row:
             ends[channel] = state
+
     # A collector's silence means an empty channel only once it has reported on the receiver.
     reports = {(step.snapshot, step.owner) for step in records if step.reported}
     return {

@@ -60,6 +60,7 @@ def build_run(
         }
         steps = {column: log.scope.finest(column, step) for column, step in steps.items()}
         events = complete_calls(events, log, steps, guesses)
+
     columns = {
         name: values for name, values in events.columns.items() if name not in (ORIGIN, WHOLE)
     }
@@ -79,6 +80,7 @@ def build_run(
             "no `txn` is given; a line that starts each one can count them: => header txn={#}"
         )
         guesses.made.append(Guess(Assumed.READER, "there is one transaction", evidence, "txn=1"))
+
     guesses.mapping = replace(guesses.mapping, run=run, processes=())
     reader = ColumnReader(LogTable(log.numbers, log.texts, {}), Rejects(log.name), guesses)
     trace = build_trace(path, guesses, reader, replace(events, columns=columns))
@@ -197,6 +199,7 @@ def _order_ties(trace: Trace, guesses: Guesses) -> Trace:
     steps = np.diff(time.values[time.present])
     if (steps < 0).any() or (np.diff(line.values) < 0).any():
         return trace
+
     rank = inverse_permutation(np.argsort(trace.processes))[trace.process[time.present]]
     turns = np.diff(rank)[(steps == 0) & (np.diff(rank) != 0)]
     if time.present.all() and not len(turns):

@@ -52,6 +52,7 @@ def with_vectors(trace: Trace, declared: Sequence[str], mentioned: Collection[st
     }
     if not written:
         return trace
+
     clocks = {name: _parse(column) for name, column in written.items()}
     keys = {
         key
@@ -81,6 +82,7 @@ def with_vectors(trace: Trace, declared: Sequence[str], mentioned: Collection[st
         components += [
             name for name in _owners(trace, next(iter(lists.values()))) if name not in components
         ]
+
     columns = {
         name: column for name, column in trace.columns.items() if name not in AS_WRITTEN.values()
     }

@@ -89,6 +89,7 @@ class Database:
                 prologue.append(f"SET TRANSACTION ISOLATION LEVEL {level}")
                 level = None
             prologue.append(f"SET LOCAL statement_timeout = {math.ceil(timeout * 1000)}")
+
         arguments = _driver_arguments(self._url, timeout)
         engine = sa.create_engine(
             self._url, isolation_level=level, poolclass=sa.NullPool, connect_args=arguments

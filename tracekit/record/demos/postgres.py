@@ -89,6 +89,7 @@ def race(url: str, level: str, name: str, say: Callable[[str], None]) -> Trace:
     with closing(c1), closing(c2):
         c1.perform(Transaction(Step("write", "x", 1), Step("write", "y", 1)))
         outcome = c1.perform(Overtaken(*slow, meanwhile=lambda: c2.perform(Transaction(*fast))))
+
     say(
         f"{name} at {level}: c2 overtakes c1; c1 "
         f"{f'gets {outcome.error}' if outcome.error else 'commits'}"

@@ -110,6 +110,7 @@ def release(version: str, say: Callable[[str], None]) -> Path:
     if folder.exists():
         return folder
     say(f"fetching PySyncObj {version} with pip into {cache}")
+
     # The kernel cache shares it, and must stay private.
     cache.mkdir(0o700, parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=cache) as partial:

@@ -31,6 +31,7 @@ def run(folder: Path, say: Callable[[str], None]) -> list[Analysis]:
             )
             with Stage(SYSTEM, cluster, "register", path, say) as stage:
                 _read_behind_delay(cluster, stage, reads, delay)
+
     return [
         Analysis("stale-read", [stale], violated=True),
         Analysis("sequential", [stale, "--expect", "sequential"], violated=False),

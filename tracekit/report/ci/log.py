@@ -86,6 +86,7 @@ def summarize(
     for case in cases[:SUMMARY_CASES]:
         lines.append(_labelled(case.status, f"{case.place}   {case.check}", style))
         lines += [" " * LABEL + line for line in wrapped(case.summary, width - LABEL)]
+
     if len(cases) > SUMMARY_CASES:
         lines.append(f"and {count(len(cases) - SUMMARY_CASES, 'more finding')}")
     lines += ["", ""] if cases else [""]

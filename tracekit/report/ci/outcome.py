@@ -185,6 +185,7 @@ class CheckedRun:
             return replace(case, status=Status.GONE, summary=gone, text=gone)
         if check.verdict is Verdict.HOLDS:
             return case
+
         case = replace(case, text=explain(check, self.result))
         if check.verdict is Verdict.UNKNOWN:
             why = "; ".join(check.reasons) or "nothing could be examined"
@@ -194,6 +195,7 @@ class CheckedRun:
             summary = sentences(check.violations[0].summary)[0]
         else:
             summary = "The check is violated."
+
         steps = tuple(
             (self.locate(e.source), shorten(clean(f"{e.event} {e.text}"), 500)) for e in events
         )

@@ -198,6 +198,7 @@ def _list_arrows(
         changes_lane = edge.start.rpartition(":")[0] != edge.end.rpartition(":")[0]
         if changes_lane and (is_read or is_broadcast):
             yield columns.of(edge.start), columns.of(edge.end), is_read
+
     if family not in MESSAGE_RULES:
         return
     send_of = columns.execution.messages.send_of

@@ -60,6 +60,7 @@ def in_order(execution: Execution, times: Times) -> Rows:
         np.maximum.at(time, targets[late], time[sources[late]])
     else:
         time = np.zeros_like(time)
+
     rows: Rows = program.rows[order_by(time)]
     rank = inverse_permutation(rows)
     if (rank[edges.sources] < rank[edges.targets]).all():

@@ -51,6 +51,7 @@ def phase_changes(execution: Execution) -> Changes | None:
     )
     if phase is None or column is None:
         return None
+
     roles = trace.get(phase.role)
     rows = execution.program_order.rows
     at = last_recorded(execution, column.present)[rows]
@@ -69,6 +70,7 @@ def phase_changes(execution: Execution) -> Changes | None:
         before = np.where(role_row >= 0, last_recorded(execution, column.present)[role_row], -1)
         # Entering another phase ends leadership.
         leads &= np.where(before >= 0, column.values[before], -1) == number
+
     down = trace.kind[rows] == Kind.CRASH
     number = np.where(down, -1, number)
     leads = leads & ~down

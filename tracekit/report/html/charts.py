@@ -70,6 +70,7 @@ def latency(execution: Execution) -> Figure | None:
         f = operations.f.values.astype(np.int64)
     else:
         f = np.zeros(len(begun), np.int64)
+
     frequency = np.bincount(f[known])
     dots = []
     for code in order_by(-frequency)[:MAX_COLOURS].tolist():
@@ -81,6 +82,7 @@ def latency(execution: Execution) -> Figure | None:
                 name = "operations"
             latency_ns = times.values[ended[matching]] - times.values[begun[matching]]
             dots.append(_dots(execution, begun[matching], latency_ns / 1e9, name))
+
     figure = _over_time(
         "Operation latency (log scale)", times, dots, {"hoverformat": ".3~s"} | _log_scale(dots)
     )
@@ -168,6 +170,7 @@ def messages(execution: Execution) -> Figure | None:
     n = len(names)
     if not len(edges.sources):
         return None
+
     ends = process[np.stack([edges.sources, edges.targets])]
     total = np.bincount(ends.ravel(), minlength=n)
     busy = np.sort(order_by(-total)[: min(MAX_PROCESSES, np.count_nonzero(total))])
@@ -229,6 +232,7 @@ def progress(execution: Execution) -> Figure | None:
     column = trace.get(name) if name else None
     if column is None or times.unit != "ns":
         return None
+
     lines: list[dict[str, Any]] = []
     for code, process in enumerate(trace.processes):
         rows = program.of_process(code)
@@ -316,6 +320,7 @@ def _dots(execution: Execution, rows: Int64, height: NDArray[Any], name: str) ->
         interval = np.minimum(scaled, MAX_POINTS - 1).astype(np.int64)
         chosen = order_by(interval, height)
         chosen = chosen[np.flatnonzero(np.diff(interval[chosen], append=MAX_POINTS))]
+
     events = [execution.trace.event(row) for row in rows[chosen].tolist()]
     return {
         "type": "scatter",

@@ -106,6 +106,7 @@ class Columns:
             packed["place"] = numbers(self.whole.position[rows])
             packed["rank"] = numbers(program.index[self.by_process])
             packed["stretches"] = numbers(self.number[self.part.stretches.ravel()])
+
         packed["words"] = self._descriptions(named)
         left = room - sum(map(size, packed.values()))
         packed["fields"], packed["omitted"] = self._fields(left)
@@ -119,6 +120,7 @@ class Columns:
         messages = self.execution.messages
         sent = self.number[edges.sources]
         received = self.number[edges.targets]
+
         # A cycle of messages also has backward edges.
         forward = np.flatnonzero((sent >= 0) & (sent < received))
         forward = forward[order_by(received[forward])]
@@ -172,6 +174,7 @@ class Columns:
                     [np.empty(0, np.int64), *around[: MAX_DESCRIBED // DESCRIBED_AROUND]]
                 )
             )
+
         # No description uses the vector clock, which may have thousands of components.
         trace = replace(
             self.trace,

@@ -314,6 +314,7 @@ class Report:
                 asked,
                 kept=self.snapshots.find_cut_rows(execution),
             )
+
         columns = Columns(execution, part, len(self.execution.trace))
         findings = {
             article.id: _finding(self.snapshots.with_cut(article), columns)
@@ -322,6 +323,7 @@ class Report:
         for name, nearby in self.surroundings.items():
             marks = [{"event": columns.of(one.event), "label": plain(one.label)} for one in nearby]
             findings[name]["around"] = [mark for mark in marks if mark["event"] is not None]
+
         findings[f"{self.prefix}run"] = self._overview(columns)
         if self.compared:
             findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)

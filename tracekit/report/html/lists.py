@@ -27,6 +27,7 @@ def lists_as_json(column: ListColumn, rows: Rows) -> list[str]:
             json.dumps(plain(column.at(row)), ensure_ascii=False, separators=(",", ":"))
             for row in rows.tolist()
         ]
+
     begins = column.offsets[rows]
     lengths = column.offsets[rows + 1] - begins
     shown = np.minimum(lengths, MAX_LIST_LENGTH)

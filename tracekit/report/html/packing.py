@@ -43,6 +43,7 @@ def numbers(values: NDArray[Any]) -> dict[str, Any]:
     high = int(values.max())
     if high - low > SAFE_INTEGER:  # Too large for a JavaScript number.
         return {**texts([str(v) for v in np.unique(values)], factorize(values)[1]), "number": True}
+
     offsets = values.astype(np.int64) - low
     differences = np.diff(offsets, prepend=0)
     steps = (differences << 1) ^ (differences >> 63)  # Zigzag encoding: small for either sign.

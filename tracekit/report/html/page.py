@@ -80,6 +80,7 @@ def write_report(
     reports = [Report(r, e, f"{k}/" if len(pairs) > 1 else "") for k, (r, e) in enumerate(pairs, 1)]  # type: ignore[arg-type]
     for report, words in zip(reports, arguments, strict=False):
         report.arguments = words
+
     for report in reports:
         report.which_lines = validate_choice(lines)
     text = page(reports, size, assets_url).encode()
@@ -133,6 +134,7 @@ def page(
         allowed = f"script-src {_hash(script)} {_hash(plotly)}; style-src 'unsafe-inline'"
     else:
         allowed = "script-src 'self'; style-src 'self'"
+
     allowed += "; connect-src 'self'" if window else ""
     frame = _template().render(
         reports=reports,

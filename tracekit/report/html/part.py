@@ -71,6 +71,7 @@ def part_of(
         radius = share // (2 * len(np.unique(centres)) or 1)
         for centre in centres.tolist():
             included[max(0, centre - radius) : centre + radius + 1] = True
+
     stretches = np.flatnonzero(np.diff(included, prepend=False, append=False)).reshape(-1, 2)
     stretches[:, 1] -= 1
     by_row = included[numbering.position]

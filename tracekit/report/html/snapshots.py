@@ -87,12 +87,14 @@ class SnapshotList:
         self.by_article: dict[str, Snapshot] = {}
         if not any(name.startswith("snapshot.") for name in execution.trace.names):
             return
+
         findings = [article for article in articles if article.check.check in JUDGES]
         checks = [article.check for article in findings if article.number == 1]
         checks = [check for check in checks if check.verdict is not Verdict.NOT_APPLICABLE]
         catalog = Catalog(execution)
         if not len(catalog):
             return
+
         verdicts = Verdicts(catalog, checks, _is_input_doubted(result, execution))
         by_verdict = {
             Verdict.VIOLATED: np.flatnonzero(verdicts.is_violated),

@@ -75,6 +75,7 @@ def _rebuild_all(execution: Execution) -> _Rebuilt:
         part.nodes[:, PARENT] += offset
         part.last[part.last >= 0] += offset
         offset += len(part.nodes)
+
     return _Rebuilt(
         nodes=np.concatenate([part.nodes for part in parts]),
         rows=np.concatenate([part.rows for part in parts]),

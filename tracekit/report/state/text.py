@@ -104,6 +104,7 @@ class GlobalState:
             begin = max(floor, int(logs.index[entry]) + 1)
             runs.append(f"{_format_range(begin, end)} {term}")
             end = begin - 1
+
         if end > 0:
             runs.append(f"{_format_range(1, end)} {UNKNOWN if end < floor else '…'}")
         text = ", ".join(reversed(runs)) or "empty"

@@ -117,6 +117,7 @@ def _too_late(window: Window, number: Int64, s: Snapshots) -> Bool:
     declares = having(trace, "snapshot.outgoing") & bool(len(old))
     sender, receiver = s.declared
     undeclared = ~isin(sent.sender * len(s.names) + sent.receiver, sender * len(s.names) + receiver)
+
     # Colors below the first snapshot are taken for those of forgotten ones.
     records = np.where(trace.named(RECORD), number, UNRECORDED)
     first = int(records.min(initial=UNRECORDED))

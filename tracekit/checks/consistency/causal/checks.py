@@ -161,6 +161,7 @@ def _check_causal_order(
             "that makes an operation its own cause",
         )
         return SessionFindings((cycle,), 1, doubts, rests_on=(order.words,))
+
     wrong = history.execution.derive(overwritten_reads)
     if len(wrong):
         stale = [
@@ -168,11 +169,13 @@ def _check_causal_order(
             for pair in wrong[: history.execution.options.listed].tolist()
         ]
         return SessionFindings(stale, len(wrong), doubts, rests_on=(order.words,))
+
     result = beyond(order)
     unfinished = order.conflicts[1]
     if unfinished and not result.total:
         tried = _advise_budget(history.execution.options) if unfinished.code is Why.BUDGET else ()
         return SessionFindings(reasons=(*doubts, unfinished), tried=tried, rests_on=(order.words,))
+
     certificate = result.certificate if order.reader == ALL else None
     return replace(
         result, reasons=doubts + result.reasons, rests_on=(order.words,), certificate=certificate
@@ -225,6 +228,7 @@ def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation
     if source < 0:
         text = f"{saw}, but {known} written {history.value(operation_of[write])}."
         return builder.pair("WriteCOInitRead", text, [(write, read)])
+
     text = f"{saw}, but {known} replaced it with {history.value(operation_of[write])}."
     return builder.pair(
         "WriteCORead", text, [(source, write), (write, read)], [(source, read, READS_FROM)]
@@ -299,6 +303,7 @@ def _check_each_view(
                 broken.append(partial(_describe_view, chains, chain, saturated, anomalies, words))
             elif saturated.lists is not None and len(chains.nodes) <= MAX_CERTIFIED:
                 lists[chain] = saturated.lists
+
     names = ", ".join(chains.client(chain) for chain in unfinished[:5])
     why = f"the budget ran out with {count(len(unfinished), 'session')} still unchecked ({names})"
     reasons = (Statement(Why.BUDGET, why),) if unfinished else ()

@@ -370,6 +370,7 @@ class CausalOrder:
             (conflicts[:, 1] < 0) | self.past.precedes(conflicts[:, 1], conflicts[:, 0])
         ]
         wrong = wrong[order_by(-wrong[:, 0])]
+
         # For the initial value, the chain's first write shows most clearly what was missed.
         missed = wrong[:, 1] < 0
         writes = self.chains.writes

@@ -37,6 +37,7 @@ def sequential(history: SessionHistory, options: Options) -> SessionFindings:
     chains = chains_with_clocks(history, np.ones(len(history.sessions), np.bool_))
     if large := chains.too_large():
         return SessionFindings(reasons=(large,))
+
     budget = Budget(options.budget_s)
     # Saturation gets only half of the budget, because the search may succeed without it being
     # complete.
@@ -48,6 +49,7 @@ def sequential(history: SessionHistory, options: Options) -> SessionFindings:
         return SessionFindings(
             (partial(builder.cycle, "CyclicOrder", why, saturated.cursor, saturated.waits),), 1
         )
+
     outcome = search(chains, saturated, budget)
     method = f"ordering constraints, then {'a search' if outcome.states else 'a greedy order'}"
     if outcome.found and _splits_a_cas(chains, outcome):
@@ -60,6 +62,7 @@ def sequential(history: SessionHistory, options: Options) -> SessionFindings:
         return SessionFindings(method=method, certificate=_certificate(chains, outcome))
     if outcome.exhausted:
         return SessionFindings((partial(_describe_exhaustion, chains, outcome),), 1, method=method)
+
     facts = {
         "states": outcome.states,
         "longest": outcome.longest,

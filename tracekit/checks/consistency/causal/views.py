@@ -83,6 +83,7 @@ class Views:
         while size >= stride and has_cycle(size - stride):
             size = size - stride
             stride = 2 * stride
+
         size = bisect_left(range(size), True, lo=max(size - stride + 1, 0), key=has_cycle)
         edges = given.with_conflicts(conflicts[:size])
         edges = replace(edges, known=np.arange(len(edges), dtype=np.int32))

@@ -72,6 +72,7 @@ class Paths:
         order, source, end = self._by_start
         chain = self.chains.nodes[:, 0]
         top = self.chains.starts[1:].copy()  # The nodes from here on have been explored.
+
         # Each step is (node, the edge that led to it, the previous step).
         steps: list[tuple[int, int, int]] = [(start, -1, -1)]
         level = [0]
@@ -148,6 +149,7 @@ class WitnessBuilder:
             for step in self._hops_of_cycle(cycle)
             if operation_of[step[0]] != operation_of[step[1]]
         ]
+
         # Reads-from edges are obvious, so they are mentioned only if there are no others.
         essential = [step for step in steps if step[2].code is not Link.READS_FROM] or steps
         clauses = [self._describe_hop(step) for step in essential]
@@ -232,6 +234,7 @@ class WitnessBuilder:
                 continue
             kept.append(step)
             shown |= set(step[:2])
+
         keys = sorted({int(self.chains.nodes[u, 1]) for u in shown})
         facts: dict[str, Any] = {
             "keys": [history.sessions.names[k] for k in keys[:10]],
@@ -271,6 +274,7 @@ class WitnessBuilder:
                     Link.OVERWRITES, f"{reader} saw it overwrite the other", reader=reader, tie=tie
                 ),
             )
+
         reasons = {
             EdgeKind.SESSION: SAME_PROCESS,
             EdgeKind.READ_FROM: READS_FROM,

@@ -176,6 +176,7 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
         adds = np.flatnonzero(f.values == f.code("add"))
     else:
         adds = np.empty(0, np.int64)
+
     of_sets = np.flatnonzero(
         isin(sessions.key[reads], history.operations.keys[0][adds]) & (value > 0)
     )

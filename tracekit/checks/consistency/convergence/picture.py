@@ -43,6 +43,7 @@ def final_values(
         column += f" (at {history.event(read)})" if column in cells else ""
         wrong = int(final.value[place]) in lagging
         cells[column] = {"text": history.answer(read), "event": history.event(read), "wrong": wrong}
+
     values = dict.fromkeys(str(cell["text"]) for cell in cells.values())
     return {
         "picture": "table",

@@ -64,6 +64,7 @@ class Replicas(Timeline):
         self.deliveries = (
             Deliveries(at, update[at], incarnation[at]).first("incarnation", "update").by("at")
         )
+
         # The fingerprint is a sum of pseudorandom numbers. Two sets collide with probability 2^-64.
         drawn = splitmix64(int(update.max(initial=0)) + 1)
         added = np.zeros(len(places), np.int64)
@@ -134,6 +135,7 @@ def strong_eventual(replicas: Replicas) -> Finding:
             text = (
                 f"{first} had received {had} at two points, but was in different states: {digests}."
             )
+
         facts = {"updates": len(updates), "replicas": sorted({first, second})}
         steps = [(at, replicas.text(at)) for at in pair.at]
         missing = f"the delivery of another update at {listed(sorted({first, second}), 'or')}"

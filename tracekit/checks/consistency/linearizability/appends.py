@@ -223,6 +223,7 @@ def _window(part: Subhistories, time: int) -> tuple[Subhistories, int]:
         before = (actions.end < actions.start[put]) | (reads & (actions.start <= actions.end[put]))
         kept = kept & ~before
         skipped = int(np.count_nonzero(before))
+
     value = _value(part)
     crashed = np.flatnonzero(kept & (actions.end == NEVER))
     if len(crashed):

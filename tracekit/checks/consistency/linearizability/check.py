@@ -97,6 +97,7 @@ def _judge(execution: Execution, options: Options) -> CheckResult:
             next((m["mapping"] for m in mappings if m.get("drafted") == "f"), ""),
         )
         return CheckResult(reasons=(history.undeclared or why,), rests_on=rests_on, tried=(step,))
+
     unusable = execution.unusable("value")
     if unusable and (history.model.valued or "value" in execution.trace):
         return CheckResult(reasons=(unusable,), rests_on=(*rests_on, history.choice.text))
@@ -314,6 +315,7 @@ def _about_results(history: History, violated: bool) -> Iterator[Statement]:
         or actions.calls is None
     ):
         return
+
     counted = actions.calls.answered[
         isin(actions.operation, actions.checked) & (actions.effect != ANY)
     ]
@@ -378,6 +380,7 @@ def _violations(
         if len(firsts) < MAX_PICTURES:
             picture = _draw(judgement.at(key), key, violation, Budget(PICTURE_BUDGET_S))
         firsts[key] = replace(violation, facts={**violation.facts, **gap}, moment=picture)
+
     repeats = (
         _list_repeats(judgement, findings, firsts, options.listed - len(firsts))
         if options.list_repeats
@@ -517,6 +520,7 @@ def _facts(subhistories: Subhistories, findings: Findings, unclear: list[int]) -
             "count": problem.count,
             "first": [history.execution.trace.event(r) for r in problem.rows[:5]],
         }
+
     if findings.undecided:
         facts["undecided"] = [
             {
@@ -532,6 +536,7 @@ def _facts(subhistories: Subhistories, findings: Findings, unclear: list[int]) -
             }
             for key, left in list(findings.undecided.items())[:MAX_LISTED]
         ]
+
     for name, keys in (
         ("violated_keys", sorted(findings.broken)),
         ("undecided_keys", [*findings.undecided, *unclear]),

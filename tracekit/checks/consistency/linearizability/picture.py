@@ -42,6 +42,7 @@ def operations_around(
     until = int(actions.end[culprit])
     if until == NEVER or actions.operation[culprit] != wrong:
         return None
+
     begun = np.flatnonzero((actions.start <= until) & (np.arange(len(actions.start)) != culprit))
     begun = begun[order_by(actions.start[begun])]
     order, values = _linearize_others(
@@ -66,6 +67,7 @@ def operations_around(
             }
         )
         last = place[entry]
+
     wanted = int(actions.equals[culprit])
     return {
         "picture": "operations",
@@ -123,6 +125,7 @@ def _linearize_others(
     findings = exhaustive.decide(prefix, budget)
     if findings.broken or findings.undecided or 0 not in findings.orders:
         return begun[:0], {}
+
     entry_of = dict(zip(part.actions.operation[begun].tolist(), begun.tolist(), strict=True))
     order = np.array([entry_of[operation] for operation in findings.orders[0].tolist()], np.int64)
     if part.actions.calls is not None or (part.actions.effect[order] == COMPUTED).any():

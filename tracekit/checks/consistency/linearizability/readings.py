@@ -110,6 +110,7 @@ def judge_all_readings(subhistories: Subhistories, budget: Budget) -> Judgement:
         return replace(
             result, found=replace(result.found, broken={}), reasons=(*result.reasons, ONLY_READS)
         )
+
     weaker = choice.model.weaker
     keys = isin(np.arange(len(subhistories)), list(result.found.broken))
     if keys.any() and weaker and choice.origin is Chosen.INFERRED and _consumers(subhistories) > 1:
@@ -221,6 +222,7 @@ def _as_occupied(result: Judgement) -> Judgement:
     )
     if not is_occupied[keys].all() or subhistories.having(actions.equals == ABSENT)[keys].any():
         return result
+
     return replace(
         result,
         assumes=(

@@ -199,6 +199,7 @@ def _zones_of(subhistories: Subhistories) -> _Zones:
     run.zones(actions.start, actions.end, writer, cluster, low, high, last)
     wrong = np.flatnonzero(cluster < 0)
     cluster_key = np.concatenate([key[writer[: len(writer) - keys]], np.arange(keys)])
+
     # Sort by time, with forward zones after backward ones. Clusters are numbered by their writes,
     # so almost sorted.
     used = np.flatnonzero(last >= 0)
@@ -240,6 +241,7 @@ def _by_zones(subhistories: Subhistories) -> Findings:
     }
     if broken or not keeps_orders(subhistories):
         return Findings(broken)
+
     # The linearization has the clusters in order, each with its write first and its reads by start
     # time.
     rank = np.zeros(len(zones.low), np.int64)
@@ -353,6 +355,7 @@ def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> V
             return subhistories.history.unwritten(operation)
         if steps := _overwrite_chain(then, clusters, read, skew):
             return _describe_stale_read(then, clusters, steps, operation)
+
     last = int(
         subhistories.actions.operation[
             np.argmax(np.where(subhistories.actions.end == NEVER, -1, subhistories.actions.end))
@@ -379,6 +382,7 @@ def _time_of_first_violation(subhistories: Subhistories, skew: int, budget: Budg
             time = noticed - 1
             budget.take(once)
         return time + 1
+
     low = -1
     high = len(ends) - 1
     while high - low > 1 and budget.left > 0:
@@ -482,6 +486,7 @@ def _describe_stale_read(
             for one, other in steps[::-1]
         ]
         text += f" {'; '.join(clauses)}."
+
     ties: list[Tie] = []
     for one, other in steps:
         same = program is not None and program[one, 0] == program[other, 0] >= 0

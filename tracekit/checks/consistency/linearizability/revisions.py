@@ -37,6 +37,7 @@ def decide(subhistories: Subhistories) -> Findings:
     completion = history.operations.completion
     if not keys or column is None or column.texts is not None or column.values.dtype.kind != "i":
         return Findings(declined=frozenset(keys))
+
     number = column.values[completion].astype(np.int64)
     known = (completion >= 0) & column.present[completion]
     by_key = order_by(subhistories.key)
@@ -54,6 +55,7 @@ def decide(subhistories: Subhistories) -> Findings:
             broken[key] = outcome
         else:
             orders[key] = subhistories.actions.operation[outcome]
+
     if history.choice is None or not history.choice.revision_asserts:
         names = [subhistories.names[key] for key in list(broken)[:100]]
         facts = {"against_revisions": names} if names else {}

@@ -144,11 +144,13 @@ def _without_clocks(
             of_keys(subhistories, isin(np.arange(len(subhistories)), remaining))
         )
         proven |= judge(ordered, _span(ordered), share).broken
+
     budget.take(share.steps)
     budget.interrupted |= share.interrupted
     unproven = [key for key in findings.broken if key not in proven]
     if proven and not unproven:
         return replace(findings, broken=proven), []
+
     verdict = f"{subhistories.listed(unproven)}: not linearizable" if unproven else "linearizable"
     refuted = subhistories.history.operations.real_time.refuted
     differ = "messages show clock skew" if refuted else "the declared clock skew has no bound"
@@ -224,6 +226,7 @@ def find_excusing_skew(
         or np.count_nonzero(subhistories.key == key) > MAX_OPERATIONS
     ):
         return {}
+
     ordered, unclear = with_program_order(
         of_keys(subhistories, np.arange(len(subhistories)) == key)
     )
@@ -244,6 +247,7 @@ def find_excusing_skew(
     answer = broken(high)
     if answer is not False:
         return {"linearizable_from_skew_ns": None} if answer else {"broken_with_skew_ns": low}
+
     while high - low > 1 and budget.left > 0:
         middle = (low + high) // 2
         answer = broken(middle)

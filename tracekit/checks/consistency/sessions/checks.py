@@ -117,6 +117,7 @@ def _judge(
         return SessionFindings(
             facts=facts, vacuous=f"{NEEDED[axioms[-1]]}, so the guarantee was never tested"
         )
+
     remark = ""
     if besides is not None:
         both = constraints + constraints_of(history.sessions, derive(index_of), besides)

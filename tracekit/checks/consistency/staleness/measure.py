@@ -221,6 +221,7 @@ def staleness_of(execution: Execution) -> Staleness:
         key_and_session = sessions.key.astype(np.int64) * sessions.count + sessions.session
         group = factorize(key_and_session)[1].astype(np.int32)
         del key_and_session
+
     too_early = (source[reads] >= 0) & (_later(end[reads], skew) < start[source[reads]])
     early = reads[too_early]
     reads = reads[~too_early]

@@ -101,6 +101,7 @@ def _hand_on_votes(handover: Handover) -> None:
     handover.doubt_forgotten(
         forgotten.VOTE, at[is_vote & (term < _floors(handover, who, term, at)[who])]
     )
+
     # A response that names no receiver turns out to be a vote only when it arrives.
     unaddressed = votes.at[~handover.new[votes.at] & ~raft.present("peer")[votes.at]]
     unaddressed = unaddressed[raft.named(RESPONSE)[unaddressed] & raft.kind(Kind.SEND)[unaddressed]]

@@ -112,10 +112,12 @@ class LogEnds:
         )
         for field in ("voters", *LOG_FIELDS):
             handover.keep(handover.latest(raft.present(f"raft.{field}")))
+
         handover.keep(handover.latest(np.minimum(*logs.ends) >= 0), handover.latest(voters))
         outside = ~tail
         outside[island] = False
         handover.blank |= {f"raft.{field}": outside for field in LOG_FIELDS}
+
         # A request for votes tells how the log ends, and the first start that it is empty.
         handover.blank["raft.message_index"] = (
             outside & raft.named("raft.request_vote", "raft.pre_vote") & raft.kind(Kind.SEND)
@@ -123,6 +125,7 @@ class LogEnds:
         handover.blank["name"] = outside & raft.named("raft.init") & raft.first
         lost = handover.latest(voters)
         lost = lost[(raft.voters.used[lost] < 0) & outside[lost]]
+
         # Later windows would trust the voters that were recorded before.
         if not handover.window.final and len(lost):
             why = (
@@ -246,6 +249,7 @@ class LogEnds:
         handover.doubt_forgotten(
             forgotten.SNAPSHOT, raft.snapshots.at[raft.snapshots.index <= self.forgotten]
         )
+
         # The entry's writer may be in another window.
         if "raft.entry_terms" in raft.trace and handover.is_partial:
             handover.doubt(forgotten.PREFIX, self._detached, self._ignore_logs)
@@ -295,6 +299,7 @@ class LogEnds:
         leaders = raft.leaders[~handover.new[raft.leaders.at]]
         if not handover.window.forgot or not len(known):
             return
+
         old = known[~handover.new[known.at]].by("term")
         new = known[handover.new[known.at]]
         index = logs.index_of(new.entry)
@@ -304,11 +309,13 @@ class LogEnds:
         for at, term in zip(leaders.at.tolist(), leaders.term.tolist(), strict=True):
             late = np.flatnonzero(is_news & (new.term < term))
             unchecked[late] |= (logs.entries(at, index[late]) == -1) | ~logs.sure[at]
+
         handover.doubt(forgotten.LATER_LEADERS, new.at[is_news & unchecked])
         # A server's forgotten commits are no later than its first kept one.
         first = old[first_of_each(old.floor > 1, raft.process[old.at])]
         is_early = raft.leaders.term <= first.term.max(initial=-1)
         handover.doubt(forgotten.COMMITS_BEFORE_TERM, raft.leaders.at[is_early])
+
         # A server commits again what it had committed before its restart, and that has been
         # compared.
         before = handover.highest(raft.commit, ~handover.new)[raft.process[new.at]]
@@ -339,6 +346,7 @@ class LogEnds:
         handover.doubt_forgotten(
             forgotten.APPLIED_ENTRY, applied.at[applied.index < top - self.entries]
         )
+
         # A snapshot must meet the entries applied at its index, whichever comes first.
         snapshots = self.raft.snapshots
         handover.doubt_forgotten(
@@ -349,6 +357,7 @@ class LogEnds:
             len(unique(applied.index)) < len(applied)
             or (applied.index < top - self.entries)[handover.new[applied.at]].any()
         )
+
         # The rule then compares applied entries only.
         if handover.is_partial and self.raft.appliers == 1 and again:
             handover.retract([MACHINES])
@@ -409,6 +418,7 @@ class LogEnds:
         refuted = old[(old >= since) & (since >= 0) & logs.is_refuted(old)]
         if not len(refuted):
             return
+
         events: Bool = isin(np.arange(len(self.end)), refuted)
         handover.retract(TRUST_OWN_LOG, events)
         handover.retract(["raft.commit-quorum"], ~handover.new)

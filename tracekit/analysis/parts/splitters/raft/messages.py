@@ -29,6 +29,7 @@ def hand_on_messages(handover: Handover) -> None:
     raft = handover.raft
     send_of = handover.send_of
     positions = handover.positions
+
     # The checks trust the absence of an event only where others of its sort are recorded.
     name = raft.texts("name")
     name = np.where(
@@ -55,6 +56,7 @@ def _keep_in_flight(handover: Handover, send_of: Int64) -> None:
     sends = np.flatnonzero(is_send)
     channels, channel = factorize(combine_codes(raft.process[sends], raft.peer[sends]))
     newest = np.full(len(channels), -1)
+
     # Of several assignments to a cell, the last one stays.
     newest[channel[delivered[sends]]] = sends[delivered[sends]]
     most = np.where(raft.named(*MESSAGES)[sends], LAST_OF_RAFT, LAST_SENDS)
@@ -68,6 +70,7 @@ def _keep_in_flight(handover: Handover, send_of: Int64) -> None:
     waiting = lost[~is_overtaken]
     handover.keep(overtaken[rank_from_top(overtaken, channel[is_overtaken]) < OVERTAKEN])
     handover.keep(waiting[rank_from_top(raft.rows[waiting], raft.peer[waiting]) < WAITING])
+
     # Without its receive, a send would pass for undelivered in the next window, and crowd out those
     # that are.
     handover.keep(last_of_each((send_of >= 0) & handover.kept[send_of], send_of))
@@ -107,12 +110,15 @@ def _hand_on_unmatched(handover: Handover, send_of: Int64, name: Int64, position
             first_of_each(same, raft.process, raft.peer),
             last_of_each(same, raft.process, raft.peer),
         )
+
     if not handover.is_partial:
         return
+
     # The send may be in another window. A client that records no sends is no such case.
     orphans = positions[messages.orphans]
     sends = raft.shows_in_run(lambda view: view.kind(Kind.SEND))
     may_have_send = np.append(sends, sends.any())[raft.peer[orphans]]
+
     # The first entries that arrive in a message show that those of earlier windows arrived without
     # a record.
     appends = raft.named(CARRY_ENTRIES[0])

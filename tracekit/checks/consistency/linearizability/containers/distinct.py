@@ -88,6 +88,7 @@ def decide(subhistories: Subhistories, scale: int = 1) -> Findings:
     subhistories = bag.with_receipts(subhistories) if model == "bag" else subhistories
     _, removing, _ = roles(subhistories)
     unanswered = removing & (subhistories.calls.answered == UNANSWERED)
+
     # First assume that open removals never happened. If that fails, the search must consider them.
     answered = select_entries(subhistories, ~unanswered)
     elements, anomalous = _sound_elements(answered)

@@ -316,6 +316,7 @@ def describe_blocked(
     since, until = between or (int(line.start[entry]), int(line.end[entry]))
     covering = find_cover(elements, members, int(since) - 1, int(until) + 1)
     ties = []
+
     # If the element that it saw narrows the interval, the operation itself is not the end of the
     # edge.
     if line.start[entry] == since:
@@ -328,6 +329,7 @@ def describe_blocked(
     for v in (*covering, *([int(elements.seen[entry])] if elements.seen[entry] >= 0 else [])):
         several = (elements.insert[v], elements.first[v], elements.last[v], elements.remove[v])
         core |= {int(e) for e in several if e >= 0}
+
     names = [elements.name(v) for v in covering]
     there = "was in it the whole time" if len(names) == 1 else "kept it occupied the whole time"
     text = (

@@ -38,6 +38,7 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     sorted_by = np.empty(bounds.shape, np.int32)
     for row, bound in zip(sorted_by, bounds, strict=True):
         row[:] = order_by(bound)
+
     order = np.zeros(m, np.int32)
     stuck = np.full((keys, 3), -1, np.int64)
     run = kernels("containers", work=8 * m * scale)
@@ -86,6 +87,7 @@ def _describe_cycle(
         core |= {
             int(e) for e in (elements.insert[v], elements.first[v], elements.remove[v]) if e >= 0
         }
+
     names = [elements.name(v) for v in cycle]
     sentences = []
     for (before, after), one, other, w in zip(
@@ -100,6 +102,7 @@ def _describe_cycle(
                 else f"{one} was dequeued and {other} never was"
             )
         assert after < 0 or line.end[before] < line.start[after]
+
     text = (
         f"FIFO order is violated in {elements.subhistories.name(key)}: {', but '.join(sentences)}."
     )

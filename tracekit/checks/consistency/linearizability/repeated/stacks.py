@@ -182,6 +182,7 @@ class Stack(Sweep):
                 )
             else:
                 yield top, self._satisfy_peeks(mask | bit, wanted, self.place)
+
         pops = {value: calls for (does, value), calls in self.calls.items() if does == "pop"}
         free = {value: sum(not mask & bit for _, bit in calls) for value, calls in pops.items()}
         ways: list[tuple[int, tuple[Member, ...]]] = [(number, ()) for number in top]

@@ -67,6 +67,7 @@ def decide(
     widest = 0
     peak = 1
     rest = subhistories
+
     # Appends and step functions need Python for each new state, so they gain nothing from threads.
     if (
         total >= 2 * SHARD
@@ -83,6 +84,7 @@ def decide(
             rest = of_keys(subhistories, isin(np.arange(len(subhistories)), undecided))
         else:
             rest = subhistories
+
     last = _search(rest, budget, memory, scale, total)
     method = f"search ({_why(subhistories)}; {max(widest, last.widest)} pending at once)"
     return findings | Findings(
@@ -121,6 +123,7 @@ def _search_shards(subhistories: Subhistories, budget: Budget) -> list[_Searched
     )
     if len(cuts) <= 2:
         return []
+
     by_key = order_by(subhistories.key)
     shards = [
         (by_key[start:end], Budget(FIRST_SHARE * budget.left * (end - start) / total))
@@ -136,6 +139,7 @@ def _search_shards(subhistories: Subhistories, budget: Budget) -> list[_Searched
         for one in (budget, *(share for _, share in shards)):
             one.interrupted = True
         return []
+
     budget.take(
         sum(share.steps for (_, share), one in zip(shards, done, strict=True) if not one.undecided)
     )
@@ -306,6 +310,7 @@ def _ties(subhistories: Subhistories, shown: Sequence[int]) -> list[Tie]:
             for e in before
             if actions.end[e] >= latest
         ]
+
     if subhistories.program is not None:
         calls = sorted(
             (tuple(subhistories.program[e].tolist()), e)

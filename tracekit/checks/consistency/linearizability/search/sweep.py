@@ -515,6 +515,7 @@ def _action_table(subhistories: Subhistories, events: Int64) -> Int64:
     deadline[events[completions] >> 1] = completions
     for field, column in enumerate(columns):
         actions[:, field] = column
+
     actions[:, moves.SAME] = same
     actions[:, moves.REQUIRED] = a.end != NEVER
     actions[:, moves.PLAIN] = plain
