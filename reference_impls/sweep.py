@@ -1,5 +1,6 @@
-"""Runs protocols over many seeds and judges every run: ``python -m reference_impls.sweep raft
---seeds 300``.
+"""Runs protocols over many seeds and judges every run.
+
+For example: ``python -m reference_impls.sweep raft --seeds 300``.
 
 Every run must hold, with all of its claims decided. Each seed draws its faults from those that the
 protocol tolerates. The seeds cycle through all supported networks and several cluster sizes, unless

@@ -363,7 +363,6 @@ class Execution:
             return None
         receives = order.receives[order.starts[process[end]] : last + 1]
         sends = self.messages.send_of[receives]
-        from_start = (process[sends] == process[start]) & (
-            self.program_order.index[sends] >= self.program_order.index[start]
-        )
+        index = self.program_order.index
+        from_start = (process[sends] == process[start]) & (index[sends] >= index[start])
         return int(receives[from_start][-1]) if from_start.any() else None

@@ -261,14 +261,14 @@ def settings_of(keywords: Settings) -> RunSettings:
         )
 
     monitors = keywords.get("monitors") or ()
+    if isinstance(monitors, str) or not isinstance(monitors, Sequence):
+        monitors = (monitors,)
     return RunSettings(
         check=patterns_of(keywords),
         all=keywords.get("everything", False),
         never=names(keywords.get("never")),
         inevitable=names(keywords.get("inevitable")),
-        monitor=tuple(monitors)
-        if isinstance(monitors, Sequence) and not isinstance(monitors, str)
-        else (monitors,),
+        monitor=tuple(monitors),
         from_=with_lines(names(keywords.get("format")), as_lines(keywords.get("lines"))),
         model=_model(keywords.get("model")),
         expect=keywords.get("expect"),

@@ -56,13 +56,16 @@ def is_near_miss(wanted: str, found: str) -> bool:
 
 def _are_one_slip_apart(short: str, long: str) -> bool:
     """Whether two letters are swapped, or one is added or replaced in a word of more than three."""
-    same = next(
-        (k for k, (a, b) in enumerate(zip(short, long, strict=False)) if a != b), len(short)
-    )
+    # Compare what is left from the first difference on.
+    same = 0
+    while same < min(len(short), len(long)) and short[same] == long[same]:
+        same += 1
     one = short[same:]
     other = long[same:]
-    swapped = one[:2] == other[1::-1] and one[2:] == other[2:]
-    return swapped or (len(long) > 3 and other[1:] in (one, one[1:]))
+    is_swapped = one[:2] == other[:2][::-1] and one[2:] == other[2:]
+    is_added = other[1:] == one
+    is_replaced = other[1:] == one[1:]
+    return is_swapped or (len(long) > 3 and (is_added or is_replaced))
 
 
 def letters_of(name: str) -> str:

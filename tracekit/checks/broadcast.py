@@ -83,11 +83,12 @@ class Broadcasts(Timeline):
         for process in unique(self.process[self.delivered.at]):
             own = self.delivered[self.process[self.delivered.at] == process]
             shown = np.flatnonzero(isin(own.message, asked))
-            for k in (
-                range(max(0, shown[0] - 2), min(len(own), shown[-1] + 3, shown[0] + 8))
-                if len(shown)
-                else ()
-            ):
+            if not len(shown):
+                continue
+            # Two more deliveries are shown on each side, and at most ten in all.
+            first = max(0, shown[0] - 2)
+            end = min(len(own), shown[-1] + 3, shown[0] + 8)
+            for k in range(first, end):
                 message = self.message(own.at[k])
                 headings[k] = f"no. {k + 1}"
                 table.add(own.at[k], self.name(own.at[k]), headings[k], message, value=message)

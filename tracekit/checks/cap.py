@@ -314,14 +314,10 @@ def cap(p: Partitions) -> Finding:
     failure).
     """
     if not len(p.splits):
-        return Finding(
-            0,
-            reasons=(
-                Statement(
-                    Why.FIELD_MISSING, "the partitions have no timestamps on the clients' clock"
-                ),
-            ),
+        why = Statement(
+            Why.FIELD_MISSING, "the partitions have no timestamps on the clients' clock"
         )
+        return Finding(0, reasons=(why,))
 
     asked = p.requests
     stale = p.stale
@@ -369,21 +365,22 @@ def _describe_split(
     def events(requests: Requests, side: int) -> list[str]:
         return [p.event(at) for at in on(requests, side).at[:MAX_LISTED]]
 
+    def describe_side(side: int) -> dict[str, Any]:
+        return {
+            "processes": list(groups[side]) if groups else None,
+            "requests": len(on(p.requests, side)),
+            "unanswered": len(on(without, side)),
+            "first_unanswered": events(without, side),
+            "stale_reads": None if behind is None else len(on(behind, side)),
+            "first_stale_reads": None if behind is None else events(behind, side),
+        }
+
+    healed_at = splits.until[split]
     return {
         "from": p.event(splits.at[split]),
-        "to": p.event(splits.until[split]) if splits.until[split] >= 0 else None,
+        "to": p.event(healed_at) if healed_at >= 0 else None,
         "lasted": int(splits.end[split] - splits.begin[split]),
-        "sides": [
-            {
-                "processes": list(groups[side]) if groups else None,
-                "requests": len(on(p.requests, side)),
-                "unanswered": len(on(without, side)),
-                "first_unanswered": events(without, side),
-                "stale_reads": None if behind is None else len(on(behind, side)),
-                "first_stale_reads": None if behind is None else events(behind, side),
-            }
-            for side in sides
-        ],
+        "sides": [describe_side(side) for side in sides],
     }
 
 

@@ -306,29 +306,28 @@ def _without_ids(c: Channels) -> Finding:
     rules = []
     if messages.origin is Origin.MATCHED:
         rules = [not_before_it_was_sent(c)]
-        more = np.flatnonzero(
-            (c.trace.kind == Kind.RECEIVE) & (c.peer >= 0) & (messages.send_of < 0)
-        )
-        explained, _ = c.missing(Kind.SEND, more)
-        rules += (
-            []
-            if messages.doubtful
-            else [
-                c.forbid(
-                    "received-but-never-sent",
-                    more[~explained],
-                    "{receive} received a message from {sender}, but everything that {sender} "
-                    "sent to {receiver} had already arrived.",
-                    sender=lambda row, send: c.trace.processes[c.peer[row]],
-                    receiver=lambda row, send: c.process(row),
-                )
-            ]
-        )
+        if not messages.doubtful:
+            rules.append(_no_surplus_receives(c))
 
     communication = int(c.trace.is_kind(Kind.SEND, Kind.RECEIVE).sum())
     sentence = f"{communication:,} sends and receives carry no message id (column message)"
     reason = Statement(Why.FIELD_MISSING, sentence, optional=True)
     return together(c, "message", *rules, examined=0, reasons=(reason,))
+
+
+def _no_surplus_receives(c: Channels) -> Finding:
+    """A reliable channel delivers no more messages than were sent on it."""
+    is_receive = c.trace.kind == Kind.RECEIVE
+    surplus = np.flatnonzero(is_receive & (c.peer >= 0) & (c.messages.send_of < 0))
+    explained, _ = c.missing(Kind.SEND, surplus)
+    return c.forbid(
+        "received-but-never-sent",
+        surplus[~explained],
+        "{receive} received a message from {sender}, but everything that {sender} "
+        "sent to {receiver} had already arrived.",
+        sender=lambda row, send: c.trace.processes[c.peer[row]],
+        receiver=lambda row, send: c.process(row),
+    )
 
 
 def _facts(c: Channels) -> dict[str, int]:
@@ -370,18 +369,10 @@ def _fifo_declared(execution: Execution) -> bool:
 )
 def fifo(c: Channels) -> Finding:
     """Messages from one process to another are received in the order in which they were sent."""
-    if c.messages.origin is Origin.MATCHED or not (
-        len(c.messages.receives) or len(whole_run(c.execution).messages.receives)
-    ):
-        return Finding(
-            0,
-            reasons=(
-                Statement(
-                    Why.FIELD_MISSING,
-                    "messages carry no ids (column message), so reordering cannot be detected",
-                ),
-            ),
-        )
+    has_receives = len(c.messages.receives) or len(whole_run(c.execution).messages.receives)
+    if c.messages.origin is Origin.MATCHED or not has_receives:
+        text = "messages carry no ids (column message), so reordering cannot be detected"
+        return Finding(0, reasons=(Statement(Why.FIELD_MISSING, text),))
 
     receipts = c.first_receipts()
     index = c.execution.program_order.index
@@ -389,6 +380,8 @@ def fifo(c: Channels) -> Finding:
     if not c.execution.program_order.in_file_order:
         receipts = receipts[order_by(index[receipts.at])]
     channels, channel = factorize(c.channel(process[receipts.send], process[receipts.at]))
+
+    # The kernel finds each channel's last message, and for each receipt one that overtook it.
     last = np.full(len(channels), -1)
     before = np.full(len(receipts), -1)
     sent = index[receipts.send]
@@ -405,16 +398,21 @@ def fifo(c: Channels) -> Finding:
     if not _fifo_declared(c.execution):
         return Finding(len(receipts), facts=facts, remark=remark, remarkable=False)
 
-    facts["lost"] = lost = _passed_by_later_ones(c, channels, sent[last])
+    lost = _passed_by_later_ones(c, channels, sent[last])
+    facts["lost"] = lost
     if lost:
         separator = ", " if remark else ""
         remark += f"{separator}{lost:,} lost (later ones arrived)"
-    late = late[order_by(c.execution.happens_before.lamport(receipts.at[late]), receipts.at[late])]
+    late_rows = receipts.at[late]
+    late = late[order_by(c.execution.happens_before.lamport(late_rows), late_rows)]
 
     def describe(i: int) -> Violation:
         return _overtaken(c, receipts[late[i]], receipts[before[late[i]]])
 
     earlier = c.execution.derive(earlier_receipts)
+    nothing_examined = Statement(
+        Why.NOTHING_EXAMINED, "every received message was sent more than once, or none was received"
+    )
     return never(
         receipts[late],
         describe,
@@ -424,14 +422,7 @@ def fifo(c: Channels) -> Finding:
         facts=facts,
         remark=remark,
         remarkable=bool(lost),
-        reasons=()
-        if len(receipts)
-        else (
-            Statement(
-                Why.NOTHING_EXAMINED,
-                "every received message was sent more than once, or none was received",
-            ),
-        ),
+        reasons=() if len(receipts) else (nothing_examined,),
     )
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from itertools import chain, islice, pairwise
 from typing import Any
 
@@ -186,20 +187,25 @@ def _measure(times: Times) -> tuple[dict[str, Any], str]:
     drifting = times.readings.drifting
     nonlinear = [pair for pair in readings.pairs(drifting[:MAX_FITTED_PAIRS]) if pair.line is None]
     linear = (pair for pair in islice(readings.pairs(), MAX_FITTED_PAIRS) if pair.line is not None)
+
     back = readings.backwards
     most = int((readings.sent[back] - readings.received[back]).max()) if len(back) else 0
+
     rows = times.execution.program_order.rows
     rows = rows[times.timed[rows]]
-    same = times.trace.process[rows[1:]] == times.trace.process[rows[:-1]]
+    earlier = rows[:-1]
+    later = rows[1:]
+    same_process = times.trace.process[later] == times.trace.process[earlier]
+    falls = same_process & (times.time[later] < times.time[earlier])
+
+    named_pairs = islice(chain(nonlinear, linear), MAX_NAMED)
     facts: dict[str, Any] = {
         "receives stamped before their sends": len(back),
         "largest of these, ns": most,
-        "readings that fall within a process": int(
-            (same & (times.time[rows[1:]] < times.time[rows[:-1]])).sum()
-        ),
+        "readings that fall within a process": int(falls.sum()),
         "pairs of clocks": len(readings.exchanges),
         "pairs that no linear clocks explain": len(nonlinear),
-        "bounds": [_bounds(readings, pair) for pair in islice(chain(nonlinear, linear), MAX_NAMED)],
+        "bounds": [_bounds(readings, pair) for pair in named_pairs],
     }
     differ = f"clock skew of at least {duration(most)}" if most else "no clock skew detected"
     if len(drifting) > MAX_FITTED_PAIRS:
@@ -207,9 +213,9 @@ def _measure(times: Times) -> tuple[dict[str, Any], str]:
     else:
         left = ""
 
-    jumps = _describe_nonlinear(readings, nonlinear) or (
-        ", no clock jumps detected" if most else ""
-    )
+    jumps = _describe_nonlinear(readings, nonlinear)
+    if most and not jumps:
+        jumps = ", no clock jumps detected"
     return facts, f"{differ}{jumps}{left}"
 
 
@@ -246,10 +252,11 @@ def _bounds(readings: Readings, pair: Pair) -> dict[str, Any]:
     line = pair.line
     if line is not None:
         low, high = line.offset_ns
-        facts["rate"] = [float(line.rate[0]), None if line.rate[1] is None else float(line.rate[1])]
+        slowest, fastest = line.rate
+        facts["rate"] = [float(slowest), None if fastest is None else float(fastest)]
         facts["offset_ns"] = [
-            None if low is None else int(low // 1),
-            None if high is None else -int(-high // 1),
+            None if low is None else math.floor(low),
+            None if high is None else math.ceil(high),
         ]
         facts["at_ns"] = line.at_ns
     elif pair.breaks is not None:

@@ -52,13 +52,18 @@ def _gaps(p: Partitions) -> Finding:
     """
     got = p.delivered
     known = (p.appended + p.delivered).first("partition", "offset")
+
+    # A delivery is due at the offset after the previous delivery, or at that of the last seek.
     follows = np.append(False, p.follows)[: len(got)]
     before = np.where(follows, np.roll(got.at, 1), got.since)
     start = p.numbers("partition.offset")[before] + follows
     judged = got.held & (start >= 0)
+
+    # Offsets may have gaps, so only a known record can have been skipped.
     due = Records(got.at, got.partition, start, got.record)
     codes = (known + due).codes("partition", "offset")
-    skipped = np.minimum(np.searchsorted(codes[: len(known)], codes[len(known) :]), len(known) - 1)
+    first_known = np.searchsorted(codes[: len(known)], codes[len(known) :])
+    skipped = np.minimum(first_known, len(known) - 1)
     skips = (start < got.offset) & (known.offset[skipped] < got.offset)
     repeats = follows & (got.offset == start - 1)
     wrong = np.flatnonzero(judged & (skips | repeats))
@@ -69,18 +74,18 @@ def _gaps(p: Partitions) -> Finding:
         earlier = int(before[row])
         proof = int(known.at[skipped[row]])
         if repeats[row]:
+            anomaly = "record-repeated"
             did = f"got {p.offset(at)} twice in a row"
+            steps = [earlier, at]
         else:
+            anomaly = "record-skipped"
             did = f"skipped the record at {p.offset(proof)}"
+            steps = [proof, earlier, at]
 
         return p.violation(
-            "record-repeated" if repeats[row] else "record-skipped",
-            f"{p.name(at)} {did}. A consumer must get each record of its partitions once, "
-            "in order.",
-            [
-                (step, p.text(step))
-                for step in ((earlier, at) if repeats[row] else (proof, earlier, at))
-            ],
+            anomaly,
+            f"{p.name(at)} {did}. A consumer must get each record of its partitions once, in order.",
+            [(step, p.text(step)) for step in steps],
             facts={"consumer": p.name(at)},
         )
 

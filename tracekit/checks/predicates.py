@@ -122,24 +122,23 @@ def _quote(reason: str, sentence: str) -> Statement:
 
 
 def _result(detections: Mapping[str, Detection], violations: Sequence[Violation]) -> CheckResult:
-    undecided = {
-        text: detection for text, detection in detections.items() if detection.answer is None
-    }
+    reasons = []
+    remarks = []
+    for text, detection in detections.items():
+        if detection.answer is None:
+            reasons.append(_quote(detection.reason, f"{text}: {detection.reason}"))
+        elif detection.reason:
+            remarks.append(detection.reason)
+    methods = dict.fromkeys(detection.method for detection in detections.values())
+    cuts = sum(detection.examined for detection in detections.values())
     return CheckResult(
         examined={"expressions": len(detections)},
         violations=tuple(violations),
         violations_total=len(violations),
-        reasons=tuple(
-            _quote(detection.reason, f"{text}: {detection.reason}")
-            for text, detection in undecided.items()
-        ),
-        method="; ".join(dict.fromkeys(detection.method for detection in detections.values())),
-        remark="; ".join(
-            detection.reason
-            for detection in detections.values()
-            if detection.answer is not None and detection.reason
-        ),
-        facts={"cuts_examined": sum(detection.examined for detection in detections.values())},
+        reasons=tuple(reasons),
+        method="; ".join(methods),
+        remark="; ".join(remarks),
+        facts={"cuts_examined": cuts},
     )
 
 

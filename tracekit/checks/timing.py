@@ -151,15 +151,12 @@ def synchrony(d: Delays) -> Finding:
     if "delay_ns" not in d.trace.run.bounds:
         return Finding(0, **shown)
 
-    undelivered = [*eventually(d)]
-    examined = len(d.arrivals) + sum(
-        len(finding.broken) + len(finding.undecided) for finding in undelivered
-    )
-    reasons = (
-        ()
-        if examined
-        else (Statement(Why.FIELD_MISSING, f"no message has {d.clock} at both ends"),)
-    )
+    undelivered = list(eventually(d))
+    examined = len(d.arrivals)
+    for finding in undelivered:
+        examined += len(finding.broken) + len(finding.undecided)
+    no_times = Statement(Why.FIELD_MISSING, f"no message has {d.clock} at both ends")
+    reasons = () if examined else (no_times,)
     return together(
         d,
         "message",
@@ -185,7 +182,9 @@ def in_time(d: Delays) -> Iterator[Finding]:
         "the clock skew between its sender and its receiver is not declared (bounds.skew_ns)",
     )
     yield Finding(total - len(unjudged), undecided=unjudged, why=undeclared)
-    late = arrivals.at[d.too_long(arrivals.sent, arrivals.sent + arrivals.delay, sender, receiver)]
+
+    received = arrivals.sent + arrivals.delay
+    late = arrivals.at[d.too_long(arrivals.sent, received, sender, receiver)]
     earlier = d.execution.derive(earlier_receipts)
     why = earlier and earlier.reworded(
         f"it was late, unless it was also received earlier ({earlier})"
@@ -238,20 +237,27 @@ def fit(d: Delays) -> dict[str, Any]:
     sent = d.arrivals.sent
     delay = d.arrivals.delay
     largest = int(delay.max())
-    later = int(delay[len(delay) // 2 :].max())
-    over = np.flatnonzero(delay > later)
-    partial = (
-        len(delay) >= MIN_MESSAGES and len(over) > 0 and later * STABILIZATION_FACTOR <= largest
-    )
+    largest_later = int(delay[len(delay) // 2 :].max())
+    slower = np.flatnonzero(delay > largest_later)
+
+    model = SYNCHRONY
+    bound = largest
+    stable_from = sent[0]
+    bound_fell = largest_later * STABILIZATION_FACTOR <= largest
+    if len(delay) >= MIN_MESSAGES and len(slower) and bound_fell:
+        model = PARTIAL_SYNCHRONY
+        bound = largest_later
+        stable_from = sent[slower[-1] + 1]
+
     return {
         "messages": len(delay),
         "clock": d.clock,
         "median delay, ns": int(np.median(delay)),
         "largest delay, ns": largest,
         "negative delays": int((delay < 0).sum()),
-        "fits": PARTIAL_SYNCHRONY if partial else SYNCHRONY,
-        "bound, ns": later if partial else largest,
-        "from, ns": int(sent[over[-1] + 1]) if partial else int(sent[0]),
+        "fits": model,
+        "bound, ns": bound,
+        "from, ns": int(stable_from),
         "first sent, ns": int(sent[0]),
     }
 
@@ -272,30 +278,34 @@ def hints(d: Delays) -> list[str]:
     sends = _unexplained(d, sends)
     to = d.peer[sends]
     processes = d.trace.processes
-    after = d.time[sends] > d.last_seen[to]
+
+    def count_by_receiver(chosen: Bool) -> Int64:
+        return np.bincount(to[chosen], minlength=len(processes))
 
     # A message that was sent just before a log or the run ended may still have been in flight.
     due = d.time[sends] + int(d.arrivals.delay.max(initial=0))
-    chosen = after, after & (due <= d.last_seen.max()), due <= d.last_seen[to]
-    unheard, overdue, ignored = (
-        np.bincount(to[which], minlength=len(processes)) for which in chosen
-    )
+    is_after_last_event = d.time[sends] > d.last_seen[to]
+    overdue = count_by_receiver(is_after_last_event & (due <= d.last_seen.max()))
+    missed = count_by_receiver(due <= d.last_seen[to])
+
+    # Nothing is guessed about a process that has no times, or whose crash is recorded.
+    unheard = count_by_receiver(is_after_last_event)
     unheard[overdue == 0] = 0
     unheard[d.last_seen == NO_READING] = 0
     unheard[d.trace.process[d.trace.is_kind(Kind.CRASH)]] = 0
-    return [
-        *_equivocations(d),
-        *(
-            f"{processes[p]} may have crashed: {count(int(unheard[p]), 'message')} sent to it "
-            "after its last event"
-            for p in np.flatnonzero(unheard)
-        ),
-        *(
-            f"{processes[p]} may have missed {count(int(ignored[p]), 'message')} sent to it while "
-            "it was up"
-            for p in np.flatnonzero(ignored)
-        ),
-    ]
+
+    guesses = list(_equivocations(d))
+    for process in np.flatnonzero(unheard):
+        messages = count(int(unheard[process]), "message")
+        guesses.append(
+            f"{processes[process]} may have crashed: {messages} sent to it after its last event"
+        )
+    for process in np.flatnonzero(missed):
+        messages = count(int(missed[process]), "message")
+        guesses.append(
+            f"{processes[process]} may have missed {messages} sent to it while it was up"
+        )
+    return guesses
 
 
 def _unexplained(d: Delays, sends: Int64) -> Int64:
@@ -329,9 +339,8 @@ def _unexplained(d: Delays, sends: Int64) -> Int64:
             side = np.full(len(trace.processes) + 1, -1)
             for number, group in enumerate(episode.groups):
                 side[[trace.process_code(name) for name in group.split()]] = number
-            apart = (side[sender] != side[receiver]) & (
-                np.minimum(side[sender], side[receiver]) >= 0
-            )
+            both_have_side = (side[sender] >= 0) & (side[receiver] >= 0)
+            apart = both_have_side & (side[sender] != side[receiver])
             explained[during] |= apart | (not episode.groups)
         elif episode.state in OUTAGES:
             explained[during] |= receiver == trace.process_code(episode.process)
@@ -344,29 +353,41 @@ def _equivocations(d: Delays) -> Iterator[str]:
     contents.
     """
     trace = d.trace
-    messages = d.messages
-    program = d.execution.program_order
+    identity = d.messages.identity
     message_columns = [column for name, column in trace.columns.items() if is_content(name)]
-    sends = messages.sends[: None if message_columns else 0]
-    sends = sends[np.bincount(messages.identity[sends], minlength=1)[messages.identity[sends]] > 1]
-    sends = sends[order_by(trace.process[sends], messages.identity[sends], sends)]
-    rows = program.rows[: 0 if program.counted else None]
-    named = {"name", "f", "key", "value", "message", "peer"}
-    event_columns = [
-        column for name, column in trace.columns.items() if "." in name or name in named
-    ]
-    for what, events, number, contents in (
-        ("message id", sends, messages.identity, message_columns),
-        ("place", rows, trace.seq, [Column(trace.kind), *event_columns]),
-    ):
-        before = events[:-1]
-        after = events[1:]
-        same = (trace.process[after] == trace.process[before]) & (number[after] == number[before])
-        repeats = _differing(contents, before[same], after[same])
-        if len(repeats):
-            repeat = "events use" if len(repeats) > 1 else "event uses"
-            first = d.event(repeats[0])
-            yield f"equivocation: {len(repeats):,} {repeat} the same {what} with different contents (first: {first})"
+    if message_columns:
+        sends = d.messages.sends
+        times_sent = np.bincount(identity[sends], minlength=1)
+        sends = sends[times_sent[identity[sends]] > 1]
+        sends = sends[order_by(trace.process[sends], identity[sends], sends)]
+        yield from _describe_reuse(d, "message id", sends, identity, message_columns)
+
+    # If every sequence number equals its position, none is used twice.
+    program = d.execution.program_order
+    if not program.counted:
+        named = {"name", "f", "key", "value", "message", "peer"}
+        event_columns = [
+            column for name, column in trace.columns.items() if "." in name or name in named
+        ]
+        contents = [Column(trace.kind), *event_columns]
+        yield from _describe_reuse(d, "place", program.rows, trace.seq, contents)
+
+
+def _describe_reuse(
+    d: Delays, what: str, rows: Int64, number: Int64, contents: Sequence[AnyColumn]
+) -> Iterator[str]:
+    """Describes the rows that have the process and number of the row before, but other contents."""
+    before = rows[:-1]
+    after = rows[1:]
+    process = d.trace.process
+    same = (process[after] == process[before]) & (number[after] == number[before])
+    repeats = _differing(contents, before[same], after[same])
+    if len(repeats):
+        events_use = "events use" if len(repeats) > 1 else "event uses"
+        yield (
+            f"equivocation: {len(repeats):,} {events_use} the same {what} with different contents "
+            f"(first: {d.event(repeats[0])})"
+        )
 
 
 def _differing(contents: Sequence[AnyColumn], before: Int64, after: Int64) -> Int64:

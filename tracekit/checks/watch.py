@@ -156,9 +156,8 @@ class Watches(Timeline):
         low = int(watch.key[0])
         high = self.prefix_end(low) if self._prefix[watch.at[0]] else low + 1
         done = watch.done if watch.revision[0] > 0 or len(watch) == 1 else watch.done[1:]
-        window = self.changes[
-            slice(*np.searchsorted(self.changes.revision, [done[0], done.max()], "right"))
-        ]
+        begin, end = np.searchsorted(self.changes.revision, [done[0], done.max()], "right")
+        window = self.changes[begin:end]
         return window[(low <= window.key) & (window.key < high)]
 
     def picture(
@@ -243,15 +242,23 @@ def ordered(w: Watches) -> Finding:
         ahead = int(np.argmax(reached[:step]))
         name = w.name(watch.at[step])
         revision = watch.revision[step]
-        saw = "saw revision" if watch.event[step] else "got a progress notification for revision"
-        if watch.progress[ahead]:
-            how = "after a progress notification for"
+
+        if watch.event[step]:
+            anomaly = "watch-event-out-of-order"
+            saw = "saw revision"
         else:
-            how = "in a watch that starts at"
+            anomaly = "watch-progress-out-of-order"
+            saw = "got a progress notification for revision"
+        if watch.event[ahead]:
+            after = "after"
+        elif watch.progress[ahead]:
+            after = "after a progress notification for"
+        else:
+            after = "in a watch that starts at"
         return w.violation(
-            "watch-event-out-of-order" if watch.event[step] else "watch-progress-out-of-order",
-            f"{name} {saw} {revision} {'after' if watch.event[ahead] else how} revision "
-            f"{watch.revision[ahead]}. A watch must only move forward.",
+            anomaly,
+            f"{name} {saw} {revision} {after} revision {watch.revision[ahead]}. "
+            "A watch must only move forward.",
             [(at, w.text(at)) for at in watch.at[[ahead, step]]],
             facts={"process": name, "revision": revision},
         )

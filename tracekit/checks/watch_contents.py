@@ -136,18 +136,27 @@ def _has_types(execution: Execution) -> bool:
 )
 def content(w: Contents) -> Finding:
     """An event reports the change that was made at its revision."""
-    events = w.versions(w.events[w.present("watch.type")[w.events.at]])
+    has_type = w.present("watch.type")[w.events.at]
+    events = w.versions(w.events[has_type])
+
+    # Compare each event with what another event says about the same key and revision.
     known = w.versions(w.changes)
     event, change = events.join(known, "revision", "key")
     proof = np.full(len(events), -1)
     proof[event] = known.at[change]
-    compared = (proof != events.at) & (events.value != UNKNOWN) & (w.value_left[proof] != UNKNOWN)
-    differs = compared & (w.value_left[proof] != events.value)
+    known_value = w.value_left[proof]
+    compared = (proof != events.at) & (events.value != UNKNOWN) & (known_value != UNKNOWN)
+    differs = compared & (known_value != events.value)
+
+    # An event is misplaced if clients wrote only other keys at its revision.
     unwritten = ~events.among(w.written, "revision", "key")
-    event, owner = events.join(w.written.first("revision"), "revision")
+    first_writes = w.written.first("revision")
+    event, write = events.join(first_writes, "revision")
+    is_other_key = unwritten[event]
     misplaced = np.zeros(len(events), np.bool_)
-    misplaced[event] = unwritten[event]
-    proof[event[unwritten[event]]] = w.written.first("revision").at[owner[unwritten[event]]]
+    misplaced[event] = is_other_key
+    proof[event[is_other_key]] = first_writes.at[write[is_other_key]]
+
     invented = unwritten & ~misplaced & ~differs & w.unconfirmed(events)
     wrong = np.flatnonzero(differs | misplaced | invented)
 
@@ -164,11 +173,13 @@ def content(w: Contents) -> Finding:
         else:
             but = f"according to {w.name(other)} it was {w.holds(other)}"
 
+        is_only_wrong = differs[row] and not misplaced[row]
+        steps = [at] if invented[row] else [other, at]
         return w.violation(
-            "watch-event-wrong" if differs[row] and not misplaced[row] else "watch-event-invented",
+            "watch-event-wrong" if is_only_wrong else "watch-event-invented",
             f"{w.name(at)} saw that {key} was {w.holds(at)} at revision {revision}, but {but}. "
             "A watch must report the changes that were made.",
-            [w.evidence(step) for step in ([at] if invented[row] else [other, at])],
+            [w.evidence(step) for step in steps],
             facts={"process": w.name(at), "key": key, "revision": revision},
         )
 
@@ -194,26 +205,22 @@ def _previous_changes(w: Contents) -> tuple[Versions, Bool]:
     codes = (Changes(known.at, known.key, known.revision) + events).codes("key", "revision")
     row = np.searchsorted(codes[: len(known)], codes[len(known) :]) - 1
     exists = (row >= 0) & (known.key[row] == events.key)
-    at, revision, value = (
-        np.where(exists, column[row], empty)
-        for column, empty in (
-            (known.at, -1),
-            (known.revision, FIRST_REVISION),
-            (known.value, DELETED),
-        )
-    )
+    at = np.where(exists, known.at[row], -1)
+    revision = np.where(exists, known.revision[row], FIRST_REVISION)
+    value = np.where(exists, known.value[row], DELETED)
+
+    # No change is hidden in between if clients account for every revision there.
     acknowledged = unique(w.written.revision)
-    between = np.searchsorted(acknowledged, events.revision) - np.searchsorted(
-        acknowledged, revision, "right"
-    )
+    first_after = np.searchsorted(acknowledged, revision, "right")
+    acknowledged_between = np.searchsorted(acknowledged, events.revision) - first_after
+    all_acknowledged = acknowledged_between == events.revision - revision - 1
 
     # The watch would have had to report a change in between, if it had begun by then.
     steps = w.watches.facts
     begun = steps[steps.event | (steps.revision > 0)].first("watch")
-    start = (begun.revision + (begun.event | begun.progress))[
-        np.searchsorted(begun.watch, events.watch)
-    ]
-    direct = (between == events.revision - revision - 1) | (start <= revision + 1)
+    start_of_watch = begun.revision + (begun.event | begun.progress)
+    start = start_of_watch[np.searchsorted(begun.watch, events.watch)]
+    direct = all_acknowledged | (start <= revision + 1)
     return Versions(at, events.key, revision, value), direct
 
 
@@ -234,18 +241,21 @@ def previous(w: Contents) -> Finding:
     if not len(events):
         return Finding(0)
     last, direct = _previous_changes(w)
+
+    # An event says that it created its key exactly if the key did not exist.
+    was_absent = last.value == DELETED
     flagged = w.present("watch.created")[events.at] & direct & (last.value != UNKNOWN)
-    misflagged = flagged & (w.flags("watch.created")[events.at] != (last.value == DELETED))
+    misflagged = flagged & (w.flags("watch.created")[events.at] != was_absent)
+
+    # A previous revision between the two known changes may be that of an unrecorded change.
     revision = w.numbers("watch.previous_revision")[events.at]
+    is_between = (last.revision < revision) & (revision < events.revision)
+    stated = (revision >= 0) & (direct | ~is_between)
+
     value = w.coded("watch.previous_value")[events.at]
-    same = revision == last.revision
-    stated = (revision >= 0) & (
-        direct | (revision <= last.revision) | (revision >= events.revision)
-    )
-    differs = (last.value == DELETED) | (
-        (value != last.value) & (value != UNKNOWN) & (last.value != UNKNOWN)
-    )
-    wrong = np.flatnonzero(misflagged | (stated & (~same | differs)))
+    values_differ = (value != last.value) & (value != UNKNOWN) & (last.value != UNKNOWN)
+    misstated = stated & ((revision != last.revision) | was_absent | values_differ)
+    wrong = np.flatnonzero(misflagged | misstated)
 
     def describe(case: int) -> Violation:
         row = wrong[case]

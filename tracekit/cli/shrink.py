@@ -96,13 +96,17 @@ def command(traces: tuple[str, ...], output: str, anonymize: bool, **options: An
 
 def _summary(excerpt: Excerpt, output: str) -> str:
     violation = excerpt.violation
-    sentences = [violation.summary, *([violation.cause.summary] if violation.cause else [])]
-    notes = [
-        "The excerpt proves the violation, regardless of what was left out."
-        if excerpt.proves
-        else "The violation may depend on the absence of events, so only the original run proves it.",
-        *excerpt.notes,
-    ]
+    sentences = [violation.summary]
+    if violation.cause:
+        sentences.append(violation.cause.summary)
+
+    if excerpt.proves:
+        notes = ["The excerpt proves the violation, regardless of what was left out."]
+    else:
+        notes = [
+            "The violation may depend on the absence of events, so only the original run proves it."
+        ]
+    notes += excerpt.notes
     if not excerpt.minimal:
         notes.append(
             "Shrinking stopped early. To continue, shrink the excerpt again, or raise --budget."
@@ -112,24 +116,13 @@ def _summary(excerpt: Excerpt, output: str) -> str:
             "The excerpt does not include your Python code, so share that code along with it."
         )
 
-    return "\n".join(
-        [
-            clean(
-                f"{output}   {len(excerpt.trace):,} of {count(excerpt.original_events, 'event')}   "
-                f"{violation.check}"
-            ),
-            "",
-            *(
-                f"  {line}"
-                for sentence in sentences
-                for line in wrapped(clean(sentence), width() - 2)
-            ),
-            "",
-            *(line for note in notes for line in wrapped(clean(note), width())),
-            clean(
-                " ".join(
-                    ["next:", shell.command("analyze", shell.as_argument(output)), *excerpt.needs]
-                )
-            ),
-        ]
-    )
+    size = f"{len(excerpt.trace):,} of {count(excerpt.original_events, 'event')}"
+    lines = [clean(f"{output}   {size}   {violation.check}"), ""]
+    for sentence in sentences:
+        lines += [f"  {line}" for line in wrapped(clean(sentence), width() - 2)]
+    lines.append("")
+    for note in notes:
+        lines += wrapped(clean(note), width())
+    analyze = shell.command("analyze", shell.as_argument(output))
+    lines.append(clean(" ".join(["next:", analyze, *excerpt.needs])))
+    return "\n".join(lines)

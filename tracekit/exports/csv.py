@@ -56,27 +56,22 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         )
         for start, end in batches(len(trace)):
             part = to_table(trace.select(np.arange(start, end)))
-            cells = [
-                texts(start, end)
-                if (texts := nested.get(name)) is not None
-                else part[name].combine_chunks().cast(pa.string())
-                for name in names
-            ]
+            cells = []
+            for name in names:
+                if (texts := nested.get(name)) is not None:
+                    cells.append(texts(start, end))
+                else:
+                    cells.append(part[name].combine_chunks().cast(pa.string()))
             writer.write_batch(pa.record_batch([*map(protect, cells)], names=headings))
         writer.close()
 
     write_whole(path, table)
-    declared = (
-        ["the run's declarations"]
-        if trace.run.to_json() != "{}" and EXCERPT not in trace.run.other
-        else []
-    )
-    aside = (
-        [f"the list of skipped rows ({trace.set_aside.count:,})"]
-        if trace.set_aside.count and not doubts
-        else []
-    )
-    return tuple(f"{what}, which CSV cannot store" for what in (*declared, *aside))
+    left_out = []
+    if trace.run.to_json() != "{}" and EXCERPT not in trace.run.other:
+        left_out.append("the run's declarations")
+    if trace.set_aside.count and not doubts:
+        left_out.append(f"the list of skipped rows ({trace.set_aside.count:,})")
+    return tuple(f"{what}, which CSV cannot store" for what in left_out)
 
 
 def _strings(trace: Trace, doubts: str) -> Iterator[pa.Array]:

@@ -320,14 +320,18 @@ def _group_by_op(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
     """
     process = trace.process[rows]
     op = trace.get("op")
-    with_op = np.zeros(len(rows), np.bool_) if op is None else op.has(rows)
     if op is None:
+        with_op = np.zeros(len(rows), np.bool_)
         number = np.full(len(rows), -1, np.int64)
     else:
+        with_op = op.has(rows)
         number = np.where(with_op, op.values[rows], -1)
 
-    same = process[1:] == process[:-1]
-    if bool((same & ((number[1:] < number[:-1]) | (with_op[1:] & ~with_op[:-1]))).any()):
+    # Most histories are in this order already, and then need no sorting.
+    same_process = process[1:] == process[:-1]
+    op_falls = number[1:] < number[:-1]
+    op_appears = with_op[1:] & ~with_op[:-1]
+    if (same_process & (op_falls | op_appears)).any():
         order = order_by(process, with_op, number)
         rows = rows[order]
         process = process[order]
@@ -354,11 +358,8 @@ def _same_call(
         if column is not None and len(ordered) > distance:
             values = column.values[ordered]
             present = column.has(ordered)
-            same[distance:] &= (
-                (values[distance:] == values[:-distance])
-                | ~present[distance:]
-                | ~present[:-distance]
-            )
+            both_present = present[distance:] & present[:-distance]
+            same[distance:] &= (values[distance:] == values[:-distance]) | ~both_present
     return same
 
 
@@ -373,14 +374,17 @@ def _follow_lost_completions(
     """
     group = np.cumsum(first) - 1
     completes = trace.kind[ordered] != Kind.INVOKE
-    concurrent = group[1:][completes[1:] & completes[:-1] & ~first[1:] & ~after_gap[1:]]
-    other_value = ~_same_call(trace, ordered, 2, ("value",)) & _same_call(
-        trace, ordered, 1, ("value",)
-    )
-    fits_only_last = answers & (~_same_call(trace, ordered, 2) | other_value)
-    lost: Bool = (
-        again & ~isin(group, concurrent) & (after_gap | np.append(fits_only_last[1:], False))
-    )
+    completes_twice = completes[1:] & completes[:-1] & ~first[1:] & ~after_gap[1:]
+    is_sequential = ~isin(group, group[1:][completes_twice])
+
+    # The invocation just before a completion is one row back, and the earlier one two rows.
+    value_fits_earlier = _same_call(trace, ordered, 2, ("value",))
+    value_fits_last = _same_call(trace, ordered, 1, ("value",))
+    call_fits_earlier = _same_call(trace, ordered, 2)
+    fits_only_last = answers & (~call_fits_earlier | (value_fits_last & ~value_fits_earlier))
+    is_answered_next = np.append(fits_only_last[1:], False)
+
+    lost: Bool = again & is_sequential & (after_gap | is_answered_next)
     return lost
 
 
@@ -438,25 +442,31 @@ def _operations(
     kind = trace.kind[completion]
     outcome[(completion >= 0) & (kind == Kind.OK)] = Outcome.OK
     outcome[(completion >= 0) & (kind == Kind.FAIL)] = Outcome.FAIL
+
     real_time, time, known = times
     start = np.where(invoke >= 0, time[invoke], BEGINNING)
     ended = (completion >= 0) & (outcome != Outcome.INFO)
     end = np.where(ended, time[completion], NEVER)
     if known is not None:
-        lost = ((invoke >= 0) & ~known[invoke]) | (ended & ~known[completion])
+        lacks_start = (invoke >= 0) & ~known[invoke]
+        lacks_end = ended & ~known[completion]
+        lost = lacks_start | lacks_end
         _note(problems, f"no {real_time.column} where other operations have one", row[lost])
-        start = np.where((invoke >= 0) & ~known[invoke], BEGINNING, start)
-        end = np.where(ended & ~known[completion], NEVER, end)
+        start = np.where(lacks_start, BEGINNING, start)
+        end = np.where(lacks_end, NEVER, end)
         doubtful = doubtful | lost
 
     backwards = end < start
     _note(problems, "completion earlier than its invocation", row[backwards])
     recorded = trace.get("value")
     value = None if recorded is None else canonical(recorded)
-    f, key = (
-        None if c is None else _either(c, invoke, completion)
-        for c in (trace.get("f"), trace.get("key"))
-    )
+
+    def from_either_end(name: str) -> Column | None:
+        column = trace.get(name)
+        return None if column is None else _either(column, invoke, completion)
+
+    f = from_either_end("f")
+    key = from_either_end("key")
     return Operations(
         process=trace.process[row],
         invoke=invoke,
@@ -543,9 +553,9 @@ def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
 
     # Any contradiction also shows between neighbors, so the loop visits only the clients where it
     # does.
-    clients = unique(
-        process[1:][(process[1:] == process[:-1]) & (begun[1:] < finished[:-1] - min(slack, 0))]
-    )
+    same_client = process[1:] == process[:-1]
+    begins_early = begun[1:] < finished[:-1] - min(slack, 0)
+    clients = unique(process[1:][same_client & begins_early])
     if len(clients):
         clients = difference(clients, operations.process[overlapping(trace, operations)])
     for code in clients:

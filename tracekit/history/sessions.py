@@ -271,11 +271,15 @@ def _looked_for(key: Int64, value: Int64, write: Bool) -> Bool:
     looked = np.zeros(len(key), np.bool_)
     if not len(reads):
         return looked
-    values = int(value.max()) + 1
-    if values < 8 * len(key) + 1000:
-        looked[:] = np.bincount(value[reads], minlength=values)[value] > 0
-        few = np.flatnonzero(looked & write)
+
+    # A table of the values that were read rules out most writes, if it is small enough.
+    value_count = int(value.max()) + 1
+    if value_count < 8 * len(key) + 1000:
+        looked[:] = np.bincount(value[reads], minlength=value_count)[value] > 0
+        candidates = np.flatnonzero(looked & write)
     else:
-        few = np.flatnonzero(write)
-    looked[few] = isin(key[few] * values + value[few], unique(key[reads] * values + value[reads]))
+        candidates = np.flatnonzero(write)
+
+    read_pairs = unique(key[reads] * value_count + value[reads])
+    looked[candidates] = isin(key[candidates] * value_count + value[candidates], read_pairs)
     return looked

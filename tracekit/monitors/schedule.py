@@ -55,13 +55,16 @@ class Schedule:
     """
 
     def __init__(self, events: Sequence[Event], windows: Mapping[Event, Window]) -> None:
-        self.events = sorted(
-            (e for e in events if e["kind"] != "info"), key=lambda e: windows[e][1]
-        )
-        self.certain = len(self.events)
-        self._deadline = [windows[e][1] for e in self.events] + [inf] * (len(events) - self.certain)
-        self.events += [e for e in events if e["kind"] == "info"]
-        self._earliest = [windows[e][0] for e in self.events]
+        # Events that certainly happened come first, by deadline. The others have no deadline.
+        certain = [event for event in events if event["kind"] != "info"]
+        uncertain = [event for event in events if event["kind"] == "info"]
+        certain.sort(key=lambda event: windows[event][1])
+        self.events = certain + uncertain
+        self.certain = len(certain)
+        self._deadline = [windows[event][1] for event in certain] + [inf] * len(uncertain)
+        self._earliest = [windows[event][0] for event in self.events]
+
+        # Going backward, link each process's events into chains. `heads` has the start of each chain.
         self._next: list[Cut] = [()] * len(events)
         numbers = {event: number for number, event in enumerate(self.events)}
         heads: dict[str, list[int]] = {}

@@ -245,20 +245,22 @@ def _line(x: Int64, y: Int64, upper: NDArray[np.bool_], work: int) -> Line | Non
         low = max((py - fastest * px for px, py in below), default=None)
 
     shift = y0 - x0
-    return Line(
-        (slowest, fastest),
-        (None if low is None else low + shift, None if high is None else high + shift),
-        x0,
-    )
+    lowest_offset = None if low is None else low + shift
+    highest_offset = None if high is None else high + shift
+    return Line((slowest, fastest), (lowest_offset, highest_offset), x0)
 
 
 def _tightest(above: list[Point], below: list[Point], rate: Fraction) -> tuple[Point, Point]:
     """The upper and the lower point that leave the smallest gap for a line with this rate."""
-    n = rate.numerator
-    d = rate.denominator
-    return min(above, key=lambda p: p[1] * d - n * p[0]), max(
-        below, key=lambda p: p[1] * d - n * p[0]
-    )
+    numerator = rate.numerator
+    denominator = rate.denominator
+
+    def intercept(point: Point) -> int:
+        # It is scaled by the denominator, so that it is an integer.
+        x, y = point
+        return y * denominator - numerator * x
+
+    return min(above, key=intercept), max(below, key=intercept)
 
 
 def _slowest(above: list[Point], below: list[Point]) -> Fraction | None:
@@ -269,13 +271,14 @@ def _slowest(above: list[Point], below: list[Point]) -> Fraction | None:
     """
     rate = Fraction(0)
     while above and below:
-        u, v = _tightest(above, below, rate)
-        room = (u[1] - v[1]) - rate * (u[0] - v[0])
-        if room >= 0:
+        (upper_x, upper_y), (lower_x, lower_y) = _tightest(above, below, rate)
+        rise = upper_y - lower_y
+        run = upper_x - lower_x
+        if rise - rate * run >= 0:
             break
-        if u[0] >= v[0]:
+        if run >= 0:  # A larger rate would not widen the gap.
             return None
-        rate = Fraction(u[1] - v[1], u[0] - v[0])
+        rate = Fraction(rise, run)
     return rate
 
 
@@ -285,16 +288,20 @@ def _fastest(above: list[Point], below: list[Point]) -> Fraction | None:
     """
     if not above or not below:
         return None
-    last = max(above)
-    first = min(below)
-    if last[0] <= first[0]:
+    last_x, last_y = max(above)
+    first_x, first_y = min(below)
+    if last_x <= first_x:
         return None
-    rate = Fraction(last[1] - first[1], last[0] - first[0])
+
+    # This is the method of `_slowest`, started from above.
+    rate = Fraction(last_y - first_y, last_x - first_x)
     while True:
-        u, v = _tightest(above, below, rate)
-        if (u[1] - v[1]) - rate * (u[0] - v[0]) >= 0:
+        (upper_x, upper_y), (lower_x, lower_y) = _tightest(above, below, rate)
+        rise = upper_y - lower_y
+        run = upper_x - lower_x
+        if rise - rate * run >= 0:
             return rate
-        rate = Fraction(u[1] - v[1], u[0] - v[0])
+        rate = Fraction(rise, run)
 
 
 def _corners(x: Int64, y: Int64, work: int) -> list[Point]:

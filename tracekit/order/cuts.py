@@ -325,12 +325,12 @@ def consistent_cuts(low: Cut, high: Cut) -> Iterator[Counts]:
 
     while level:
         yield from sorted(level)
-        level = {
-            (*cut[:p], cut[p] + 1, *cut[p + 1 :])
-            for cut in level
-            for p in range(len(ends))
-            if cut[p] < ends[p] and enabled(cut, p)
-        }
+        next_level = set()
+        for cut in level:
+            for p, end in enumerate(ends):
+                if cut[p] < end and enabled(cut, p):
+                    next_level.add((*cut[:p], cut[p] + 1, *cut[p + 1 :]))
+        level = next_level
 
 
 def count_consistent_cuts(low: Cut, high: Cut, limit: int = 100_000) -> int | None:

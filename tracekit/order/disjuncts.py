@@ -51,18 +51,13 @@ def _expand_count(condition: Number, limit: int) -> list[Conjunction] | None:
     """
     n = len(condition.parts)
     k = condition.number
-    least, most = {
-        "==": (k, k),
-        ">=": (k, n),
-        ">": (k + 1, n),
-        "<=": (0, k),
-        "<": (0, k - 1),
-        "!=": (0, n),
-    }[condition.operator]
     if condition.operator == "!=":
-        parts = [Number(condition.parts, ">", k), Number(condition.parts, "<", k)]
-        lists = [_expand_count(part, limit) for part in parts]
-        return None if None in lists else [c for part in lists if part is not None for c in part]
+        more = _expand_count(Number(condition.parts, ">", k), limit)
+        fewer = _expand_count(Number(condition.parts, "<", k), limit)
+        return None if more is None or fewer is None else more + fewer
+
+    ranges = {"==": (k, k), ">=": (k, n), ">": (k + 1, n), "<=": (0, k), "<": (0, k - 1)}
+    least, most = ranges[condition.operator]
 
     least = max(least, 0)
     most = min(most, n)

@@ -70,6 +70,8 @@ def _sent_again(order: HappensBefore, to: Int64) -> Int64:
     rows = messages.sends
     times = np.bincount(messages.identity[rows], minlength=1)
     rows = rows[times[messages.identity[rows]] > 1]
+
+    # Sorted like this, a repeated send directly follows the one that it repeats.
     rows = rows[
         order_by(messages.identity[rows], process[rows], to[rows], order.program.index[rows])
     ]

@@ -134,10 +134,10 @@ class Messages:
         rows = rows[times[self.identity[rows]] > 1]
         order = order_by(self.identity[rows], self.trace.process[rows], self.trace.seq[rows])
         rows = rows[order]
-        same = (self.identity[rows[1:]] == self.identity[rows[:-1]]) & (
-            self.trace.process[rows[1:]] == self.trace.process[rows[:-1]]
-        )
-        again: NDArray[np.int64] = rows[1:][same]
+        identity = self.identity[rows]
+        process = self.trace.process[rows]
+        is_repeat = (identity[1:] == identity[:-1]) & (process[1:] == process[:-1])
+        again: NDArray[np.int64] = rows[1:][is_repeat]
         return again
 
     @cached_property
@@ -268,16 +268,25 @@ def _prefer_addressed(
         return
     to = trace.process_codes(peer)
     index = program.index
-    wide = len(trace.processes) + 2
+
+    def code_of(rows: NDArray[np.int64], receiver: NDArray[np.integer]) -> NDArray[np.int64]:
+        # Receivers start at -2, so the offset keeps the codes of different ids apart.
+        codes: NDArray[np.int64] = identity[rows] * (len(trace.processes) + 2) + receiver + 2
+        return codes
+
+    # Find the earliest send of each id to each receiver.
     sends = np.flatnonzero((trace.kind == Kind.SEND) & isin(identity, identity[receives]))
     sends = sends[order_by(index[sends])]
-    keys, first = np.unique(identity[sends] * wide + to[sends] + 2, return_index=True)
+    codes, first = np.unique(code_of(sends, to[sends]), return_index=True)
+    earliest_sends = sends[first]
+
     best = np.full(len(receives), -1, np.int64)
     for receiver in (trace.process[receives], np.full(len(receives), NOBODY)):
-        wanted = identity[receives] * wide + receiver + 2
-        at = np.minimum(np.searchsorted(keys, wanted), len(keys) - 1)
-        earlier = (keys[at] == wanted) & ((best < 0) | (index[sends[first[at]]] < index[best]))
-        best[earlier] = sends[first[at[earlier]]]
+        wanted = code_of(receives, receiver)
+        at = np.minimum(np.searchsorted(codes, wanted), len(codes) - 1)
+        send = earliest_sends[at]
+        is_better = (codes[at] == wanted) & ((best < 0) | (index[send] < index[best]))
+        best[is_better] = send[is_better]
     send_of[receives[best >= 0]] = best[best >= 0]
 
 

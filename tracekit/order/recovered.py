@@ -181,7 +181,8 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     chain = contradictions.chain
     starts = contradictions.starts
     known_from = contradictions.known_from
-    own_count = own[chain]
+
+    # Only joins, which learn something about another process, keep their vectors.
     is_join = np.zeros(len(chain), np.bool_)
     count = loops.joins(chain, starts, known_from, offsets, values, is_join)
     vectors = np.zeros((count, processes + 1), np.int32)
@@ -193,11 +194,18 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     )
     joins = chain[is_join]
     vectors[np.arange(count), trace.process[joins]] = program.index[joins] + 1
+
     joined = np.zeros(n, np.bool_)
     joined[joins] = True
     join_starts, _, last_join = program.last_of(trace.process, joined)
     sources, source_starts = _edges(trace, program, joins, last_join, vectors)
+
+    # The rest shows how the clocks count: from which number, and at which events.
+    own_count = own[chain]
+    first_of_process = starts[:-1][np.diff(starts) > 0]
+    stands_still = (np.diff(own_count) == 0) & (np.diff(trace.process[chain]) == 0)
     received = int((in_chain & (trace.kind == Kind.RECEIVE)).sum())
+    received_at_joins = int((trace.kind[joins] == Kind.RECEIVE).sum())
     return Recovered(
         joins,
         join_starts,
@@ -208,10 +216,10 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
         impossible=np.flatnonzero(present & ~in_chain),
         contradictions=contradictions,
         silent=np.flatnonzero(~present & (trace.kind != Kind.FAULT)),
-        firsts=tuple(unique(own_count[starts[:-1][np.diff(starts) > 0]]).tolist()),
-        still=int(((np.diff(own_count) == 0) & (np.diff(trace.process[chain]) == 0)).sum()),
+        firsts=tuple(unique(own_count[first_of_process]).tolist()),
+        still=int(stands_still.sum()),
         received=received,
-        unseen=received - int((trace.kind[joins] == Kind.RECEIVE).sum()),
+        unseen=received - received_at_joins,
     )
 
 

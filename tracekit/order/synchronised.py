@@ -100,9 +100,11 @@ class Synchronised:
                 after = after[after < len(times)]
                 wrong = np.flatnonzero(latest[own_rows] > times[after] + self.skew_ns)
                 if len(wrong):
-                    row = int(order.program.of_process(p)[self.places[p][after[wrong[0]]]])
+                    receive = own_rows[wrong[0]]
+                    reading = after[wrong[0]]
+                    row = int(order.program.of_process(p)[self.places[p][reading]])
                     return self._describe_contradiction(
-                        row, int(latest[own_rows[wrong[0]]]), int(times[after[wrong[0]]])
+                        row, int(latest[receive]), int(times[reading])
                     )
         return None
 

@@ -220,17 +220,19 @@ def _of_events(scope: Scope, levels: Levels) -> _Network:
     edges = order.edges()
     process = order.trace.process
     index = order.program.index
-    at = process[edges.targets]
-    inside = (order.last_receive[edges.targets] < order.ordered[at]) & (
-        index[edges.targets] < high[at]
-    )
-    inside &= index[edges.sources] >= low[process[edges.sources]]
-    sources = edges.sources[inside]
-    targets = edges.targets[inside]
-    places = [
-        starts[process[rows]] + index[rows] - low[process[rows]] for rows in (sources, targets)
-    ]
-    return _Network(scope, weights, starts, places[0], places[1])
+    receiver = process[edges.targets]
+    is_ordered = order.last_receive[edges.targets] < order.ordered[receiver]
+    ends_inside = index[edges.targets] < high[receiver]
+    begins_inside = index[edges.sources] >= low[process[edges.sources]]
+    inside = is_ordered & begins_inside & ends_inside
+
+    def node_of(rows: Int64) -> Int64:
+        nodes: Int64 = starts[process[rows]] + index[rows] - low[process[rows]]
+        return nodes
+
+    sources = node_of(edges.sources[inside])
+    targets = node_of(edges.targets[inside])
+    return _Network(scope, weights, starts, sources, targets)
 
 
 def _of_relevant_events(scope: Scope, levels: Levels) -> _Network | Statement:

@@ -197,12 +197,12 @@ def _as_text(calls: Sequence[Call]) -> list[Call]:
     """
 
     def texts(call: Call) -> dict[str, Any]:
-        return {
-            name: str(value)
-            if type(value) in (int, float) and (place or len(call.arguments) == 1)
-            else value
-            for place, (name, value) in enumerate(call.arguments.items())
-        }
+        arguments = dict(call.arguments)
+        for position, (name, value) in enumerate(call.arguments.items()):
+            is_key = position == 0 and len(arguments) > 1
+            if type(value) in (int, float) and not is_key:
+                arguments[name] = str(value)
+        return arguments
 
     stored = [
         call.f in STORING and not call.literal and "arguments" not in call.unrecordable

@@ -93,23 +93,30 @@ def _shorten(text: str, beside: Sequence[str] = ()) -> str:
 
     A list keeps its ends, and the positions that match or differ from those in `beside`.
     """
-    members = text[1:-1].split(",")
-    if len(text) > MAX_LENGTH and text.startswith("[") and max(map(len, members)) <= MAX_LENGTH:
-        matter = [place for place, member in enumerate(members) if member in beside][:2]
-        for others in (other[1:-1].split(",") for other in beside if other.startswith("[")):
-            differing = [
-                place
-                for place, member in enumerate(members[: len(others)])
-                if member != others[place]
-            ]
-            matter += differing[:1]
-        kept = {place + near for place in (0, *matter, len(members) - 2) for near in (-1, 0, 1)}
-        shown = [
-            member if place in kept else "…"
-            for place, member in enumerate(members)
-            if {place, place - 1} & kept
-        ]
-        return f"[{','.join(shown)}]"
     if len(text) <= MAX_LENGTH:
         return text
+    members = text[1:-1].split(",")
+    if text.startswith("[") and max(map(len, members)) <= MAX_LENGTH:
+        return _shorten_list(members, beside)
     return f"{text[: MAX_LENGTH // 2]}…{text[-MAX_LENGTH // 3 :]}"
+
+
+def _shorten_list(members: Sequence[str], beside: Sequence[str]) -> str:
+    important = [position for position, member in enumerate(members) if member in beside][:2]
+    for other in beside:
+        if other.startswith("["):
+            pairs = enumerate(zip(members, other[1:-1].split(","), strict=False))
+            differing = [position for position, (own, theirs) in pairs if own != theirs]
+            important += differing[:1]
+
+    kept = set()
+    for position in (0, *important, len(members) - 2):
+        kept |= {position - 1, position, position + 1}
+
+    shown = []
+    for position, member in enumerate(members):
+        if position in kept:
+            shown.append(member)
+        elif position - 1 in kept:
+            shown.append("…")
+    return f"[{','.join(shown)}]"

@@ -98,12 +98,9 @@ class Reads(Server):
 
     def _answer_reads(self) -> None:
         """Serves the reads whose round is confirmed and whose index is applied."""
-        pending = self.pending
-        while (
-            pending
-            and self.role == LEADER
-            and pending[0][2] <= self.confirmed
-            and pending[0][1] <= self.applied
-        ):
-            command, *_ = pending.popleft()
+        while self.pending and self.role == LEADER:
+            command, index, round_number = self.pending[0]
+            if round_number > self.confirmed or index > self.applied:
+                break
+            self.pending.popleft()
             self._answer(command, True, self.store.values.get(command.key))

@@ -129,18 +129,18 @@ class Coordinator:
             if f == "w":
                 writes[key] = value
                 continue
-            reads.append(span := _span(key))
+            span = _span(key)
+            reads.append(span)
             parts = yield dict.fromkeys(self._shards(span.keys), Read(txn, start, span))
             rows = dict(row for part in parts for row in part) | writes
             step[2] = rows.get(key) if f == "r" else [[k, rows[k]] for k in span.keys if k in rows]
 
         if writes:
-            yield {
-                shard: Prepare(
-                    txn, start, tuple(row for row in writes.items() if self._shard(row[0]) == shard)
-                )
-                for shard in self._shards(writes)
-            }
+            prepares: dict[str, Any] = {}
+            for shard in self._shards(writes):
+                own_writes = tuple(row for row in writes.items() if self._shard(row[0]) == shard)
+                prepares[shard] = Prepare(txn, start, own_writes)
+            yield prepares
 
         (commit,) = yield {self.oracle: Certify(txn, start, tuple(reads), tuple(writes.items()))}
         decision = self.decisions[txn]

@@ -101,15 +101,18 @@ def miss_of(violation: Violation, execution: Execution) -> Miss | None:
     if read.f not in READS:
         return None
 
+    # The candidates are the witness's other writes to the key, and the writes that its reads saw.
     key = history.operations.keys[0]
-    earlier = [
-        one for one in reversed(witness[:-1]) if one is not None and key[one] == key[witness[-1]]
-    ]
+    read_key = key[witness[-1]]
+    earlier = [one for one in reversed(witness[:-1]) if one is not None and key[one] == read_key]
     writes = [one for one in earlier if history.is_write[one]]
-    writes += [write for one in earlier if (write := history.source(one)) is not None]
+    writes += [write for write in map(history.source, earlier) if write is not None]
     lacking = [call for call in map(history.call, writes[:MAX_WRITES]) if not _reflects(read, call)]
+
+    # A write that the violation's own sentence names comes first.
     words = re.findall(r"[^\s,.:]+", violation.summary)
-    missed = next((call for call in lacking if call.text in words), lacking[0] if lacking else None)
+    named = [call for call in lacking if call.text in words]
+    missed = next(iter(named or lacking), None)
     source = history.source(witness[-1])
     return Miss(read, missed, None if source is None else history.call(source))
 

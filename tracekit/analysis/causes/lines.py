@@ -221,12 +221,12 @@ class Lines:
         lines: list[Sighting] = []
         for found in self.found:
             times = found.times + offset
-            rows = np.flatnonzero(
+            is_during = (
                 (found.times != 0) & (times >= call.start - slack) & (times <= call.end + slack)
             )
-            lines += self._sightings(
-                found, rows[containing(found.texts.take(rows), call.key)], call
-            )
+            rows = np.flatnonzero(is_during)
+            has_key = containing(found.texts.take(rows), call.key)
+            lines += self._sightings(found, rows[has_key], call)
         return [one for one in lines if names_key(one.event.text, call.key)]
 
     def _with(self, call: Call, *words: str) -> Iterator[Sighting]:

@@ -53,13 +53,11 @@ class LogFiles:
         some of its parts.
         """
         source = self.trace.get("source")
-        is_other = self.trace.is_kind(Kind.INTERNAL, Kind.SEND, Kind.RECEIVE)
-        codes = (
-            []
-            if source is None or source.texts is None
-            else unique(source.values[is_other & source.present]).tolist()
-        )
-        of_servers = {source.text(code) for code in codes if source}
+        of_servers = set()
+        if source is not None and source.texts is not None:
+            is_server_event = self.trace.is_kind(Kind.INTERNAL, Kind.SEND, Kind.RECEIVE)
+            codes = unique(source.values[is_server_event & source.present]).tolist()
+            of_servers = {source.text(code) for code in codes}
         used = {
             account.source
             for account in self.accounts

@@ -70,7 +70,8 @@ class ServerEvents:
         effect = lines["effect"].to_numpy()
         applies = np.zeros(len(lines), np.bool_)
         obscures = np.zeros(len(lines), np.bool_)
-        for own in np.split(rows, np.flatnonzero(np.diff(_encode(lines["server"]))) + 1):
+        server_starts = np.flatnonzero(np.diff(_encode(lines["server"]))) + 1
+        for own in np.split(rows, server_starts):
             applies[own], obscures[own] = _follow_values(
                 key[own], write[own], effect[own], self._written.is_unique
             )
@@ -112,8 +113,11 @@ def _match_messages(lines: pa.Table) -> Int64:
     has_id = lines["id"].to_numpy() != ""
     receiver = pc.if_else(is_send, lines["peer"], lines["server"])
     message = _encode(pc.binary_join_element_wise(receiver, lines["id"], " "))
+
+    # A send counts if it is about a key, and no other has its receiver and id.
     sends = np.flatnonzero(has_id & is_send)
-    sends = sends[(np.bincount(message[sends])[message[sends]] == 1) & (key[sends] >= 0)]
+    is_only_send = np.bincount(message[sends])[message[sends]] == 1
+    sends = sends[is_only_send & (key[sends] >= 0)]
     send_by_message = np.full(len(lines), -1, np.int64)
     send_by_message[message[sends]] = sends
     send = send_by_message[message]
@@ -126,7 +130,8 @@ def _match_messages(lines: pa.Table) -> Int64:
         combine_codes(send[arrivals], effect[arrivals]), return_inverse=True, return_counts=True
     )
     arrivals = arrivals[counts[alike] == 1]  # Otherwise ids repeat.
-    firsts = arrivals[np.unique(send[arrivals], return_index=True)[1]]
+    _, first_of_send = np.unique(send[arrivals], return_index=True)
+    firsts = arrivals[first_of_send]
     send_of = np.full(len(lines), -1, np.int64)
     send_of[firsts] = send[firsts]
     return send_of

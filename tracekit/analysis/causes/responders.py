@@ -168,13 +168,12 @@ def _find_paused_holder(history: History, culprit: int) -> Remark | None:
         own = np.flatnonzero(operations.process == execution.trace.process_code(name))
         own = own[order_by(operations.start[own])]
         begun = int((operations.start[own] <= operations.end[culprit]).sum())
-        if (
-            not begun
-            or key[own[begun - 1]] != key[culprit]
-            or not _is_granted(history, own[begun - 1])
-        ):
+        if not begun:
             continue
-        nearby = NearbyFaults(execution, name, history.row(own[begun - 1], completed=True))
+        last_call = own[begun - 1]
+        if key[last_call] != key[culprit] or not _is_granted(history, last_call):
+            continue
+        nearby = NearbyFaults(execution, name, history.row(last_call, completed=True))
         for pause in nearby.later:
             if pause.state == "pause" and nearby.measure(pause.start, granted) >= 0:
                 return pause.start, f"{name} was {nearby.describe(pause)} while it held the lock."

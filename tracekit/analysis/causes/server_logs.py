@@ -155,10 +155,11 @@ class ServerLogs:
             center = int(np.flatnonzero(is_timed & (times <= self.center_ns)).max(initial=0))
             first = max(first, min(center - most // 2, last + 1 - most))
         end = min(first + most, last + 2)
+
+        # A line without a time takes that of the last line with one.
         latest_timed = np.maximum.accumulate(np.where(is_timed, np.arange(len(rows)), 0))
-        table = pa.table({"line": numbers[rows], "time": times[latest_timed], "text": texts}).slice(
-            first, end - first
-        )
+        table = pa.table({"line": numbers[rows], "time": times[latest_timed], "text": texts})
+        table = table.slice(first, end - first)
         table = with_columns(table, text=table["text"].cast(pa.string()))
         return table, end < len(rows) or len(numbers) >= MAX_FOUND
 

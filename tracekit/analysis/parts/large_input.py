@@ -278,19 +278,14 @@ class LargeInput:
         """
         if not self.place.engine.workers or len(runs) < 2 or self.place.for_report:
             return {}
-        tasks = {
-            sample: (
-                _check_files,
-                (
-                    _files_everywhere(self._own_files(sample)),
-                    _portable(config.settings(*paths)),
-                    sample.inferred,
-                ),
-            )
-            for sample, paths in runs.items()
-            if self.stands_for_run(sample) and self._can_read_alone(sample)
-            if all(config.settings(path) == config.settings(*paths) for path in paths)
-        }
+        tasks = {}
+        for sample, paths in runs.items():
+            if not (self.stands_for_run(sample) and self._can_read_alone(sample)):
+                continue
+            if all(config.settings(path) == config.settings(*paths) for path in paths):
+                files = _files_everywhere(self._own_files(sample))
+                settings = _portable(config.settings(*paths))
+                tasks[sample] = (_check_files, (files, settings, sample.inferred))
         outcomes = self.place.tasks("checking the runs", _attempt, list(tasks.values()))
 
         def result_of(sample: Trace) -> RunResult:

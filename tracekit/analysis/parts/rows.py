@@ -76,16 +76,16 @@ def stack(traces: Sequence[Trace]) -> Trace:
 
     sizes = [len(trace) for trace in traces]
     numbers = [trace.kept for trace in traces if trace.kept is not None]
+    columns = {}
+    for name in dict.fromkeys(name for trace in traces for name in trace.columns):
+        columns[name] = concatenate([trace.columns.get(name) for trace in traces], sizes)
     return replace(
         traces[-1],
         process=np.concatenate([trace.process for trace in traces]),
         seq=np.concatenate([trace.seq for trace in traces]),
         kind=np.concatenate([trace.kind for trace in traces]),
         kept=np.concatenate(numbers) if len(numbers) == len(traces) else None,
-        columns={
-            name: concatenate([trace.columns.get(name) for trace in traces], sizes)
-            for name in dict.fromkeys(name for trace in traces for name in trace.columns)
-        },
+        columns=columns,
     )
 
 

@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from functools import reduce
-from operator import add
 
 import numpy as np
 
@@ -65,14 +63,17 @@ class ChunkStats:
         starts = order.starts[codes]
         ends = order.starts[codes + 1]
         calls = order.rows[client_rows(chunk)[order.rows]]
+        sum_of_squares = np.add.reduceat(seq * seq, starts) if len(chunk) else seq
+        is_in_order = order.in_file_order and not len(order.repeated(chunk))
+        process_switches = int(np.count_nonzero(chunk.process[1:] != chunk.process[:-1]))
         return cls(
             tuple(chunk.processes[code] for code in codes),
             events[codes],
             seq[starts],
             seq[ends - 1],
-            np.add.reduceat(seq * seq, starts) if len(chunk) else seq,
-            order.in_file_order and not len(order.repeated(chunk)),
-            int(np.count_nonzero(chunk.process[1:] != chunk.process[:-1])),
+            sum_of_squares,
+            is_in_order,
+            process_switches,
             client_overlap(chunk, calls[:-1], calls[1:]),
         )
 
@@ -230,14 +231,11 @@ def with_metadata_of_all(
     earlier: what was skipped before the table was written, which every chunk repeats.
     """
     first = chunks[0]
-    known = len(earlier.first)
-    own = (
-        SetAsides(
-            dict(Counter(chunk.set_aside.counts) - Counter(earlier.counts)),
-            chunk.set_aside.first[known:],
-        )
-        for chunk in chunks
-    )
+    set_aside = earlier
+    for chunk in chunks:
+        own_counts = Counter(chunk.set_aside.counts) - Counter(earlier.counts)
+        own_examples = chunk.set_aside.first[len(earlier.first) :]
+        set_aside = set_aside + SetAsides(dict(own_counts), own_examples)
     accounts = [chunk.accounts[-1] for chunk in chunks]
     shapes: dict[str, Shape] = {}
     for shape in (shape for account in accounts for shape in account.shapes):
@@ -248,18 +246,13 @@ def with_metadata_of_all(
 
     total = sum(account.total for account in accounts)
     used = sum(account.used for account in accounts)
+    of_table = Account(source, "parquet", "row", total, used, 0, tuple(shapes.values()))
+    inferred = [phrase for chunk in chunks for phrase in chunk.inferred]
     return replace(
         sample,
         run=first.run,
         complete=all(chunk.complete for chunk in chunks),
-        set_aside=reduce(add, own, earlier),
-        accounts=(
-            *first.accounts[:-1],
-            Account(source, "parquet", "row", total, used, 0, tuple(shapes.values())),
-        ),
-        inferred=tuple(
-            dict.fromkeys(
-                [*(phrase for chunk in chunks for phrase in chunk.inferred), *sample.inferred]
-            )
-        ),
+        set_aside=set_aside,
+        accounts=(*first.accounts[:-1], of_table),
+        inferred=tuple(dict.fromkeys([*inferred, *sample.inferred])),
     )

@@ -69,28 +69,36 @@ class SentIds:
         if ids is None:
             return False
         sends = messages.sends
-        is_new = window.new[messages.sends]
-        new = sends[is_new]
         identity = messages.identity
-        known = _by_id(messages, sends[~is_new])[identity[new]]
-        fresh = new[~known]
+        is_new = window.new[sends]
+        new = sends[is_new]
+        is_resent = _by_id(messages, sends[~is_new])[identity[new]]
+        fresh = new[~is_resent]
+
+        # An id that seems fresh may have been forgotten, unless all are remembered or they only grow.
         knows_all = window.is_live and self.remembered == self.count
         if window.forgot and len(fresh) and not knows_all:
-            grow = (
+            ids_grow = (
                 ids.texts is None
                 and self.highest is not None
                 and int(ids.values[fresh].min()) > self.highest
             )
-            self.may_repeat |= not grow
+            self.may_repeat |= not ids_grow
 
         distinct = int(np.count_nonzero(_by_id(messages, fresh)))
         self.count += distinct
         is_reused = window.is_live and self._remember(number_ids(ids, fresh), distinct)
+
         if ids.texts is None and not keep.all():
-            highest = int(ids.values[sends[~keep[sends]]].max(initial=np.iinfo(np.int64).min))
+            forgotten = sends[~keep[sends]]
+            highest = int(ids.values[forgotten].max(initial=np.iinfo(np.int64).min))
             self.highest = highest if self.highest is None else max(highest, self.highest)
-        judged = messages.receives[~window.new[messages.receives]]
-        return is_reused or bool(_by_id(messages, judged)[identity[new[known]]].any())
+
+        if is_reused:
+            return True
+        judged_receives = messages.receives[~window.new[messages.receives]]
+        was_judged = _by_id(messages, judged_receives)
+        return bool(was_judged[identity[new[is_resent]]].any())
 
     def _remember(self, numbers: Int64, distinct: int) -> bool:
         """Adds ids that seem new, if there is room. Returns whether one of them was sent before."""
@@ -137,12 +145,10 @@ def without_send(rows: Trace, messages: Messages, sample: Trace) -> Int64:
     all_names = sample.get("name")
     if not len(orphans) or names is None or all_names is None or names.texts is None:
         return orphans
-    sent = {all_names.at(row) for row in np.flatnonzero(sample.is_kind(Kind.SEND)).tolist()}
-    return orphans[
-        isin(
-            names.values[orphans], [-1 if name is None else names.code(str(name)) for name in sent]
-        )
-    ]
+    sample_sends = np.flatnonzero(sample.is_kind(Kind.SEND)).tolist()
+    sent_names = {all_names.at(row) for row in sample_sends}
+    sent_codes = [-1 if name is None else names.code(str(name)) for name in sent_names]
+    return orphans[isin(names.values[orphans], sent_codes)]
 
 
 def traffic_of(chunks: Sequence[StoredChunk], job: Job) -> Traffic:
@@ -150,14 +156,13 @@ def traffic_of(chunks: Sequence[StoredChunk], job: Job) -> Traffic:
     part = load_part(chunks, BY_ID, job)
     messages = Execution(part).messages
     orphans = without_send(part, messages, job.outline.sample)
-    lost = np.concatenate([orphans, messages.ambiguous, messages.uncertain])[:1].tolist()
-    why = (
-        f"the send of the message that {part.event(row)} received is missing or not unique"
-        for row in lost
-    )
+    lost = np.concatenate([orphans, messages.ambiguous, messages.uncertain])
+    lost_send = None
+    if len(lost):
+        receive = part.event(int(lost[0]))
+        lost_send = Statement(
+            Why.EVENTS_MISSING,
+            f"the send of the message that {receive} received is missing or not unique",
+        )
     ids = int(np.count_nonzero(_by_id(messages, messages.sends)))
-    return Traffic(
-        ids,
-        next((Statement(Why.EVENTS_MISSING, words) for words in why), None),
-        not messages.sent_above,
-    )
+    return Traffic(ids, lost_send, received_early=not messages.sent_above)

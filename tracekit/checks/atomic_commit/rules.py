@@ -284,7 +284,8 @@ def _each_transaction(
     """
     lamport = transactions.execution.happens_before.lamport(transactions.rows[decisions.at])
     order = order_by(decisions.txn, answers, lamport)
-    worst = order[np.flatnonzero(np.diff(decisions.txn[order], prepend=-1))]
+    is_first_of_transaction = np.diff(decisions.txn[order], prepend=-1) != 0
+    worst = order[is_first_of_transaction]
     unclear = worst[answers[worst] == MAYBE]
     return every(
         decisions[worst],

@@ -115,9 +115,8 @@ class LamportClocks(CountingClocks):
                 f"{brought}."
             )
             return Account(sentence, [], facts)
-        smallest = int(self.clock[cause]) + int(
-            merges or bool(self.convention.may[self.trace.kind[row]])
-        )
+        must_advance = merges or bool(self.convention.may[self.trace.kind[row]])
+        smallest = int(self.clock[cause]) + int(must_advance)
         return self.not_greater(row, cause, "Lamport", lambda r: int(self.clock[r]), smallest)
 
 
@@ -208,12 +207,15 @@ def unmatched(clocks: LamportClocks) -> Finding:
     rows = candidates.receives[none]
     rows = rows[~isin(rows, clocks.errors.at)]
     explained, why = execution.derive(Channels).missing(Kind.SEND, rows)
+    if why:
+        why = why.reworded(
+            f"its timestamp is not greater than that of any matching send, but {why}"
+        )
     return never(
         Facts(rows),
         lambda i: _violation(clocks, int(rows[i])),
         explained,
-        why
-        and why.reworded(f"its timestamp is not greater than that of any matching send, but {why}"),
+        why,
         examined=len(counts),
         facts={name: number for name, number in facts.items() if number},
         remark=(

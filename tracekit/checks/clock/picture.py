@@ -65,9 +65,8 @@ def comparison(
         for at, stamp in stamps.items()
         if at != row
     }
-    rows[f"so {event} should have" if rows else f"{event} should have"] = cells(
-        expected, "", "right"
-    )
+    label = f"so {event} should have" if rows else f"{event} should have"
+    rows[label] = cells(expected, "", "right")
     rows[f"but {event} has"] = cells(stamps[row], event, "wrong")
     title = f"The {sort} clock of {event}"
     return {

@@ -228,21 +228,25 @@ def _gaps_with_room(execution: Execution) -> Int64:
     if not len(rows) or not (operations.invoke >= 0).any():
         return rows
 
-    place = order.starts[trace.process[rows]] + order.index[rows]
-    single = (order.index[rows] > 0) & (trace.seq[rows] - trace.seq[order.rows[place - 1]] == 2)
-    calls = np.flatnonzero(trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)[order.rows])
-    following = np.searchsorted(calls, place)
-    before, after = (
-        order.rows[calls[np.clip(at, 0, len(calls) - 1)]] for at in (following - 1, following)
-    )
-    begun = (
-        (following > 0)
-        & (trace.process[before] == trace.process[rows])
-        & (trace.kind[before] == Kind.INVOKE)
-    )
-    ending = (following < len(calls)) & (trace.process[after] == trace.process[rows])
-    ending &= isin(after, operations.completion[operations.invoke < 0])
-    with_room: Int64 = rows[~(single & (begun | ending))]
+    process = trace.process[rows]
+    position = order.starts[process] + order.index[rows]
+    previous_row = order.rows[position - 1]
+    misses_one = (order.index[rows] > 0) & (trace.seq[rows] - trace.seq[previous_row] == 2)
+
+    # Find the nearest invocation or response on each side of the gap.
+    is_call_event = trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)
+    calls = np.flatnonzero(is_call_event[order.rows])
+    following = np.searchsorted(calls, position)
+    before = order.rows[calls.take(following - 1, mode="clip")]
+    after = order.rows[calls.take(following, mode="clip")]
+    has_before = (following > 0) & (trace.process[before] == process)
+    has_after = (following < len(calls)) & (trace.process[after] == process)
+
+    call_was_open = has_before & (trace.kind[before] == Kind.INVOKE)
+    responses_without_invocation = operations.completion[operations.invoke < 0]
+    call_ends_next = has_after & isin(after, responses_without_invocation)
+    is_harmless = misses_one & (call_was_open | call_ends_next)
+    with_room: Int64 = rows[~is_harmless]
     return with_room
 
 
@@ -326,16 +330,16 @@ def _absent_clients(execution: Execution) -> list[str]:
         return []
 
     history = execution.derive(history_of)
-    if (
-        history.choice is not None
-        and not transactional(execution)
-        and (a := history.actions).calls is None
-    ):
-        key = history.keys[0][a.operation] * len(a.values)
-        read = (key + a.equals)[(a.equals != ANY) & (a.equals != a.initial) & (a.end != NEVER)]
-        if not len(difference(read, (key + a.effect)[a.effect >= 0])):
-            return []
-    return sorted(absent)
+    if history.choice is None or transactional(execution) or history.actions.calls is not None:
+        return sorted(absent)
+
+    # The objects are registers. Each pair of a key and a value gets one code.
+    actions = history.actions
+    key_code = history.keys[0][actions.operation] * len(actions.values)
+    needs_write = (actions.equals != ANY) & (actions.equals != actions.initial)
+    read = (key_code + actions.equals)[needs_write & (actions.end != NEVER)]
+    written = (key_code + actions.effect)[actions.effect >= 0]
+    return sorted(absent) if len(difference(read, written)) else []
 
 
 def _prefix_before_gaps(execution: Execution, since: int) -> Trace | None:

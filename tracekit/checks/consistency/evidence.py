@@ -267,19 +267,15 @@ class _Response:
         text = self._result
         if self.call != "read" or not isinstance(text, str) or not (appends & self.failed).any():
             return None
-        others = "\n".join(
-            value
-            for _, value in self._stored(self._are("append", "write") & self.begun & ~self.failed)
-        )
-        shown = json_text(text)
-        pieces = self._stored(appends & self.failed)
-        return self._blame(
-            {
-                value: one
-                for one, value in pieces
-                if value[1:-1] in shown and value[1:-1] not in others
-            }
-        )
+        other_updates = self._are("append", "write") & self.begun & ~self.failed
+        stored_by_others = "\n".join(value for _, value in self._stored(other_updates))
+        read = json_text(text)
+        culprits = {}
+        for operation, value in self._stored(appends & self.failed):
+            unquoted = value[1:-1]
+            if unquoted in read and unquoted not in stored_by_others:
+                culprits[value] = operation
+        return self._blame(culprits)
 
     def _failed_field(self) -> _Evidence:
         last_attempts = {

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import numpy as np
 
+from tracekit.base.arrays import Int64
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.history.operations import BEGINNING, Operations, Outcome
@@ -51,15 +52,24 @@ def why_no_real_time(operations: Operations) -> Statement | None:
     end = operations.end[done]
     process = operations.process[done]
     timed = operations.real_time.column in ("time_ns", "true_time_ns")
-    if not timed or not len(start) or end.min() < start.max() or (process == process[0]).all():
+    if not timed or not len(start):
         return None
+    some_are_ordered = end.min() < start.max()
+    if some_are_ordered or (process == process[0]).all():
+        return None
+
     instant = np.count_nonzero(start == end)
-    minutes = any(times.any() and not (times % MINUTE).any() for times in (start, end))
-    milliseconds = 2 * instant > len(start) and start.any() and not (start % MILLISECOND).any()
-    equal = instant == len(start) and len(start) > 2
-    if not (equal or minutes or milliseconds):
+    all_at_once = instant == len(start) and len(start) > 2
+    in_minutes = _are_multiples(start, MINUTE) or _are_multiples(end, MINUTE)
+    in_milliseconds = 2 * instant > len(start) and _are_multiples(start, MILLISECOND)
+    if not (all_at_once or in_minutes or in_milliseconds):
         return None
     return nothing_examined(
         f"the timestamps are too coarse to order any two of the {count(len(start), 'call')}, "
         "so a stale read would go unnoticed"
     )
+
+
+def _are_multiples(times: Int64, unit: int) -> bool:
+    """Whether the times are whole multiples of a unit, and not all zero."""
+    return bool(times.any()) and not (times % unit).any()

@@ -148,11 +148,8 @@ def broken_by(
             if actions.end[one] < actions.start[other]
         ]
     if breaks < 0:
-        breaks = max(
-            (e for e in shown if actions.end[e] != NEVER),
-            key=lambda e: int(actions.end[e]),
-            default=shown[-1],
-        )
+        completed = (entry for entry in shown if actions.end[entry] != NEVER)
+        breaks = max(completed, key=lambda entry: int(actions.end[entry]), default=shown[-1])
 
     tied = [
         (actions.operation[one], actions.operation[other], reason) for one, other, reason in ties

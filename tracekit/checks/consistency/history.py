@@ -353,29 +353,34 @@ class History:
         """
         start = self.operations.start
         end = self.operations.end
-        over = end[culprit]
-        shown = {int(o): bool(end[o] <= over) and end[o] != NEVER for o in (*others, culprit)}
+        culprit_end = end[culprit]
         tied = [(int(one), int(other), reason) for one, other, reason in ties]
-        for write, read, reason in tied:
-            if (
-                reason.code is Link.READS_FROM
-                and write != culprit
-                and start[write] <= end[read] < end[write]
-            ):
-                shown[write] = False
 
-        rows = {o: self.row(o, ended) for o, ended in shown.items()}
-        ordered = sorted(
-            rows, key=lambda o: (o == culprit, int(end[o] if shown[o] else start[o]), rows[o])
-        )
-        place = {o: at for at, o in enumerate(ordered)}
+        shows_end = {}
+        for operation in (*others, culprit):
+            shows_end[int(operation)] = (
+                bool(end[operation] <= culprit_end) and end[operation] != NEVER
+            )
+        for write, read, reason in tied:
+            if reason.code is not Link.READS_FROM or write == culprit:
+                continue
+            if start[write] <= end[read] < end[write]:
+                shows_end[write] = False
+        rows = {operation: self.row(operation, ended) for operation, ended in shows_end.items()}
+
+        def sort_key(operation: int) -> tuple[bool, int, int]:
+            time = end[operation] if shows_end[operation] else start[operation]
+            return operation == culprit, int(time), rows[operation]
+
+        ordered = sorted(rows, key=sort_key)
+        position = {operation: at for at, operation in enumerate(ordered)}
         edges = []
         for one, other, reason in tied:
-            if reason.code is Link.REAL_TIME and place[one] > place[other]:
+            if reason.code is Link.REAL_TIME and position[one] > position[other]:
                 edges.append((rows[other], rows[one], BEFORE_REVERSED))
             else:
                 edges.append((rows[one], rows[other], reason))
-        events = [(rows[o], self._event(o, over)) for o in ordered]
+        events = [(rows[operation], self._event(operation, culprit_end)) for operation in ordered]
         return witness.violation(self.execution, anomaly, summary, events, facts=facts, ties=edges)
 
     def _event(self, operation: int, time: int) -> str:

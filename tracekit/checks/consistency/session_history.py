@@ -334,18 +334,10 @@ def result_of(
     ]
     violations = [*unwritten, *findings.violations]
     total = len(thin) + findings.total
+
     ambiguity = None if repeated else history.ambiguity
-    reasons = [
-        why
-        for why in (
-            history.unjudged,
-            history.undeclared,
-            ambiguity,
-            history.beginning,
-            *findings.reasons,
-        )
-        if why
-    ]
+    doubts = (history.unjudged, history.undeclared, ambiguity, history.beginning)
+    reasons = [why for why in (*doubts, *findings.reasons) if why]
     reads = int((~sessions.write).sum())
     answered = bool((history.operations.outcome != Outcome.INFO).any())
     if not reads and not reasons:
@@ -357,6 +349,7 @@ def result_of(
 
     # A violation that remains with the most lenient initial values needs no comparison with others.
     assumes = [guess.with_alternatives(()) if total else guess for guess in history.assumes]
+    model = [history.choice.text] if history.choice else []
     counts = {"sessions": sessions.count, "reads": reads, "writes": int(sessions.write.sum())}
     return CheckResult(
         examined=counts if answered and reads else {},
@@ -371,11 +364,7 @@ def result_of(
             "open_writes_nobody_read": sessions.unread,
             **findings.facts,
         },
-        rests_on=(
-            *((history.choice.text,) if history.choice else ()),
-            *assumes,
-            *findings.rests_on,
-        ),
+        rests_on=(*model, *assumes, *findings.rests_on),
         remark=findings.remark,
         remarkable=False,
     )

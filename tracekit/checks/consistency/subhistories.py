@@ -215,15 +215,13 @@ def without_unobserved(subhistories: Subhistories) -> Subhistories:
     if not open_write.any():
         return subhistories
     delicate = subhistories.having((actions.differs != ANY) | (actions.effect == COMPUTED))
-    size = max(len(actions.values), 1)
-    looking = actions.equals != ANY
-    either = actions.or_equals != ANY
-    wanted = unique(
-        np.concatenate(
-            [(key * size + actions.equals)[looking], (key * size + actions.or_equals)[either]]
-        )
-    )
-    unread = open_write & ~delicate[key] & ~isin(key * size + actions.effect, wanted)
+
+    # Each pair of a key and a value gets one code.
+    key_code = key * max(len(actions.values), 1)
+    expected = (key_code + actions.equals)[actions.equals != ANY]
+    also_accepted = (key_code + actions.or_equals)[actions.or_equals != ANY]
+    wanted = unique(np.concatenate([expected, also_accepted]))
+    unread = open_write & ~delicate[key] & ~isin(key_code + actions.effect, wanted)
     return select_entries(subhistories, ~unread)
 
 

@@ -66,12 +66,15 @@ def _until(ring: Ring, events: Int64, at: int) -> Bool:
 
 
 def _nodes(ring: Ring, at: int, position: int, key: int, last: bool) -> list[dict[str, Any]]:
-    states = ring.states[_until(ring, ring.states.at, at)][::-1].first("node")
+    # Reversed, the first fact about each node or replica is its latest.
+    states = ring.states[_until(ring, ring.states.at, at)]
+    states = states[::-1].first("node")
+    copies = ring.stored[ring.stored.key == key]
+    copies = copies[_until(ring, copies.at, at)]
+    copies = copies[::-1].first("process", "key")
+    holders = copies.process[copies.held]
     stops = np.flatnonzero(ring.stops)
     stops = stops[_until(ring, stops, at)]
-    copies = ring.stored[ring.stored.key == key]
-    copies = copies[_until(ring, copies.at, at)][::-1].first("process", "key")
-    holders = copies.process[copies.held]
     if last:
         concerned = {int(ring.rank(column)[at]) for column in ("dht.node", "dht.owner")}
     else:
@@ -85,18 +88,21 @@ def _nodes(ring: Ring, at: int, position: int, key: int, last: bool) -> list[dic
     for k in np.sort(near).tolist():
         process = int(states.process[k])
         since = int(states.at[k])
-        own = stops[(ring.process[stops] == process) & (stops > since)]
-        member = int(states.member[k])
+        rank = int(states.node[k])
+        successor = int(states.successor[k])
+        status = {IN: "on", OUT: "left"}.get(int(states.member[k]), "joining")
+        if ((ring.process[stops] == process) & (stops > since)).any():
+            status = "down"
         nodes.append(
             {
                 "position": str(ring.value("dht.node", since)),
-                "rank": int(states.node[k]),
+                "rank": rank,
                 "host": ring.names[process],
-                "status": "down" if len(own) else {IN: "on", OUT: "left"}.get(member, "joining"),
-                "next": int(states.successor[k]) if states.successor[k] >= 0 else None,
+                "status": status,
+                "next": successor if successor >= 0 else None,
                 "holds": process in holders.tolist(),
                 "event": ring.event(since),
-                "wrong": int(states.node[k]) in concerned,
+                "wrong": rank in concerned,
             }
         )
     return nodes

@@ -330,15 +330,21 @@ class Ring(Timeline):
         Processes may number their calls independently. The latest call with that number at the same
         process counts, or else the only one anywhere.
         """
-        begins = np.flatnonzero(self.named(name) & (self.call >= 0))
-        begins = np.append(begins[order_by(self.call[begins])], -1)
-        calls = self.call[begins[:-1]]
-        own_call = self.call[at]
+        # The starts are sorted by call and position. A final -1 stands for no match.
+        starts = np.flatnonzero(self.named(name) & (self.call >= 0))
+        starts = starts[order_by(self.call[starts])]
+        calls = self.call[starts]
+        start_or_none = np.append(starts, -1)
+        call = self.call[at]
+
         width = len(self.rows)
-        latest = begins[np.searchsorted(calls * width + begins[:-1], own_call * width + at) - 1]
-        own = (latest >= self.begin[at]) & (self.call[latest] == own_call) & (own_call >= 0)
-        first, end = (np.searchsorted(calls, own_call, side) for side in ("left", "right"))
-        return np.where(own, latest, np.where(end - first == 1, begins[first], -1))
+        latest = start_or_none[np.searchsorted(calls * width + starts, call * width + at) - 1]
+        is_own = (latest >= self.begin[at]) & (self.call[latest] == call) & (call >= 0)
+
+        first = np.searchsorted(calls, call, "left")
+        end = np.searchsorted(calls, call, "right")
+        only_start = np.where(end - first == 1, start_or_none[first], -1)
+        return np.where(is_own, latest, only_start)
 
     @cached_property
     def lookups(self) -> Lookups:

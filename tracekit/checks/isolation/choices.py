@@ -64,16 +64,20 @@ class Choices:
     @classmethod
     def joined(cls, parts: Sequence[Choices]) -> Choices:
         """Concatenates one or more sets of choices."""
-        options = np.cumsum([0, *(len(part.choice) for part in parts[:-1])])
-        choices = np.cumsum([0, *(len(part) for part in parts[:-1])])
+        # Each part's options and choices are numbered after those of the parts before it.
+        options = []
+        choices = []
+        options_before = 0
+        choices_before = 0
+        for part in parts:
+            options.append(part.option + np.int64(options_before))
+            choices.append(part.choice + np.int64(choices_before))
+            options_before += len(part.choice)
+            choices_before += len(part)
         return cls(
             Edges.joined([part.edges for part in parts]),
-            np.concatenate(
-                [part.option + before for part, before in zip(parts, options, strict=True)]
-            ),
-            np.concatenate(
-                [part.choice + before for part, before in zip(parts, choices, strict=True)]
-            ),
+            np.concatenate(options),
+            np.concatenate(choices),
             np.concatenate([part.needed for part in parts]),
             np.concatenate([part.at for part in parts]),
         )

@@ -227,17 +227,18 @@ class Transactions:
         """
         steps = self.steps
         unknown = (steps.f == F.UNKNOWN) | ((steps.key == NIL) & (steps.f != F.SCAN))
-        odd = unknown | ((steps.f == F.WRITE) & (steps.value == NIL))
+        writes_nothing = (steps.f == F.WRITE) & (steps.value == NIL)
+        odd = unknown | writes_nothing
         steps = steps[odd]
         unknown = unknown[odd]
-        blank = (~listed[steps.txn] & unknown & (steps.key == NIL)) | (
-            (steps.f == F.WRITE) & (steps.value == NIL)
-        )
-        blank &= ~self.answered[steps.txn]
+        writes_nothing = writes_nothing[odd]
+
+        # A step is blank if only the missing response would have said what it does.
+        is_placeholder = ~listed[steps.txn] & unknown & (steps.key == NIL)
+        blank = (is_placeholder | writes_nothing) & ~self.answered[steps.txn]
         counts = ~self.failed[steps.txn]
-        self.unreadable_from = int(
-            self.start[steps.txn[(unknown | blank) & counts]].min(initial=NEVER)
-        )
+        unreadable = steps.txn[(unknown | blank) & counts]
+        self.unreadable_from = int(self.start[unreadable].min(initial=NEVER))
         why = "with a step that is not a known micro-operation [f key value]"
         self.skip(steps.txn[unknown & ~blank & counts], why)
         self.skip(

@@ -125,13 +125,15 @@ class Leadership:
             first = self._earliest_first(attempts.at)[0]
             last = self._earliest_first(attempts.until)[-1]
             first_name = None if names is None else names.at(self.rows[attempts.at[0]])
+            term = int(attempts.term[0])
+            reason = attempts.reason[0]
             yield {
-                "term": int(attempts.term[0]) if attempts.term[0] >= 0 else None,
+                "term": term if term >= 0 else None,
                 "candidates": [self.name(code) for code in unique(attempts.candidate).tolist()],
                 "attempts": len(attempts),
                 "pre-vote": first_name == "raft.become_pre_candidate",
-                "reason": REASONS[attempts.reason[0]],
-                "reason code": REASON_CODES[attempts.reason[0]],
+                "reason": REASONS[reason],
+                "reason code": REASON_CODES[reason],
                 **self._period(first, last),
             }
 
@@ -222,19 +224,20 @@ def leaders(execution: Execution, options: Options) -> CheckResult:
         return CheckResult(applicable=False)
     lengths = np.concatenate([group.lengths for group in groups])
     reasons = Counter(REASONS[code] for group in groups for code in group.reasons.tolist())
+    totals = {
+        "leaders": sum(len(group.reigns) for group in groups),
+        "without leader": len(lengths),
+        "without leader, ns": sum(lengths.tolist()),
+        "failed elections": reasons.total(),
+        "reasons": {reason: number for reason, number in reasons.most_common() if reason},
+    }
     facts = {
         "term is called": groups[0].roles.word or None,
         "clock": clock_of(execution.trace),
         "leaders": _first(entry for group in groups for entry in group.leaders()),
         "without leader": _first(entry for group in groups for entry in group.without_leader()),
         "failed elections": _first(entry for group in groups for entry in group.failed_elections()),
-        "totals": {
-            "leaders": sum(len(group.reigns) for group in groups),
-            "without leader": len(lengths),
-            "without leader, ns": sum(lengths.tolist()),
-            "failed elections": reasons.total(),
-            "reasons": {reason: number for reason, number in reasons.most_common() if reason},
-        },
+        "totals": totals,
     }
     certain = all(group.vacancies.certain.all() for group in groups)
     phrases = (
@@ -261,16 +264,16 @@ def _describe_leaders(groups: Sequence[Leadership]) -> str:
     word = groups[0].roles.word
     if not total:
         return "no leader is recorded"
-    if names := {group.group for group in groups} - {""} if len(groups) > 1 else set():
+    names = {group.group for group in groups} - {""}
+    if names and len(groups) > 1:
         changes = sum(max(len(group.reigns) - 1, 0) for group in groups)
         return f"{count(changes, 'change')} of leader in {count(len(names), 'group')}"
     if total > MAX_NAMED:
         last = next(group for group in reversed(groups) if len(group.reigns))
         leader = last.name(last.reigns.leader[-1])
         term = int(last.reigns.term[-1])
-        return f"{count(total, 'leader')} elected, most recently {leader}" + (
-            f" ({word} {term})" if term >= 0 else ""
-        )
+        in_term = f" ({word} {term})" if term >= 0 else ""
+        return f"{count(total, 'leader')} elected, most recently {leader}{in_term}"
 
     reigns = [
         reign.leader + ("" if reign.term is None else f" ({word} {reign.term})")

@@ -195,17 +195,22 @@ def _refusals(raft: ServerStates, failed: Candidacies, asked: _Contacts) -> Int6
     request, receipt = sent.join(received, "candidate", "voter", "term", "is_pre_vote")
     at = received.at[receipt]
     candidate = received.candidate[receipt]
-    own_term, own_index = (raft.numbers(f"raft.last_{what}") for what in ("term", "index"))
-    own_term, own_index = (
-        raft.carry_forward(values, values >= 0)[at] for values in (own_term, own_index)
-    )
-    their_term, their_index = (
-        raft.numbers(f"raft.message_{what}")[at] for what in ("log_term", "index")
-    )
+
+    def latest(column: str) -> Int64:
+        values = raft.numbers(column)
+        return raft.carry_forward(values, values >= 0)[at]
+
+    # Logs are compared by the term of their last entry, and then by its index.
+    own_term = latest("raft.last_term")
+    own_index = latest("raft.last_index")
+    their_term = raft.numbers("raft.message_log_term")[at]
+    their_index = raft.numbers("raft.message_index")[at]
     behind = (their_term < own_term) | ((their_term == own_term) & (their_index < own_index))
-    refused = (raft.vote[at] != candidate) | (raft.term[at] != term[at])
-    stale = refused & behind & (np.minimum(their_term, their_index) >= 0)
-    taken = refused & ~is_pre_vote[at] & (raft.term[at] == term[at]) & (raft.vote[at] >= 0)
+
+    in_same_term = raft.term[at] == term[at]
+    refused = (raft.vote[at] != candidate) | ~in_same_term
+    stale = refused & behind & (their_term >= 0) & (their_index >= 0)
+    taken = refused & ~is_pre_vote[at] & in_same_term & (raft.vote[at] >= 0)
     reasons = np.full(len(asked), NOT_RECORDED)
     reasons[request] = np.select([stale, taken], [STALE_LOG, SPLIT_VOTE], NOT_RECORDED)
     return reasons

@@ -66,15 +66,8 @@ def failover(raft: Raft) -> Finding:
     changes = _changes_in_all_groups(raft)
     stalls = outages(raft.execution).tolist()
     longest = sorted(changes, key=lambda change: -change["duration, ns"])[:MAX_LISTED]
-    phrases = [
-        (
-            f"re-election of {c['to']}"
-            if c["from"] == c["to"]
-            else f"failover from {c['from']} to {c['to']}"
-        )
-        + f" (term {c['term']}) took {duration(c['duration, ns'])} from {c['from']}'s last event"
-        for c in sorted(longest, key=lambda change: change["term"])
-    ]
+    in_order = sorted(longest, key=lambda change: change["term"])
+    phrases = [_describe_change(change) for change in in_order]
     if len(changes) > MAX_LISTED:
         phrases.append(count(len(changes) - MAX_LISTED, "faster failover"))
     if stalls:
@@ -86,6 +79,14 @@ def failover(raft: Raft) -> Finding:
     return Finding(
         0, facts={"failovers": changes, "unavailable, ns": stalls}, remark="; ".join(phrases)
     )
+
+
+def _describe_change(change: dict[str, Any]) -> str:
+    old = change["from"]
+    new = change["to"]
+    what = f"re-election of {new}" if old == new else f"failover from {old} to {new}"
+    took = duration(change["duration, ns"])
+    return f"{what} (term {change['term']}) took {took} from {old}'s last event"
 
 
 def _changes_in_all_groups(whole: Raft) -> list[dict[str, Any]]:
@@ -109,17 +110,23 @@ def leader_changes(raft: Raft) -> Changes:
     leaders = raft.leaders.by("group", "term")
     old = leaders[:-1]
     new = leaders[1:]
-    all_timed = raft.count_by_section(raft.members[~raft.shows(time >= 0)[raft.members]]) == 0
-    terms = new.term - old.term
-    # Otherwise another may have led in between.
-    succeeds = (old.group == new.group) & ((terms == 1) | ((terms > 1) & all_timed[new.group]))
+
+    # If terms were skipped, another may have led in between, unless every member has times.
+    untimed_members = raft.members[~raft.shows(time >= 0)[raft.members]]
+    all_timed = raft.count_by_section(untimed_members) == 0
+    terms_apart = new.term - old.term
+    is_next = (terms_apart == 1) | ((terms_apart > 1) & all_timed[new.group])
+    succeeds = (old.group == new.group) & is_next
     old = old[succeeds]
     new = new[succeeds]
+
+    # Find the old leader's last event as leader that is not later than the election.
     change, in_reign = expand_ranges(old.at, next_stop(raft.still_leads, old.at))
     is_alive = (time[in_reign] >= 0) & (time[in_reign] <= time[new.at[change]])
     last_seen = np.full(len(new), -1)
     np.maximum.at(last_seen, change[is_alive], in_reign[is_alive])
-    return Changes(new.at, last_seen, new.term, time[new.at] - time[last_seen])[last_seen >= 0]
+    changes = Changes(new.at, last_seen, new.term, time[new.at] - time[last_seen])
+    return changes[last_seen >= 0]
 
 
 def _describe(

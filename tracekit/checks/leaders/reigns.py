@@ -137,9 +137,8 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
     ending = np.select(
         [log_ends | noticed_late[following], crashed], [UNKNOWN, CRASHED], STEPPED_DOWN
     )
-    reigns = Reigns(
-        at, view.process[at], roles.term[last], np.where(ending == UNKNOWN, last, following), ending
-    )
+    until = np.where(ending == UNKNOWN, last, following)
+    reigns = Reigns(at, view.process[at], roles.term[last], until, ending)
     named = roles.named
     if named is not None:
         reigns += Reigns(
@@ -147,9 +146,13 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
         )
 
     section = view.sections.of(reigns.at)
-    by_term = ~view.sections.having(reigns.at[reigns.term < 0])[section]
-    order = order_by(section, reigns.term * by_term, time[reigns.at], view.rows[reigns.at])
-    latest = order[_ends_section(section[order]) & (order < len(at))]
+    has_terms = ~view.sections.having(reigns.at[reigns.term < 0])[section]
+    sort_term = np.where(has_terms, reigns.term, 0)
+    order = order_by(section, sort_term, time[reigns.at], view.rows[reigns.at])
+
+    # A section's last reign may still go on if the leader's own log ends during it.
+    is_from_own_log = order < len(at)
+    latest = order[_ends_section(section[order]) & is_from_own_log]
     latest = latest[log_ends[latest]]
 
     # A log also ends when its process is killed. A later election suggests that.
@@ -166,13 +169,14 @@ def _with_kills(view: Timeline, reigns: Reigns, time: Int64) -> Reigns:
         return reigns
     kills = kills[order_by(time[kills], -kills)]
     victims = view.texts("fault.process", lambda name: view.codes.get(name, -1), kills)
+
     began = time[reigns.at]
-    successor = np.where(
-        _ends_section(view.sections.of(reigns.at)), np.iinfo(np.int64).max, np.roll(began, -1)
-    )
+    is_last = _ends_section(view.sections.of(reigns.at))
+    next_began = np.where(is_last, np.iinfo(np.int64).max, np.roll(began, -1))
     first_kill = _first_from(victims, time[kills], reigns.leader, began, "left")
+    is_killed = (began >= 0) & (first_kill >= 0) & (time[kills[first_kill]] <= next_began)
     is_open = (reigns.ending == UNKNOWN) | (reigns.ending == STILL_LEADING)
-    hit = is_open & (began >= 0) & (first_kill >= 0) & (time[kills[first_kill]] <= successor)
+    hit = is_open & is_killed
     reigns.until[hit] = kills[first_kill[hit]]
     reigns.ending[hit] = CRASHED
     return reigns
@@ -185,10 +189,17 @@ def _first_from(
 
     owners, times: those of the events. side: ``right`` leaves out the events at that very time.
     """
+    # Events and queries share one code that sorts by owner and then by time.
     codes = combine_codes(np.append(owners, owner), np.append(times, since))
-    order = order_by(codes[: len(owners)])
-    first = np.append(order, -1)[np.searchsorted(codes[order], codes[len(owners) :], side)]
-    return np.where(np.append(owners, -1)[first] == owner, first, -1)
+    event_codes = codes[: len(owners)]
+    query_codes = codes[len(owners) :]
+    order = order_by(event_codes)
+    position = np.searchsorted(event_codes[order], query_codes, side)
+
+    # The appended -1 answers queries that sort after every event.
+    first = np.append(order, -1)[position]
+    is_own = np.append(owners, -1)[first] == owner
+    return np.where(is_own, first, -1)
 
 
 def vacancies_of(roles: Roles, reigns: Reigns, failed: Int64, time: Int64) -> Vacancies:
@@ -201,34 +212,44 @@ def vacancies_of(roles: Roles, reigns: Reigns, failed: Int64, time: Int64) -> Va
     failed: the events at which the failed elections began.
     """
     sections = roles.view.sections
-    section = sections.of(reigns.at)
-    is_last = _ends_section(section)
     last_event = sections.lowest(np.arange(len(time)), ~time)
-    stands = np.flatnonzero(roles.stands & (time >= 0))
     failed = failed[time[failed] >= 0]
-    recorded = (reigns.ending == CRASHED) | (reigns.ending == STEPPED_DOWN)
-    begins = reigns.until
-    ends = np.where(is_last, last_event[section], np.roll(reigns.at, -1))
-    election = np.append(stands, -1)[
-        _first_from(sections.of(stands), time[stands], section, time[begins], "right")
-    ]
-    is_between = (election >= 0) & (time[election] <= time[ends])
-    begins = np.where(~recorded & is_between, election, begins)
-    consecutive = ~is_last & (np.roll(reigns.term, -1) == reigns.term + 1) & (reigns.term >= 0)
-    between = Vacancies(begins, ends, recorded & (consecutive | roles.all_recorded))
-    went_on = sections.maximum(failed, time[failed])[section] >= time[reigns.until]
-    between = between[
-        (time[reigns.until] >= 0) & (~is_last | (went_on & (reigns.ending != STILL_LEADING)))
-    ]
 
+    # Before a section's first reign, the period begins with the first failed election.
     first_failure = sections.lowest(failed, time[failed])
     first_reign = sections.lowest(reigns.at, np.arange(len(reigns)))
     until = np.where(first_reign >= 0, first_reign, last_event)
-    vacancies = (
-        Vacancies(first_failure, until, np.full(len(sections), roles.all_recorded))[
-            first_failure >= 0
-        ]
-        + between
-    )
+    before_first = Vacancies(first_failure, until, np.full(len(sections), roles.all_recorded))
+    before_first = before_first[first_failure >= 0]
+
+    vacancies = before_first + _vacancies_after(roles, reigns, failed, time, last_event)
     vacancies = vacancies[order_by(sections.of(vacancies.at))]
     return vacancies[time[vacancies.at] < time[vacancies.until]]
+
+
+def _vacancies_after(
+    roles: Roles, reigns: Reigns, failed: Int64, time: Int64, last_event: Int64
+) -> Vacancies:
+    """The period after each reign, up to the next reign or the section's `last_event`."""
+    sections = roles.view.sections
+    section = sections.of(reigns.at)
+    is_last = _ends_section(section)
+    ends = np.where(is_last, last_event[section], np.roll(reigns.at, -1))
+
+    # If the end of the reign is not recorded, the period begins with the next election.
+    end_is_recorded = (reigns.ending == CRASHED) | (reigns.ending == STEPPED_DOWN)
+    reign_ended = time[reigns.until]
+    elections = np.flatnonzero(roles.stands & (time >= 0))
+    following = _first_from(sections.of(elections), time[elections], section, reign_ended, "right")
+    election = np.append(elections, -1)[following]
+    has_election = (election >= 0) & (time[election] <= time[ends])
+    begins = np.where(~end_is_recorded & has_election, election, reigns.until)
+
+    # Nobody else can have led between two consecutive terms.
+    consecutive = ~is_last & (np.roll(reigns.term, -1) == reigns.term + 1) & (reigns.term >= 0)
+    certain = end_is_recorded & (consecutive | roles.all_recorded)
+
+    elections_failed_later = sections.maximum(failed, time[failed])[section] >= reign_ended
+    ends_leaderless = elections_failed_later & (reigns.ending != STILL_LEADING)
+    counts = (reign_ended >= 0) & (~is_last | ends_leaderless)
+    return Vacancies(begins, ends, certain)[counts]

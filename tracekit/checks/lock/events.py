@@ -159,35 +159,35 @@ class Locks(Timeline):
     @cached_property
     def calls(self) -> Calls:
         """The acquire and release operations. One that gets a second response appears twice."""
-        done = self.execution.operations
-        positions = self.positions
-        none = np.full(1, -1)
-        asked = np.append(positions, none)[done.invoke]
-        answered = np.append(positions, none)[done.completion]
+        operations = self.execution.operations
+        position_or_none = np.append(self.positions, -1)
+        asked = position_or_none[operations.invoke]
+        answered = position_or_none[operations.completion]
         gets = self._called(ACQUIRE)
         gives = self._called(RELEASE)
-        again = difference(np.flatnonzero((gets | gives) & self.kind(Kind.OK)), answered)
-        asked = np.append(asked, np.full(len(again), -1))
-        answered = np.append(answered, again)
+
+        # A second response is a call without an invocation.
+        successes = np.flatnonzero((gets | gives) & self.kind(Kind.OK))
+        second_responses = difference(successes, answered)
+        asked = np.append(asked, np.full(len(second_responses), -1))
+        answered = np.append(answered, second_responses)
+
+        # Either end of a call may name its lock and its function.
         at = np.where(answered >= 0, answered, asked)
-        key = self.values("key")
         other = np.where(asked >= 0, asked, at)
+        key = self.values("key")
         lock = np.where(key[at] >= 0, key[at], key[other])
         refused = self.kind(Kind.FAIL) | self._returns_false
-        outcome = np.where(refused, NO, np.where(self.kind(Kind.OK), YES, MAYBE))[at]
-        calls = Calls(
-            at,
-            asked,
-            self.process[at],
-            self.values("op")[at],
-            lock,
-            gets[at] | gets[other],
-            outcome,
-        )
-        calls = calls[calls.gets | gives[at] | gives[other]]
-        which, same = calls.join(calls[calls.asked >= 0], "process", "op")
-        known = (calls.asked[which] < 0) & (calls.op[which] >= 0)
-        calls.asked[which[known]] = calls.asked[calls.asked >= 0][same[known]]
+        outcome = np.select([refused[at], self.kind(Kind.OK)[at]], [NO, YES], MAYBE)
+        is_acquire = gets[at] | gets[other]
+        calls = Calls(at, asked, self.process[at], self.values("op")[at], lock, is_acquire, outcome)
+        calls = calls[is_acquire | gives[at] | gives[other]]
+
+        # A call without an invocation takes that of the call with the same id.
+        invoked = calls[calls.asked >= 0]
+        call, same = calls.join(invoked, "process", "op")
+        lacks_invocation = (calls.asked[call] < 0) & (calls.op[call] >= 0)
+        calls.asked[call[lacks_invocation]] = invoked.asked[same[lacks_invocation]]
         return calls.by("at")
 
     def _called(self, names: tuple[str, ...]) -> Bool:

@@ -100,11 +100,13 @@ def _find_periods(trace: Trace) -> list[_Following]:
     until = np.zeros(len(pairs), np.int64)
     np.minimum.at(since, pair, time)
     np.maximum.at(until, pair, time)
-    periods = (
-        _Following(first, last, trace.processes[code // len(holders)], holders[code % len(holders)])
-        for first, last, code in zip(since.tolist(), until.tolist(), pairs.tolist(), strict=True)
-    )
-    return sorted(period for period in periods if period.holder not in ("", period.process))
+
+    periods = []
+    for first, last, code in zip(since.tolist(), until.tolist(), pairs.tolist(), strict=True):
+        process, holder = divmod(code, len(holders))
+        if holders[holder] not in ("", trace.processes[process]):
+            periods.append(_Following(first, last, trace.processes[process], holders[holder]))
+    return sorted(periods)
 
 
 def _with_own_locks(trace: Trace, groups: list[str]) -> Trace:

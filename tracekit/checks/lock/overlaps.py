@@ -291,31 +291,38 @@ def granted_again(holdings: Holdings, which: Int64, at: Int64, until: Int64 | in
     until: the number of the first holding that begins after the event, if the order of holdings is
         total.
     """
-    all = holdings.all
-    h = len(holdings)
+    granted_at = holdings.all.at
     time = holdings.time
-    whose, by = holdings.by_holder
-    low = whose[which]
-    high = whose[which] + h
+
+    # Sorted by holder and then by number, the holdings to compare with each case are a range.
+    holder_code, by_holder = holdings.by_holder
+    base = holder_code[which]
     if time.total:  # Only the holdings in between matter.
-        low, high = low + which, low + np.maximum(which, until)
-    low, high = np.searchsorted((whose + np.arange(h))[by], [low, high])
-    affordable = np.cumsum(high - low) <= MAX_PAIRS
-    case, again = expand_ranges(low, np.where(affordable, high, low))
-    again = by[again]
-    granted_at = all.at[which[case]]
-    at = at[case]
-    may = (
-        (all.at[again] != granted_at)
-        & ~time.before(all.at[again], granted_at)
-        & ~time.before(at, all.at[again])
+        low = base + which
+        high = base + np.maximum(which, until)
+    else:
+        low = base
+        high = base + len(holdings)
+    sorted_codes = (holder_code + np.arange(len(holdings)))[by_holder]
+    begin, end = np.searchsorted(sorted_codes, [low, high])
+    affordable = np.cumsum(end - begin) <= MAX_PAIRS
+    case, position = expand_ranges(begin, np.where(affordable, end, begin))
+
+    # The second grant must fit between the first one and the event.
+    first = which[case]
+    second = by_holder[position]
+    event = at[case]
+    is_other = granted_at[second] != granted_at[first]
+    may_be_between = (
+        ~time.before(granted_at[second], granted_at[first])
+        & ~time.before(event, granted_at[second])
+        & ~time.before(event, granted_at[first])
     )
-    may &= ~time.before(at, granted_at) & (holdings.over(again, at) != NO)
-    possible = ~affordable
-    may &= (holdings.mode[again] == holdings.mode[which[case]]) | ~holdings.ended_by_mode[
-        which[case]
-    ]
-    possible[case[may]] = True
+    may_be_over = holdings.over(second, event) != NO
+    modes_fit = (holdings.mode[second] == holdings.mode[first]) | ~holdings.ended_by_mode[first]
+
+    possible: Bool = ~affordable
+    possible[case[is_other & may_be_between & may_be_over & modes_fit]] = True
     return possible
 
 

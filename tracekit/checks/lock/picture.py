@@ -56,13 +56,13 @@ def holdings_around(locks: Locks, positions: Sequence[int]) -> dict[str, Any] | 
         return None
 
     same = np.flatnonzero((holdings.all.lock == locks.lock[last]) & known[holdings.all.at])
-    if (
-        not holdings.time.clock
-        and not known[holdings.ends.at[isin(holdings.ends.holding, same)]].all()
-    ):
-        return None
+    if not holdings.time.clock:
+        ends = holdings.ends.at[isin(holdings.ends.holding, same)]
+        if not known[ends].all():
+            return None
 
-    nearest = same[order_by(np.abs(reading[holdings.all.at[same]] - reading[last]))[:MAX_HOLDINGS]]
+    distance = np.abs(reading[holdings.all.at[same]] - reading[last])
+    nearest = same[order_by(distance)[:MAX_HOLDINGS]]
     shown = [_holding(locks, holdings, reading, int(which), last) for which in nearest]
     shown += [
         _instant(locks, at, int(reading[at]), at == last)
@@ -87,17 +87,20 @@ def _holding(
     at = int(holdings.all.at[which])
     token = int(holdings.all.token[which])
     ends = holdings.ends[(holdings.ends.holding == which) & (holdings.ends.renewed < 0)]
-    times = np.where(
-        ends.recorded, reading[ends.at], ends.early if holdings.time.clock else MAX_READING
-    )
-    times = times[np.abs(times) < MAX_READING]
+    expiry = ends.early if holdings.time.clock else MAX_READING
+    end_times = np.where(ends.recorded, reading[ends.at], expiry)
+    end_times = end_times[np.abs(end_times) < MAX_READING]
+
     verb = "shares" if holdings.mode[which] == SHARED else "holds"
+    text = f"{verb} {locks.lock_name(at)}"
+    if token >= 0:
+        text += f", token {token}"
     return {
         "client": holdings.holders(which)[0],
-        "text": f"{verb} {locks.lock_name(at)}" + (f", token {token}" if token >= 0 else ""),
+        "text": text,
         "event": locks.event(at),
         "start": int(reading[at]),
-        "end": int(times.min()) if len(times) else None,
+        "end": int(end_times.min()) if len(end_times) else None,
         "point": None,
         "skipped": 0,
         "wrong": at == last,

@@ -335,14 +335,13 @@ class Paxos(Timeline):
     def incomplete(self, *names: str) -> tuple[Statement, ...]:
         """One reason for each essential field that some event with one of these names lacks."""
         events = self.named(*names) & self._usable
+        needs_instance = ~self.named("paxos.submit")
+        needs_ballot = ~self.named("paxos.learn", "paxos.submit", "paxos.chosen")
+        needs_value = self.named("paxos.accept", "paxos.learn", "paxos.submit")
         lacking = {
-            "paxos.instance": events & (self.instance == MISSING) & ~self.named("paxos.submit"),
-            "paxos.ballot": events
-            & (self.ballot < 0)
-            & ~self.named("paxos.learn", "paxos.submit", "paxos.chosen"),
-            "paxos.value": events
-            & (self.proposed < 0)
-            & self.named("paxos.accept", "paxos.learn", "paxos.submit"),
+            "paxos.instance": events & needs_instance & (self.instance == MISSING),
+            "paxos.ballot": events & needs_ballot & (self.ballot < 0),
+            "paxos.value": events & needs_value & (self.proposed < 0),
         }
         return tuple(
             Statement(Why.FIELD_MISSING, f"{field} is missing at {self._name_events(where)}")

@@ -49,21 +49,31 @@ def view_change(p: Pbft) -> Finding:
             facts={"view": p.view[at], "signers": signers, "needed": p.quorum},
         )
 
-    certain = [np.full(len(cases), True) for cases in (views, dropped, filled)]
+    has_quorum = every(
+        views,
+        np.where(known | (quorum_proof == NO), quorum_proof, MAYBE),
+        alone,
+        UNRECORDED_START,
+        certain=np.full(len(views), True),
+    )
+    drops_nothing = never(
+        dropped,
+        lambda i: _describe_dropped(p, dropped[[i]]),
+        certain=np.full(len(dropped), True),
+        examined=0,
+    )
+    invents_nothing = never(
+        filled,
+        lambda i: _describe_filled(p, filled[[i]]),
+        certain=np.full(len(filled), True),
+        examined=0,
+    )
     return together(
         p,
         "new view",
-        every(
-            views,
-            np.where(known | (quorum_proof == NO), quorum_proof, MAYBE),
-            alone,
-            UNRECORDED_START,
-            certain=certain[0],
-        ),
-        never(
-            dropped, lambda i: _describe_dropped(p, dropped[[i]]), certain=certain[1], examined=0
-        ),
-        never(filled, lambda i: _describe_filled(p, filled[[i]]), certain=certain[2], examined=0),
+        has_quorum,
+        drops_nothing,
+        invents_nothing,
         reasons=p.incomplete("pbft.new_view"),
         rests_on=p.rests_on,
     )

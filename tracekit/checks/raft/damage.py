@@ -52,22 +52,36 @@ def _possible_damage(raft: Raft, at: int, entry: int) -> str:
     group = raft.voters.at(at)
     until = raft.logs.past.until(np.array([at]))[0]
     starts = raft.execution.program_order.starts
-    seen = {v: int(until[v] - 1) for v in group.members if v < len(until) and until[v] > starts[v]}
-    last = {v: (int(logs.last_term[p]), int(logs.last_index[p])) for v, p in seen.items()}
-    last = {v: end for v, end in last.items() if min(end) >= 0}
-    for rival in sorted(last, key=lambda v: last[v], reverse=True):
-        if (
-            int(logs.entries(seen[rival], index)[0]) in (entry, -1)
-            or last[rival][0] <= logs.nodes[entry, TERM]
-        ):
+    # Each voter's latest event in the past of `at`, and the term and index at which its log ended.
+    latest = {}
+    log_ends = {}
+    for voter in group.members:
+        if voter >= len(until) or until[voter] <= starts[voter]:
             continue
-        electors = [v for v in sorted(last) if v != rival and last[v] <= last[rival]]
-        votes = np.where(isin(np.arange(len(raft.names)), [rival, *electors]), YES, NO)
+        position = int(until[voter] - 1)
+        end = (int(logs.last_term[position]), int(logs.last_index[position]))
+        if min(end) >= 0:
+            latest[voter] = position
+            log_ends[voter] = end
+
+    # A rival lacks the entry, but has a later term in its log, so it can still win votes.
+    for rival in sorted(log_ends, key=lambda voter: log_ends[voter], reverse=True):
+        rival_term, _ = log_ends[rival]
+        rival_entry = int(logs.entries(latest[rival], index)[0])
+        if rival_entry in (entry, -1) or rival_term <= logs.nodes[entry, TERM]:
+            continue
+        electors = [
+            voter
+            for voter in sorted(log_ends)
+            if voter != rival and log_ends[voter] <= log_ends[rival]
+        ]
+        votes_yes = isin(np.arange(len(raft.names)), [rival, *electors])
+        votes = np.where(votes_yes, YES, NO)
         if raft.voters.quorum(np.array([at]), votes[None, :])[0] == YES:
             name = raft.names[rival]
-            others = listed([raft.names[v] for v in electors])
+            others = listed([raft.names[voter] for voter in electors])
             return (
-                f"Nothing was lost in this run. But {name}'s log ended in term {last[rival][0]}, "
+                f"Nothing was lost in this run. But {name}'s log ended in term {rival_term}, "
                 f"so {others} could still elect {name}, and it would overwrite this committed "
                 "entry."
             )

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import wraps
+from typing import Any
 
 import numpy as np
 
@@ -130,18 +131,24 @@ def _combine(whole: Raft, groups: Sequence[Group], findings: Findings) -> Findin
     examined = sum(finding.examined for _, finding in findings)
     undecided, why = _undecided(whole, findings)
     doubt = next((finding.doubt for _, finding in findings if finding.doubt), None)
+    broken = [(group, finding, case) for group, finding in alone for case in finding.broken]
+
+    def certain() -> list[tuple[Group, Finding, Any]]:
+        return [(group, finding, case) for group, finding in alone for case in finding.certain()]
+
+    _, first = findings[0]
     return Finding(
         examined,
-        [(group, finding, case) for group, finding in alone for case in finding.broken],
+        broken,
         _describe,
-        lambda: [(group, finding, case) for group, finding in alone for case in finding.certain()],
+        certain,
         undecided=undecided,
         why=why,
         reasons=_first_reasons(alone, examined),
         doubt=whole.execution.derive(event_without_group) or doubt,
         rests_on=(*_assumptions(findings), *_explain_split(groups)),
-        method=findings[0][1].method,
-        unit=findings[0][1].unit,
+        method=first.method,
+        unit=first.unit,
     )
 
 

@@ -39,13 +39,15 @@ def _named_leaders(raft: ServerStates) -> Leaders:
     term = raft.numbers("raft.term")
     learns = raft.named("raft.learn_leader")
     term = np.where(learns & (term < 0), raft.numbers("raft.message_term"), term)
-    stated = raft.present("raft.leader")
-    is_new = leader != raft.before(raft.carry_forward(leader, stated))
-    is_new &= ~isin(raft.role, (PRE_CANDIDATE, CANDIDATE)) & (leader != raft.process)
+
+    previous_leader = raft.before(raft.carry_forward(leader, raft.present("raft.leader")))
+    is_campaigning = isin(raft.role, (PRE_CANDIDATE, CANDIDATE))
+    is_new = (leader != previous_leader) & ~is_campaigning & (leader != raft.process)
     at = np.flatnonzero((leader >= 0) & (term >= 0) & (is_new | learns))
-    return raft.in_file_order(
-        Leaders(at, raft.sections.of(at), leader[at], term[at], at < 0, at >= 0)
-    )
+
+    won = np.zeros(len(at), np.bool_)
+    stated = np.ones(len(at), np.bool_)
+    return raft.in_file_order(Leaders(at, raft.sections.of(at), leader[at], term[at], won, stated))
 
 
 def _resolve_aliases(raft: ServerStates, named: Leaders) -> Leaders:
@@ -55,21 +57,28 @@ def _resolve_aliases(raft: ServerStates, named: Leaders) -> Leaders:
     A log may name leaders by their addresses, and processes by their files. But a follower never
     means itself, and names that differ only in a number or a last letter are of one kind.
     """
-    spoken = np.append(named.process, raft.vote[raft.vote != raft.process])
-    unspoken = raft.leaders[~isin(raft.leaders.process, spoken)].first("group", "term")
-    foreign = named[named.process >= len(raft.trace.processes)].first("group", "term")
-    alias, own = foreign.join(unspoken, "group", "term")
-    follows = (raft.process[foreign.at[alias]] == unspoken.process[own]) & (
-        raft.role[foreign.at[alias]] == FOLLOWER
-    )
-    names = map(raft.sections.own_name, raft.names)
-    shapes = np.array(
-        [re.sub(r"[0-9a-f]*\d[0-9a-f]*|(?<=[-_])[a-z]$|[A-Z]$", "#", name) for name in names]
-    )
-    may_be_alias = ~follows & (shapes[foreign.process[alias]] != shapes[unspoken.process[own]])
-    alias = alias[may_be_alias]
-    own = own[may_be_alias]
-    row, pair = named.join(foreign[alias], "process", "term")
+    # Pair each name that no process has with a leader of that term whom nobody else names.
+    mentioned = np.append(named.process, raft.vote[raft.vote != raft.process])
+    unmentioned = raft.leaders[~isin(raft.leaders.process, mentioned)].first("group", "term")
+    strangers = named[named.process >= len(raft.trace.processes)].first("group", "term")
+    stranger, leader = strangers.join(unmentioned, "group", "term")
+    aliases = strangers[stranger]
+    leader_process = unmentioned.process[leader]
+
+    is_by_leader = raft.process[aliases.at] == leader_process
+    is_by_follower = raft.role[aliases.at] == FOLLOWER
+    shapes = np.array([_shape(raft.sections.own_name(name)) for name in raft.names])
+    is_same_kind = shapes[aliases.process] == shapes[leader_process]
+    may_be_alias = ~(is_by_leader & is_by_follower) & ~is_same_kind
+    aliases = aliases[may_be_alias]
+    leader_process = leader_process[may_be_alias]
+
+    row, alias = named.join(aliases, "process", "term")
     process = named.process.copy()
-    process[row] = unspoken.process[own[pair]]
+    process[row] = leader_process[alias]
     return replace(named, process=process)
+
+
+def _shape(name: str) -> str:
+    """The name with ``#`` for each number and for a last letter that counts, as in ``node-a``."""
+    return re.sub(r"[0-9a-f]*\d[0-9a-f]*|(?<=[-_])[a-z]$|[A-Z]$", "#", name)

@@ -182,12 +182,26 @@ def lives_of(trace: Trace) -> list[Life]:
     chooses = _knows_leader(trace) | _names_other(trace, "raft.vote")
 
     def describe(number: int, rows: Int64) -> Life:
+        # The opening reaches up to the first event in a term.
         active = rows[term[rows] > 0]
-        opening = rows[: np.argmax(term[rows] > 0) + 1] if len(active) else rows
+        opening = rows
+        if len(active):
+            opening = rows[: np.argmax(term[rows] > 0) + 1]
         is_empty = (term[opening] == 0) | is_bootstrap[opening]
-        contacts = (name for name in named[number] | peers[number] if _is_server(trace, name))
-        timed = time[rows][time[rows] >= 0]
-        born = int(timed[0]) if len(timed) else -1
+
+        times = time[rows]
+        known_times = times[times >= 0]
+        born = int(known_times[0]) if len(known_times) else -1
+        first_term = last_term = 0
+        since = until = born
+        if len(active):
+            first_term = int(term[active[0]])
+            last_term = int(term[active[-1]])
+            since = int(time[active[0]])
+            until = int(time[active[-1]])
+
+        mentioned = named[number] | peers[number]
+        choices = active[chooses[active]]
         return Life(
             server=trace.processes[trace.process[rows[0]]],
             rows=rows,
@@ -198,13 +212,13 @@ def lives_of(trace: Trace) -> list[Life]:
             is_founder=bool((is_empty & has_members[opening]).any()),
             only_observes=not is_server[rows[0]],
             members=frozenset(members[number]),
-            contacts=frozenset(contacts),
-            first_term=int(term[active[0]]) if len(active) else 0,
-            last_term=int(term[active[-1]]) if len(active) else 0,
+            contacts=frozenset(name for name in mentioned if _is_server(trace, name)),
+            first_term=first_term,
+            last_term=last_term,
             born=born,
-            since=int(time[active[0]]) if len(active) else born,
-            until=int(time[active[-1]]) if len(active) else born,
-            chooses_at=int(time[active[chooses[active]]].min(initial=NEVER)),
+            since=since,
+            until=until,
+            chooses_at=int(time[choices].min(initial=NEVER)),
         )
 
     lives: list[Life] = []

@@ -667,12 +667,14 @@ class Logs:
         raft = self.raft
         index, term = self.ends
         known = changed | (index >= 0)
-        before = [
-            raft.before(raft.carry_forward(np.where(changed, -2, end), known))
-            for end in (index, term)
-        ]
-        again = (index == before[0]) & ((term == before[1]) | (term < 0)) & ~changed & ~raft.restart
-        again &= ~self.stale
+
+        def stated_before(values: Int64) -> Int64:
+            # A change voids the previous statement, and -2 equals no index or term.
+            return raft.before(raft.carry_forward(np.where(changed, -2, values), known))
+
+        same_index = index == stated_before(index)
+        same_term = (term == stated_before(term)) | (term < 0)
+        again = same_index & same_term & ~changed & ~raft.restart & ~self.stale
         return np.where(again, -1, index), np.where(again, -1, term)
 
     def _read_changes(self) -> tuple[Int64, Int64, Int64, Int64]:
@@ -682,47 +684,53 @@ class Logs:
         each entry.
         """
         raft = self.raft
-        names = ("log_from", "log_known_from", "snapshot_index")
-        start, known, snapshot = (_capped(raft.numbers(f"raft.{name}")) for name in names)
-        lists = [
-            raft.trace.lists(f"raft.entry_{what}")
-            for what in ("terms", "digests", "configurations")
-        ]
-        if lists[0] is None and lists[1] is None:
+        start = _capped(raft.numbers("raft.log_from"))
+        known = _capped(raft.numbers("raft.log_known_from"))
+        snapshot = _capped(raft.numbers("raft.snapshot_index"))
+        terms = raft.trace.lists("raft.entry_terms")
+        digests = raft.trace.lists("raft.entry_digests")
+        lists = [terms, digests, raft.trace.lists("raft.entry_configurations")]
+        if terms is None and digests is None:
             start[:] = -1
         start[start < 1] = -1
         known[known < 2] = -1
         snapshot[snapshot < 1] = -1
         last, last_term = self._new_ends((start >= 0) | (known >= 0) | (snapshot >= 0))
-        empty = (
-            raft.named("raft.init") & ~raft.restart & (np.maximum.reduce([start, known, last]) < 0)
-        )
-        start[empty & self._records] = 1
+
+        # A first start that says nothing about the log begins with an empty one.
+        is_first_start = raft.named("raft.init") & ~raft.restart
+        is_empty = is_first_start & (start < 0) & (known < 0) & (last < 0)
+        start[is_empty & self._records] = 1
+
+        # If the log was stale before a write, it is known only from the first entry written.
         at = np.flatnonzero((start >= 0) | (known >= 0) | (last >= 0) | (snapshot >= 0))
-        cut = at[(start[at] > 1) & ~raft.first[at] & self.stale[at - 1]]
-        known[cut] = np.maximum(known[cut], start[cut])
+        after_stale = at[(start[at] > 1) & ~raft.first[at] & self.stale[at - 1]]
+        known[after_stale] = np.maximum(known[after_stale], start[after_stale])
+
+        # The entries of all changes go into one table, with a row for each of the three lists.
         rows = raft.rows[at]
         lengths = [_lengths(column, rows) for column in lists]
-        counts = np.where(
-            (start[at] >= 0) & (start[at] < MAX_INDEX), np.maximum(lengths[0], lengths[1]), 0
-        )
+        writes_entries = (start[at] >= 0) & (start[at] < MAX_INDEX)
+        counts = np.where(writes_entries, np.maximum(lengths[0], lengths[1]), 0)
         begin = np.cumsum(counts) - counts
         entries = np.full((3, int(counts.sum())), -1)
         for column, length, out in zip(lists, lengths, entries, strict=True):
             _copy_lists(column, rows, np.minimum(length, counts), begin, out)
 
-        term = np.maximum(raft.numbers("raft.snapshot_term"), -1)
+        snapshot_term = np.maximum(raft.numbers("raft.snapshot_term"), -1)
         changes = [
             start[at],
             known[at],
             begin,
             counts,
             snapshot[at],
-            term[at],
+            snapshot_term[at],
             last[at],
             last_term[at],
         ]
-        return at, np.stack(changes, axis=1), entries[:2].T.copy(), entries[2]
+        terms_and_digests = entries[:2].T.copy()
+        configurations = entries[2]
+        return at, np.stack(changes, axis=1), terms_and_digests, configurations
 
     def _build_tree(self, at: Int64, changes: Int64, entries: Int64) -> tuple[Int64, Int64]:
         """Builds the nodes, and the state after each change.

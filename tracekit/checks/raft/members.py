@@ -360,22 +360,24 @@ class Members:
         """
         raft = self.raft
         before = np.maximum(at - 1, 0)
+        process = raft.process[before]
+
+        # Find the latest configuration in the committed part of the log.
         commit = raft.running_max(raft.commit)[before]
         last = self.logs.index_of(self.logs.log[before])
         entry = self.logs.entries(before, np.minimum(commit, np.maximum(last, 0)))
         node = np.where(entry >= 0, self.latest[np.maximum(entry, 0)], -1)
         node = np.where((commit <= 0) | (last == 0), ROOT, node)
-        newest = self.of(node, raft.process[before])
+        newest = self.of(node, process)
+
         used = self.used[before]
-        answers = answer(
-            used == newest,
-            (np.minimum(used, newest) >= 0) & ~raft.first[at] & self.logs.sure[before],
-        )
+        is_known = (used >= 0) & (newest >= 0) & ~raft.first[at] & self.logs.sure[before]
+        answers = answer(used == newest, is_known)
+
+        # An older one is allowed too, back to the latest that was applied.
         applied = raft.running_max(raft.numbers("raft.apply_index"))[before]
         for i in np.flatnonzero(answers == NO).tolist():
-            answers[i] = self._used_since(
-                int(node[i]), int(applied[i]), raft.process[[before[i]]], int(used[i])
-            )
+            answers[i] = self._used_since(int(node[i]), int(applied[i]), process[[i]], int(used[i]))
         return answers
 
     def _used_since(self, node: int, applied: int, process: Int64, used: int) -> np.int8:

@@ -382,6 +382,8 @@ class ServerStates(Timeline):
             lambda raft: raft.restart | raft.crash | raft.named("raft.init")
         )
         starts = (records_starts | self.among(self.gaps.declared_all))[self.process[at]]
+
+        # Find the process's nearest events on each side that apply an entry.
         applied = self.numbers("raft.apply_index")
         applies = np.append(np.flatnonzero(applied >= 0), len(applied) - 1)
         position = np.searchsorted(applies[:-1], at)

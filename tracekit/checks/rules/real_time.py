@@ -193,9 +193,8 @@ def _usable(timeline: Timeline, name: str, at: Int64) -> bool:
     if column is None or column.texts is not None or column.values.dtype != np.int64 or not len(at):
         return False
     reading = timeline.numbers(name)[at]
-    return bool(
-        (timeline.present(name)[at] & (reading > -MAX_READING) & (reading < MAX_READING)).all()
-    )
+    is_in_range = (reading > -MAX_READING) & (reading < MAX_READING)
+    return bool((timeline.present(name)[at] & is_in_range).all())
 
 
 def _describe(clocks: Clocks, processes: Int64, asked: bool) -> str:

@@ -222,18 +222,24 @@ def together(view: View, unit: str, *findings: Finding, **more: Any) -> Finding:
             [_positions(group[0][0], [case for _, case in group]) for group in groups]
         )
 
+    examined = more.pop("examined", sum(finding.examined for finding in findings))
+    reasons = list(more.pop("reasons", ()))
+    for finding in findings:
+        reasons += finding.reasons
+
+    # A combined case is a pair of a finding and one of its cases.
+    broken = [(finding, case) for finding in findings for case in finding.broken]
+
+    def describe(pair: tuple[Finding, Any]) -> Violation:
+        finding, case = pair
+        assert finding.describe is not None, "a finding with broken cases describes them"
+        return finding.describe(case)
+
+    def certain() -> list[tuple[Finding, Any]]:
+        return [(finding, case) for finding in findings for case in finding.certain()]
+
     return Finding(
-        more.pop("examined", sum(finding.examined for finding in findings)),
-        [(finding, case) for finding in findings for case in finding.broken],
-        lambda pair: pair[0].describe(pair[1]),
-        lambda: [(finding, case) for finding in findings for case in finding.certain()],
-        reasons=(
-            *more.pop("reasons", ()),
-            *(reason for finding in findings for reason in finding.reasons),
-            *undecided,
-        ),
-        locate=locate,
-        **more,
+        examined, broken, describe, certain, reasons=(*reasons, *undecided), locate=locate, **more
     )
 
 

@@ -62,18 +62,26 @@ def judge_results(r: Recorded) -> Finding:
     if totals and totals.facts:
         judged.append(f"a total of {totals.facts['conserved total']:,}")
     examined = max(cut_count, total_count)
+
+    by_unit = {}
+    remark = ""
+    if examined:
+        by_unit = {"snapshots": examined, "cuts": cut_count, "totals": total_count}
+    if examined and judged:
+        remark = f"{count(examined, 'snapshot')}, {listed(judged)}"
+    facts = {"unfinished": len(r.id) - complete}
+    if totals:
+        facts.update(totals.facts)
     return together(
         r,
         "state",
         *findings,
         _recorded_once(r),
         examined=examined,
-        by_unit={"snapshots": examined, "cuts": cut_count, "totals": total_count}
-        if examined
-        else {},
+        by_unit=by_unit,
         reasons=(*unread, *_why_incomplete(r, examined)),
-        facts={"unfinished": len(r.id) - complete, **(totals.facts if totals else {})},
-        remark=f"{count(examined, 'snapshot')}, {listed(judged)}" if examined and judged else "",
+        facts=facts,
+        remark=remark,
         rests_on=tuple(assumption for finding in findings for assumption in finding.rests_on),
         method=cuts.method if cuts else "sums",
     )

@@ -155,6 +155,8 @@ def _by_vectors(r: Recorded) -> Finding:
     """No state has seen more of another process than that process's own state has."""
     s = r.s
     has_vector = _has_vector(s, r.state_at)
+
+    # Compare every pair of states that have vector clocks, within each snapshot.
     number, knower, known = np.nonzero(has_vector[:, :, None] & has_vector[:, None, :])
     knower_at = r.state_at[number, knower]
     known_at = r.state_at[number, known]
@@ -167,11 +169,13 @@ def _by_vectors(r: Recorded) -> Finding:
     own = own[ahead]
 
     may_count_markers = _may_count_markers(s, len(unique(cases.at)), int(has_vector.sum()))
+
+    # A receipt is a witness if its clock is already ahead of the other process's state.
     receipt = _last_receipt(s, cases.at)
-    is_witness = receipt < UNRECORDED
-    is_witness[is_witness] = (
-        _component(s, receipt[is_witness], cases.sender[is_witness]) > own[is_witness]
-    )
+    is_recorded = receipt < UNRECORDED
+    seen_at_receipt = _component(s, receipt[is_recorded], cases.sender[is_recorded])
+    is_witness = np.zeros(len(cases), np.bool_)
+    is_witness[is_recorded] = seen_at_receipt > own[is_recorded]
 
     def describe(i: int) -> Violation:
         sentence = (
@@ -182,16 +186,17 @@ def _by_vectors(r: Recorded) -> Finding:
         shown = np.array([known_at[i], receipt[i] if is_witness[i] else UNRECORDED, cases.at[i]])
         return describe_violation(s, "inconsistent-cut", cases[[i]], "channel", sentence, shown)
 
-    unstamped = r.state_at[(r.state_at < UNRECORDED) & ~has_vector][:1]
+    unstamped = r.state_at[(r.state_at < UNRECORDED) & ~has_vector]
+    reasons = tuple(
+        Statement(Why.FIELD_MISSING, f"vclock is missing at {s.event(at)}") for at in unstamped[:1]
+    )
     return never(
         cases,
         describe,
         may_count_markers & ~is_witness,
         MAY_COUNT_MARKERS,
         certain=np.full(len(cases), True),
-        reasons=tuple(
-            Statement(Why.FIELD_MISSING, f"vclock is missing at {s.event(at)}") for at in unstamped
-        ),
+        reasons=reasons,
         rests_on=(CLOCKS_SKIP_MARKERS,) if len(cases) and not may_count_markers else (),
         method="vector clocks",
     )

@@ -120,12 +120,17 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
     id = s.coded("snapshot.id")
     totals = amounts.totals
     value, stated = amounts.recorded
+
+    # A snapshot is judged if the total is known and all its parts state an amount.
     at = _parts(whole)
-    cases = whole[~isin(whole.snapshot, id[at[~stated[at]]]) & (len(totals) == 1)].first("snapshot")
+    without_amount = id[at[~stated[at]]]
+    is_judged = ~isin(whole.snapshot, without_amount) & (len(totals) == 1)
+    cases = whole[is_judged].first("snapshot")
+
     at = at[isin(id[at], cases.snapshot) & stated[at]]
     held = np.zeros(len(cases), np.int64)
     np.add.at(held, np.searchsorted(cases.snapshot, id[at]), value[at])
-    strangers = bool((np.minimum(s.computation.sender, s.computation.receiver) < 0).any())
+    strangers = bool(((s.computation.sender < 0) | (s.computation.receiver < 0)).any())
 
     def describe(i: int) -> Violation:
         shown = at[id[at] == cases.snapshot[i]][:4]
@@ -171,12 +176,14 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
         "unfinished": len(unique(c.snapshot)) - complete,
         "messages recorded in channels": in_flight,
     }
-    facts |= {"conserved total": int(totals[0])} if len(totals) == 1 else {}
+    if len(totals) == 1:
+        facts["conserved total"] = int(totals[0])
     remarks = [count(complete, "complete snapshot")]
     if s.logs_each_channel and "snapshot.messages" in s.trace:
         remarks.append(f"{count(in_flight, 'message')} in their channels")
     if s.logs_each_channel and len(totals) == 1:
         remarks.append(f"total {totals[0]:,}")
+
     cuts = consistent(s, c)
     first_cut = Finding(0, cuts.broken[:1], cuts.describe, lambda: cuts.certain()[:1])
     other_cuts = replace(cuts, broken=cuts.broken[1:], certain=lambda: cuts.certain()[1:])

@@ -118,19 +118,21 @@ class Ledgers:
         r = self.r
         row = self.catalog.row[number]
         states = self.catalog.select(r.states, number)
-        entries = [
-            Entry(self.s.names[process], self._amount_at(at))
-            for process in np.flatnonzero(r.members)
-            for at in states.at[states.sender == process].tolist() or [UNRECORDED]
-        ]
+        entries = []
+        for process in np.flatnonzero(r.members):
+            positions = states.at[states.sender == process].tolist() or [UNRECORDED]
+            entries += [Entry(self.s.names[process], self._amount_at(at)) for at in positions]
         channel_states = self.catalog.select(r.channel_states, number)
         channels = tuple(self._list_channels(channel_states, self.find_cut(states), is_violated))
 
         omits_empty = not self.has_algorithm and self.sums.omits_empty_channels
         amounts = [channel.amount for channel in channels if channel.is_logged or not omits_empty]
-        has_all_amounts = self.s.logs_channels and None not in amounts and row >= 0
-        in_flight = sum(filter(None, amounts)) if has_all_amounts else None
-        held = int(self.sums.held[row]) if has_all_amounts and self.sums.is_summed[row] else None
+        in_flight = None
+        held = None
+        if self.s.logs_channels and None not in amounts and row >= 0:
+            in_flight = sum(filter(None, amounts))
+            if self.sums.is_summed[row]:
+                held = int(self.sums.held[row])
         totals = self.sums.amounts.totals
         total = int(totals[0]) if len(totals) == 1 else None
         return Ledger(tuple(entries), channels, len(states), in_flight, held, total)

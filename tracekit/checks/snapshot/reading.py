@@ -356,12 +356,16 @@ class Snapshots(Timeline):
             np.append(self.peer[receipts], self.process[others]),
             np.append(self.process[receipts], self.peer[others]),
         )
-        marker, own = (named[at] | named[end] for named in (self.named(MARKER), self.own))
+
+        # A message belongs to the computation if it is no control message or duplicate, and goes from
+        # one member to another. The appended item lets an unknown process count as a member.
+        is_marker = self.named(MARKER)
+        marker = is_marker[at] | is_marker[end]
+        own = self.own[at] | self.own[end]
         own[: len(again)] |= again
         member = np.append(self.members, True)
-        computed = (
-            ~own & member[every.sender] & member[every.receiver] & (every.sender != every.receiver)
-        )
+        between_members = member[every.sender] & member[every.receiver]
+        computed = ~own & between_members & (every.sender != every.receiver)
         return every[marker], every[computed]
 
     @property

@@ -73,15 +73,17 @@ def forbid(
     numbers: further placeholders, each with a value for every channel.
     """
     channel, message = broken if isinstance(broken, tuple) else (np.flatnonzero(broken), None)
+
+    def mask_of(channels: Int64) -> Bool:
+        return isin(np.arange(len(c)), channels)
+
+    # Find where an unrecorded event may explain the violation.
     missing = np.full(len(c), False)
     if by_loss and message is not None:
         received = s.computation.received[message] < UNRECORDED
-        missing = ~isin(np.arange(len(c)), channel[received])
-        unseen = (
-            isin(np.arange(len(c)), channel)
-            & missing
-            & ~isin(np.arange(len(c)), channel[isin(message, s.lost)])
-        )
+        missing = ~mask_of(channel[received])
+        has_known_loss = mask_of(channel[isin(message, s.lost)])
+        unseen = mask_of(channel) & missing & ~has_known_loss
         if unseen.any():
             doubt = doubt | unseen
             why = Statement(Why.EVENTS_MISSING, "a receipt that was not recorded may explain it")
@@ -107,7 +109,7 @@ def forbid(
             s, anomaly, c[[i]], subject, sentence, events, messages, line, **words
         )
 
-    answers = answer(~isin(np.arange(len(c)), channel))
+    answers = answer(~mask_of(channel))
     return every(
         c,
         unless(doubt, answers),

@@ -305,15 +305,12 @@ def fitting_models(operations: Operations) -> list[str]:
     fitting = [m for m in fitting if len(fitting) == 1 or _answers(operations, m)]
     if MODELS["set"] in fitting and MODELS["counter"] in fitting and _has_read_result(operations):
         fitting.remove(MODELS["counter"])  # Every read returned nil, so nothing speaks for numbers.
+
+    # One model of plain values is enough, and it covers a history that has only reads.
     cells = [m.name for m in fitting if m.make is None][:1]
-    return [
-        *cells,
-        *(
-            m.name
-            for m in fitting
-            if m.make is not None and not (cells and recorded <= {"read", "get"})
-        ),
-    ]
+    if cells and recorded <= {"read", "get"}:
+        return cells
+    return cells + [m.name for m in fitting if m.make is not None]
 
 
 def _has_read_result(operations: Operations) -> bool:

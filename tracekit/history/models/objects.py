@@ -173,14 +173,12 @@ def _set(state: Any, f: str, argument: Any, answer: Any) -> Any:
     if f == "read":
         if answer is UNKNOWN or (answer is None and not state):
             return state
-        if (
-            answer is not None
-            and frozenset(map(_member, answer)) == state
-            and len(answer) == len(state)
-        ):
-            return state
-        if answer is not None and len(set(map(_member, answer))) < len(answer):
-            return Refused("a set cannot contain a member twice")
+        if answer is not None:
+            members = frozenset(map(_member, answer))
+            if len(members) < len(answer):
+                return Refused("a set cannot contain a member twice")
+            if members == state:
+                return state
         return Refused(f"the set was {_list(sorted(state, key=str))}")
 
     member = _member(argument)
@@ -190,11 +188,9 @@ def _set(state: Any, f: str, argument: Any, answer: Any) -> Any:
 
     # Java's sets return whether they changed. Jepsen's clients repeat the argument, which says
     # nothing.
-    if (
-        type(answer) is bool
-        and type(argument) is not bool
-        and answer is not ((f == "add") is not there)
-    ):
+    reports_change = type(answer) is bool and type(argument) is not bool
+    changes = not there if f == "add" else there
+    if reports_change and answer is not changes:
         return Refused(_where(member, there))
     return state | {member} if f == "add" else state - {member}
 
@@ -214,7 +210,10 @@ def _partly_known_set(
 
     member = _member(argument)
     informative = type(answer) is bool and (f == "contains" or type(argument) is not bool)
-    was = answer is not (f == "add") if informative else None
+    # An add returns true if the member was absent, and the other calls if it was present.
+    was = None
+    if informative:
+        was = not answer if f == "add" else answer
     if (was is True and member in gone) or (was is False and member in there):
         return Refused(_where(member, member in there))
 

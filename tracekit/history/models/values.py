@@ -248,17 +248,18 @@ class Values:
         Only those with escapes or stray quotes are parsed.
         """
         data, offsets = self.encoded
-        blocks = ((start, data[start : start + BLOCK]) for start in range(0, len(data), BLOCK))
-        special = np.concatenate(
-            [
-                at + np.flatnonzero((part == ord('"')) | (part == ord("\\")) | (part < ord(" ")))
-                for at, part in blocks
-            ]
-        )
-        last = len(data) - 1
-        quoted: Bool = (data[np.minimum(offsets[:-1], last)] == ord('"')) & (
-            data[offsets[1:] - 1] == ord('"')
-        )
+        found_in_blocks = []
+        for start in range(0, len(data), BLOCK):
+            block = data[start : start + BLOCK]
+            is_special = (block == ord('"')) | (block == ord("\\")) | (block < ord(" "))
+            found_in_blocks.append(start + np.flatnonzero(is_special))
+        special = np.concatenate(found_in_blocks)
+
+        first_byte = data[np.minimum(offsets[:-1], len(data) - 1)]
+        last_byte = data[offsets[1:] - 1]
+        quoted: Bool = (first_byte == ord('"')) & (last_byte == ord('"'))
+
+        # A plain string has exactly two special bytes: its quotes.
         special_count = np.diff(np.searchsorted(special, offsets))
         for code in np.flatnonzero(quoted & (special_count != 2)).tolist():
             quoted[code] = self.is_text(code)

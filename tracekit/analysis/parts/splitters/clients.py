@@ -64,24 +64,31 @@ def has_separate_objects(sample: Execution) -> bool:
     same clock.
     """
     history = sample.derive(history_of)
-    trace = sample.trace
-    calls = client_rows(trace)
-    clock = trace.get(sample.operations.real_time.column or "")
-    is_timed = all(
-        (column is clock and column.present[calls].all()) or not column.present[calls].any()
-        for name in ("index", "true_time_ns")
-        if (column := trace.get(name)) is not None
-        and (clock is not trace.get("index") or name == "index")
-    )
+    is_timed = _has_one_clock(sample)
     return (
         history.choice is not None
         and (history.model.make is None or history.model.keyed)
         and not history.model.by_answer
         and not transactional(sample)
-        and bool(trace.is_kind(Kind.INVOKE).any())
+        and bool(sample.trace.is_kind(Kind.INVOKE).any())
         and is_timed
         and _keeps_program_order(sample)
     )
+
+
+def _has_one_clock(sample: Execution) -> bool:
+    """Whether each clock that could order the calls is the one in use, or is absent from them."""
+    trace = sample.trace
+    calls = client_rows(trace)
+    clock = trace.get(sample.operations.real_time.column or "")
+    rivals = ("index",) if clock is trace.get("index") else ("index", "true_time_ns")
+    for name in rivals:
+        column = trace.get(name)
+        if column is None or not column.present[calls].any():
+            continue
+        if column is not clock or not column.present[calls].all():
+            return False
+    return True
 
 
 def _keeps_program_order(sample: Execution) -> bool:

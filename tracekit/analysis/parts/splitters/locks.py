@@ -32,24 +32,24 @@ def _fits(sample: Execution) -> bool:
     locks = sample.derive(Locks)
     events = trace.named(*EVENTS)
     grants = trace.named("lock.grant")
+
+    has_grants = grants.any() or "f" not in trace
+    if not (has_grants and (locks.lock >= 0).any() and keeps_order(trace)):
+        return False
+    if trace.named("lock.keep", "lock.lack").any() or "lease_ns" in trace.run.bounds:
+        return False
+    if any(sample.derive(holdings).vague.any() for holdings in (decided, held)):
+        return False
+    if (locks.mode == UNCLEAR).any() or (stops(trace) & events).any():
+        return False
+
+    may_have_mode = trace.named("lock.grant", "lock.acquire") | having(trace, "lock.mode")
     return (
-        bool(grants.any() or "f" not in trace)
-        and bool((locks.lock >= 0).any())
-        and keeps_order(trace)
-        and not trace.named("lock.keep", "lock.lack").any()
-        and "lease_ns" not in trace.run.bounds
-        and not any(sample.derive(holdings).vague.any() for holdings in (decided, held))
-        and not (locks.mode == UNCLEAR).any()
-        and all_or_none(trace, events, "lock.name")
+        all_or_none(trace, events, "lock.name")
         and evenly_timed(sample, events)
-        and all_or_none(
-            trace,
-            trace.named("lock.grant", "lock.acquire") | having(trace, "lock.mode"),
-            "lock.mode",
-        )
+        and all_or_none(trace, may_have_mode, "lock.mode")
         and all_or_none(trace, grants, "lock.timestamp")
         and all_or_none(trace, trace.named("lock.accept"), "lock.token")
-        and not (stops(trace) & events).any()
     )
 
 

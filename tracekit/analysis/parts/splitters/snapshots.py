@@ -113,22 +113,25 @@ def _too_late(window: Window, number: Int64, s: Snapshots) -> Bool:
     trace = window.execution.trace
     sent = s.computation
     old = number[(number >= 0) & ~window.new]
-    reused = (number >= 0) & (number < (old.min() if len(old) else 0)) & window.forgot
-    declares = having(trace, "snapshot.outgoing") & bool(len(old))
+    has_old = bool(len(old))
+    oldest = old.min() if has_old else 0
+    reused = (number >= 0) & (number < oldest) & window.forgot
+
+    # Once a snapshot has been judged, no channel may be added, by a declaration or by a message.
+    declares = having(trace, "snapshot.outgoing") & has_old
     sender, receiver = s.declared
-    undeclared = ~isin(sent.sender * len(s.names) + sent.receiver, sender * len(s.names) + receiver)
+    declared_channels = sender * len(s.names) + receiver
+    channel = sent.sender * len(s.names) + sent.receiver
+    adds_channel = ~isin(channel, declared_channels) & has_old
 
     # Colors below the first snapshot are taken for those of forgotten ones.
     records = np.where(trace.named(RECORD), number, UNRECORDED)
     first = int(records.min(initial=UNRECORDED))
-    skipped = (
-        (s.colors > 0)
-        & (s.colors < first)
-        & bool((window.new & (records == first)).any() and first < UNRECORDED)
-    )
-    unclear = (undeclared & bool(len(old))) | (
-        skipped & window.new[s.rows[sent.at]] & (s.colors > old.max(initial=0))
-    )
+    first_is_new = bool((window.new & (records == first)).any() and first < UNRECORDED)
+    is_below_first = (s.colors > 0) & (s.colors < first) & first_is_new
+    skips_snapshot = is_below_first & window.new[s.rows[sent.at]] & (s.colors > old.max(initial=0))
+
+    unclear = adds_channel | skips_snapshot
     return reused | declares | mask(window, s.rows[sent.end[unclear]])
 
 

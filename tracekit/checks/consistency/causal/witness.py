@@ -228,12 +228,11 @@ class WitnessBuilder:
         kept: list[Hop] = []
         shown: set[int] = set()
         for step in [*steps, *more]:
-            if step in kept or (
-                len(shown | set(step[:2])) > MAX_EVENTS and len(kept) >= len(steps)
-            ):
-                continue
-            kept.append(step)
-            shown |= set(step[:2])
+            with_step = shown | set(step[:2])
+            is_too_much = len(with_step) > MAX_EVENTS and len(kept) >= len(steps)
+            if step not in kept and not is_too_much:
+                kept.append(step)
+                shown |= set(step[:2])
 
         keys = sorted({int(self.chains.nodes[u, 1]) for u in shown})
         facts: dict[str, Any] = {

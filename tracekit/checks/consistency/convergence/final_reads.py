@@ -177,20 +177,21 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
     else:
         adds = np.empty(0, np.int64)
 
-    of_sets = np.flatnonzero(
-        isin(sessions.key[reads], history.operations.keys[0][adds]) & (value > 0)
-    )
-    out = value.copy()
-    same: dict[str, int] = {}
-    _, first, back = np.unique(value[of_sets], return_index=True, return_inverse=True)
-    codes = [
-        same.setdefault(
-            _sorted_members(str(answers.at(int(sessions.operation[reads[at]])))), int(value[at])
-        )
-        for at in of_sets[first].tolist()
-    ]
-    out[of_sets] = np.array(codes, np.int64)[back]
-    return out
+    set_keys = operations.keys[0][adds]
+    of_sets = np.flatnonzero(isin(sessions.key[reads], set_keys) & (value > 0))
+
+    # Only the first read of each distinct value is parsed.
+    _, first, distinct_of = np.unique(value[of_sets], return_index=True, return_inverse=True)
+    code_of_members: dict[str, int] = {}
+    codes = []
+    for at in of_sets[first].tolist():
+        response = answers.at(int(sessions.operation[reads[at]]))
+        members = _sorted_members(str(response))
+        codes.append(code_of_members.setdefault(members, int(value[at])))
+
+    normalized = value.copy()
+    normalized[of_sets] = np.array(codes, np.int64)[distinct_of]
+    return normalized
 
 
 def _sorted_members(text: str) -> str:

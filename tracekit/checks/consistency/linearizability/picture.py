@@ -43,16 +43,16 @@ def operations_around(
     if until == NEVER or actions.operation[culprit] != wrong:
         return None
 
-    begun = np.flatnonzero((actions.start <= until) & (np.arange(len(actions.start)) != culprit))
+    is_other = np.arange(len(actions.start)) != culprit
+    begun = np.flatnonzero((actions.start <= until) & is_other)
     begun = begun[order_by(actions.start[begun])]
-    order, values = _linearize_others(
-        part, begun[1 - MAX_CERTIFIED :], until, len(begun) >= MAX_CERTIFIED, budget
-    )
+    latest = begun[1 - MAX_CERTIFIED :]
+    order, values = _linearize_others(part, latest, until, len(begun) >= MAX_CERTIFIED, budget)
     times = _points(part, order, until)
     points = dict(zip(order.tolist(), times, strict=True))
-    by_start = np.append(begun, culprit)[
-        order_by(np.append(actions.start[begun], actions.start[culprit]))
-    ]
+
+    with_culprit = np.append(begun, culprit)
+    by_start = with_culprit[order_by(actions.start[with_culprit])]
     shown = _choose_shown(part, by_start, culprit, order)
     place = {entry: int(np.argmax(by_start == entry)) for entry in shown}
     operations = []
@@ -68,18 +68,18 @@ def operations_around(
         )
         last = place[entry]
 
-    wanted = int(actions.equals[culprit])
+    expected = int(actions.equals[culprit])
+    wanted = None
+    if actions.calls is None and expected != ANY:
+        wanted = actions.values.text(expected)
+    value_at_points = [(points[entry], values.get(entry)) for entry in order.tolist()]
     return {
         "picture": "operations",
         "object": subhistories.name(key),
-        "wanted": None
-        if actions.calls is not None or wanted == ANY
-        else actions.values.text(wanted),
+        "wanted": wanted,
         "total": len(by_start),
         "operations": operations,
-        "states": _states(
-            list(zip(times, map(values.get, order.tolist()), strict=True)), operations, until
-        ),
+        "states": _states(value_at_points, operations, until),
     }
 
 
@@ -89,24 +89,23 @@ def _states(
     """The object's states with their time spans, limited to those that overlap something else in
     the picture.
     """
-    changes = [
-        (at, value)
-        for k, (at, value) in enumerate(values)
-        if value and (not k or values[k - 1][1] != value)
-    ]
-    ends = [*(at for at, _ in changes[1:]), until]
-    spans: list[dict[str, Any]] = [
-        {"value": value, "from": at, "to": end}
-        for (at, value), end in zip(changes, ends, strict=bool(changes))
-    ]
+    changes = []
+    previous = None
+    for at, value in values:
+        if value and value != previous:
+            changes.append((at, value))
+        previous = value
+
     wrong = next(operation for operation in operations if operation["wrong"])
     since = wrong["start"] if wrong["start"] is not None else until
     points = [operation["point"] for operation in operations if operation["point"] is not None]
-    return [
-        s
-        for s in spans
-        if s["to"] >= since or any(s["from"] <= point <= s["to"] for point in points)
-    ]
+
+    spans = []
+    ends = [*(at for at, _ in changes[1:]), until]
+    for (begin, value), end in zip(changes, ends, strict=False):
+        if end >= since or any(begin <= point <= end for point in points):
+            spans.append({"value": value, "from": begin, "to": end})
+    return spans
 
 
 def _linearize_others(

@@ -75,16 +75,21 @@ def written_once(subhistories: Subhistories) -> Bool:
         return np.zeros(len(subhistories), np.bool_)
     write = (actions.effect >= 0) & (actions.equals == ANY) & (actions.differs == ANY)
     read = (actions.effect == ANY) & (actions.equals != ANY) & (actions.differs == ANY)
-    once = ~subhistories.having(
-        ~(write | read) | (write & (actions.effect == subhistories.initial[key]))
-    )
-    ambiguous = actions.or_equals != ANY
-    if ambiguous.any():
-        empty = subhistories.having(write & (actions.effect == actions.equals[ambiguous][0]))
-        once[key[ambiguous & (empty | (subhistories.initial != ABSENT))[key]]] = False
+    writes_initial = write & (actions.effect == subhistories.initial[key])
+    once = ~subhistories.having(~(write | read) | writes_initial)
+
+    accepts_two = actions.or_equals != ANY
+    if accepts_two.any():
+        empty_string = actions.equals[accepts_two][0]
+        writes_empty = subhistories.having(write & (actions.effect == empty_string))
+        may_meet_both = writes_empty | (subhistories.initial != ABSENT)
+        once[key[accepts_two & may_meet_both[key]]] = False
+
+    # With one code for each key and value, a value that is written twice sorts next to itself.
     size = max(len(actions.values), 1)
     pairs = np.sort(key[write] * size + actions.effect[write])
-    once[pairs[1:][pairs[1:] == pairs[:-1]] // size] = False
+    repeated = pairs[1:][pairs[1:] == pairs[:-1]]
+    once[repeated // size] = False
     return once
 
 
@@ -473,14 +478,21 @@ def _describe_stale_read(
     history = subhistories.history
     op = subhistories.actions.operation
     program = subhistories.program
-    replaced = int(clusters.writer[clusters.cluster[steps[0][0]]])
-    who = history.who(op[replaced])
-    newer = history.value(op[replaced])
+
+    def writer_of(entry: int) -> int:
+        return int(clusters.writer[clusters.cluster[entry]])
+
+    overwriter = writer_of(steps[0][0])
+    who = history.who(op[overwriter])
+    newer = history.value(op[overwriter])
     subject = "it" if who == history.who(read) else who
-    initial = len(steps) == 1 or clusters.writer[clusters.cluster[steps[-1][0]]] < 0
-    change = f"written {newer}" if initial else f"replaced it with {newer}"
+    read_initial = len(steps) == 1 or writer_of(steps[-1][0]) < 0
+    change = f"written {newer}" if read_initial else f"replaced it with {newer}"
     text = f"{history.did(read)}, but {subject} had already {change}."
-    if any(entry != replaced for entry in (steps[0][0], *(later for _, later in steps[1:]))):
+
+    # If other operations show when the newer value was there, the order is spelled out.
+    showing_newer = [steps[0][0], *(later for _, later in steps[1:])]
+    if any(entry != overwriter for entry in showing_newer):
         clauses = [
             f"{history.name(op[one])} finished before {history.name(op[other])} started"
             for one, other in steps[::-1]
@@ -492,8 +504,8 @@ def _describe_stale_read(
         same = program is not None and program[one, 0] == program[other, 0] >= 0
         ties.append((op[one], op[other], SAME_PROCESS if same else BEFORE))
     shown = dict.fromkeys(entry for step in steps for entry in step)
-    for entry in [*shown]:
-        writer = int(clusters.writer[clusters.cluster[entry]])
+    for entry in list(shown):
+        writer = writer_of(entry)
         if writer >= 0 and writer != entry:
             shown[writer] = None
             ties.append((op[writer], op[entry], READS_FROM))

@@ -69,20 +69,24 @@ def _judge_key(
     actions = subhistories.actions
     ended = actions.end[entries] != NEVER
     change = actions.effect[entries] != ANY
-    initial = (
-        ~change
-        & ~known
-        & (actions.equals[entries] == subhistories.initial[subhistories.key[entries[0]]])
-    )
-    revision = np.where(initial, BEFORE_ALL, revision)
-    if (actions.differs[entries] != ANY).any() or (ended & ~known & ~initial).any():
+
+    # A read of the initial value needs no revision.
+    initial_value = subhistories.initial[subhistories.key[entries[0]]]
+    reads_initial = ~change & ~known & (actions.equals[entries] == initial_value)
+    revision = np.where(reads_initial, BEFORE_ALL, revision)
+
+    # Revisions give an order only if every completed call has one, and no two changes share one.
+    lacks_revision = ended & ~known & ~reads_initial
+    if (actions.differs[entries] != ANY).any() or lacks_revision.any():
         return None
-    numbers = np.sort(revision[ended & change])
-    if (numbers[1:] == numbers[:-1]).any():
+    of_changes = np.sort(revision[ended & change])
+    if (of_changes[1:] == of_changes[:-1]).any():
         return None
-    done = np.flatnonzero(ended)
-    order = entries[done[order_by(revision[done], ~change[done], actions.start[entries[done]])]]
-    return _replay(subhistories, order, entries[~ended])
+
+    # At each revision the change comes first, and then the reads that saw it.
+    completed = entries[ended]
+    order = order_by(revision[ended], ~change[ended], actions.start[completed])
+    return _replay(subhistories, completed[order], entries[~ended])
 
 
 def _replay(subhistories: Subhistories, order: Int64, unanswered: Int64) -> Broken | Int64 | None:

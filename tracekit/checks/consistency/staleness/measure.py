@@ -170,19 +170,25 @@ class Staleness:
         """
         sessions = self.history.sessions
         keys = len(sessions.names)
+
+        # Sort the writes by key and start. Each key's initial value is listed before the real ones.
         writes = np.flatnonzero(sessions.write)
+        before_all = np.full(keys, BEGINNING - 1)
         key = np.concatenate([np.arange(keys), sessions.key[writes]])
-        start = np.concatenate([np.full(keys, BEGINNING - 1), self.start[writes]])
-        done = np.concatenate([np.full(keys, BEGINNING - 1), self.done[writes]])
+        start = np.concatenate([before_all, self.start[writes]])
+        done = np.concatenate([before_all, self.done[writes]])
         order = order_by(key, start)
         place = inverse_permutation(order)
         entry = np.full(len(sessions), -1)
         entry[writes] = place[keys:]
+
+        # Sort the reads likewise, and find the position of the write that each one saw.
         read_key = sessions.key[self.reads]
         begun = self.start[self.reads]
         by_start = order_by(read_key, begun)
         written = sessions.source[self.reads][by_start]
-        source = np.where(written >= 0, entry[written], place[read_key[by_start]])
+        initial_entry = place[read_key[by_start]]
+        source = np.where(written >= 0, entry[written], initial_entry)
         of_first = _begins(source, len(order))
         module = kernels("atomicity", work=8 * (len(order) + len(source)))
         outcome: int = module.is_atomic(
@@ -214,10 +220,9 @@ def staleness_of(execution: Execution) -> Staleness:
     group = sessions.key
     reads = np.flatnonzero(source >= INITIAL)
     if bound is None:
-        reads = reads[
-            (source[reads] == INITIAL)
-            | (sessions.session[source[reads]] == sessions.session[reads])
-        ]
+        # Without a bound on skew, only times of the same session can be compared.
+        reads_own_write = sessions.session[source[reads]] == sessions.session[reads]
+        reads = reads[(source[reads] == INITIAL) | reads_own_write]
         key_and_session = sessions.key.astype(np.int64) * sessions.count + sessions.session
         group = factorize(key_and_session)[1].astype(np.int32)
         del key_and_session
@@ -255,13 +260,19 @@ def _clock(execution: Execution) -> str | None:
 
 def _done(source: Int64, write: Bool, end: Int64, reads: Int64) -> tuple[Int64, Int64]:
     """When each write was certainly done, and the entry whose end shows it."""
+    # A write is done when it ends, or when a read of its value ends, whichever is first.
     done = np.where(write, end, NEVER)
     reads = reads[source[reads] >= 0]
     np.minimum.at(done, source[reads], end[reads])
-    by = np.where(write & (end == done) & (done != NEVER), np.arange(len(end)), -1)
-    shown = reads[(end[reads] == done[source[reads]]) & (by[source[reads]] < 0)]
-    by[source[shown[::-1]]] = shown[::-1]
-    return done, by
+
+    shows_itself = write & (end == done) & (done != NEVER)
+    shown_by = np.where(shows_itself, np.arange(len(end)), -1)
+
+    # The last assignment to a position wins, so reversing the reads keeps the first.
+    ends_first = end[reads] == done[source[reads]]
+    witnesses = reads[ends_first & (shown_by[source[reads]] < 0)][::-1]
+    shown_by[source[witnesses]] = witnesses
+    return done, shown_by
 
 
 def _behind(

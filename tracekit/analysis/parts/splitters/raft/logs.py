@@ -265,18 +265,17 @@ class LogEnds:
         """
         logs = self.logs
         at = self.logs.changes.at
-        start = logs.spans[:, LOG_FROM]
-        snapshot = logs.spans[:, SNAPSHOT]
+        is_snapshot = logs.spans[:, SNAPSHOT] >= 1
+        writes_entries = logs.spans[:, LOG_FROM] >= 1
+        last_index = np.where(is_snapshot, logs.spans[:, SNAPSHOT], self.end[at])
+        last_term = np.where(
+            is_snapshot, self.raft.numbers("raft.snapshot_term")[at], logs.ends[1][at]
+        )
+
         floor = logs.floor[at]
-        term = np.where(
-            snapshot >= 1, self.raft.numbers("raft.snapshot_term")[at], logs.ends[1][at]
-        )
-        jumps = (floor > np.maximum(self.raft.before(logs.floor)[at], 1)) & (
-            (snapshot >= 1) | (start < 1)
-        )
-        detached: Int64 = at[
-            jumps & (term >= 0) & (floor > np.where(snapshot >= 1, snapshot, self.end[at]))
-        ]
+        floor_rises = floor > np.maximum(self.raft.before(logs.floor)[at], 1)
+        jumps = floor_rises & (is_snapshot | ~writes_entries)
+        detached: Int64 = at[jumps & (last_term >= 0) & (floor > last_index)]
         return detached
 
     @property
@@ -404,22 +403,24 @@ class LogEnds:
         raft = self.raft
         logs = self.logs
         old = np.flatnonzero(~handover.new)
-        falls = old[
-            (raft.commit[old] < raft.before(raft.commit)[old])
-            & (raft.commit[old] >= 0)
-            & ~raft.restart[old]
-        ]
+        positions = np.arange(len(self.end))
+
+        # A commit index may have fallen because of a restart that was not recorded.
+        commit = raft.commit[old]
+        has_fallen = (commit >= 0) & (commit < raft.before(raft.commit)[old])
+        falls = old[has_fallen & ~raft.restart[old]]
         falls = falls[raft.may_have_restarted(falls)]
         if len(falls):
-            handover.retract(["raft.commit-index-monotonic"], isin(np.arange(len(self.end)), falls))
-        since = handover.highest(np.arange(len(self.end)), logs.changed & ~handover.new)[
-            raft.process[old]
-        ]
+            handover.retract(["raft.commit-index-monotonic"], isin(positions, falls))
+
+        # Only the events since a process's last earlier change of its log can be refuted now.
+        last_change = handover.highest(positions, logs.changed & ~handover.new)
+        since = last_change[raft.process[old]]
         refuted = old[(old >= since) & (since >= 0) & logs.is_refuted(old)]
         if not len(refuted):
             return
 
-        events: Bool = isin(np.arange(len(self.end)), refuted)
+        events: Bool = isin(positions, refuted)
         handover.retract(TRUST_OWN_LOG, events)
         handover.retract(["raft.commit-quorum"], ~handover.new)
         why = f"a later event shows that the log after {raft.event(refuted[0])} was not as recorded"

@@ -216,22 +216,27 @@ def _find_anomalies(
     line = elements.line
     element_of = elements.seen[heads]
     early = heads[line.end[heads] < line.start[elements.insert[element_of]]]
+
+    # Leave out each element's own removal. Any other removal takes it a second time.
     remove = elements.remove[element_of]
     is_other = remove != heads
     heads = heads[is_other]
     remove = remove[is_other]
     again = heads[removing[heads]]
-    late = heads[~removing[heads] & (remove >= 0) & (line.start[heads] > line.end[remove])]
-    groups = zip(ANOMALIES, (never_inserted, early, again, late), strict=True)
-    anomalies = [(int(line.end[e]), e, anomaly) for anomaly, some in groups for e in some.tolist()]
+    begins_after_removal = (remove >= 0) & (line.start[heads] > line.end[remove])
+    late = heads[~removing[heads] & begins_after_removal]
+
+    anomalies = []
+    for anomaly, entries in zip(ANOMALIES, (never_inserted, early, again, late), strict=True):
+        anomalies += [(int(line.end[entry]), entry, anomaly) for entry in entries.tolist()]
+
+    # Each key's first anomaly is described, and the others are counted.
     for _, entry, anomaly in sorted(anomalies):
         key = int(subhistories.key[entry])
-        first = elements.anomalies.get(key)
-        elements.anomalies[key] = (
-            replace(first, count=first.count + 1)
-            if first
-            else _describe_anomaly(elements, entry, anomaly)
-        )
+        if first := elements.anomalies.get(key):
+            elements.anomalies[key] = replace(first, count=first.count + 1)
+        else:
+            elements.anomalies[key] = _describe_anomaly(elements, entry, anomaly)
 
 
 def _describe_anomaly(elements: Elements, entry: int, anomaly: str) -> Broken:

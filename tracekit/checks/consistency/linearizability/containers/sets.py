@@ -40,13 +40,21 @@ class Roles:
 def roles(subhistories: Subhistories) -> Roles:
     """Classifies all operations on sets."""
     calls = subhistories.calls
-    add, remove, contains = (
-        isin(calls.function, [n for n, f in enumerate(calls.functions) if f == name])
-        for name in ("add", "remove", "contains")
-    )
-    yes, no = (
-        calls.answered == calls.values.codes.get(text, UNANSWERED - 1) for text in ("true", "false")
-    )
+
+    def calls_to(name: str) -> Bool:
+        codes = [code for code, function in enumerate(calls.functions) if function == name]
+        return isin(calls.function, codes)
+
+    def returned(text: str) -> Bool:
+        # A value that does not occur gets a code that no call has.
+        matches: Bool = calls.answered == calls.values.codes.get(text, UNANSWERED - 1)
+        return matches
+
+    add = calls_to("add")
+    remove = calls_to("remove")
+    contains = calls_to("contains")
+    yes = returned("true")
+    no = returned("false")
     return Roles(
         adds=add & ~no,
         removes=remove & ~no,

@@ -303,26 +303,17 @@ def _ties(subhistories: Subhistories, shown: Sequence[int]) -> list[Tie]:
     operation_of = subhistories.actions.operation
     ties: list[Tie] = []
     for later in shown:
-        before = [e for e in shown if actions.end[e] < actions.start[later]]
-        latest = max((actions.start[e] for e in before), default=0)
-        ties += [
-            (operation_of[e], operation_of[later], BEFORE)
-            for e in before
-            if actions.end[e] >= latest
-        ]
+        # An operation that ended before another predecessor started is tied through that one.
+        before = [entry for entry in shown if actions.end[entry] < actions.start[later]]
+        latest_start = max((actions.start[entry] for entry in before), default=0)
+        nearest = [entry for entry in before if actions.end[entry] >= latest_start]
+        ties += [(operation_of[entry], operation_of[later], BEFORE) for entry in nearest]
 
     if subhistories.program is not None:
-        calls = sorted(
-            (tuple(subhistories.program[e].tolist()), e)
-            for e in shown
-            if subhistories.program[e, 0] >= 0
-        )
-        pairs = itertools.pairwise(calls)
-        ties += [
-            (operation_of[one], operation_of[other], SAME_PROCESS)
-            for (x, one), (y, other) in pairs
-            if x[0] == y[0]
-        ]
+        calls = sorted((*subhistories.program[entry].tolist(), entry) for entry in shown)
+        for (client, _, one), (next_client, _, other) in itertools.pairwise(calls):
+            if client == next_client >= 0:
+                ties.append((operation_of[one], operation_of[other], SAME_PROCESS))
     return ties
 
 

@@ -413,25 +413,30 @@ class Sweep:
     def give_up(self, reason: Statement) -> Undecided:
         """Gives up on the current key and moves to the next."""
         at = int(self.progress[layout.KEY])
-        begun = self.progress[layout.STAGE] != layout.NOT_BEGUN
-        event = int(
-            self.events[self.progress[layout.EVENT] if begun else self.keys[at, layout.FIRST_EVENT]]
-        )
-        pending = self.open_operations() if begun else self.work[:0]
-        answered = pending[self.actions[pending, moves.REQUIRED] == 1]
-        start = self.subhistories.actions.start
         operation = self.subhistories.actions.operation
-        oldest = min(answered.tolist(), key=lambda entry: int(start[entry]), default=event >> 1)
+        start = self.subhistories.actions.start
+        first_event = self.keys[at, layout.FIRST_EVENT]
+        if self.progress[layout.STAGE] == layout.NOT_BEGUN:
+            next_event = first_event
+            pending = self.work[:0]
+            order = []
+        else:
+            next_event = self.progress[layout.EVENT]
+            pending = self.open_operations()
+            order = operation[self._so_far(at)].tolist()
+
+        # The lowest bit of an event tells an invocation from a response.
+        stuck_entry = int(self.events[next_event]) >> 1
+        answered = pending[self.actions[pending, moves.REQUIRED] == 1]
+        oldest = min(answered.tolist(), key=lambda entry: int(start[entry]), default=stuck_entry)
         left = Undecided(
             reason,
-            at=int(operation[event >> 1]),
+            at=int(operation[stuck_entry]),
             since=int(operation[oldest]),
             open=len(pending),
             crashed=len(pending) - len(answered),
-            decided=int(self.progress[layout.EVENT] - self.keys[at, layout.FIRST_EVENT])
-            if begun
-            else 0,
-            order=tuple(operation[self._so_far(at)].tolist()) if begun else (),
+            decided=int(next_event - first_event),
+            order=tuple(order),
         )
         self.keys[at, layout.VERDICT] = layout.OVERFLOW
         self.progress[layout.KEY] += 1

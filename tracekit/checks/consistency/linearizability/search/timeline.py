@@ -35,14 +35,14 @@ def previous(subhistories: Subhistories) -> Int64:
     client, turn = subhistories.program.T
     order = order_by(subhistories.key, client, turn)
     ended = (subhistories.actions.end[order] != NEVER) & (client[order] >= 0)
-    place = np.where(ended, np.arange(len(order)), -1)
-    last = np.maximum.accumulate(np.r_[-1, place])[:-1]
-    before = order[last]
-    follows = (
-        (last >= 0)
-        & (subhistories.key[before] == subhistories.key[order])
-        & (client[before] == client[order])
-    )
+
+    # In that order, find the nearest earlier entry that ended.
+    position = np.where(ended, np.arange(len(order)), -1)
+    last_ended = np.maximum.accumulate(np.r_[-1, position])[:-1]
+    before = order[last_ended]
+
+    same_key = subhistories.key[before] == subhistories.key[order]
+    follows = (last_ended >= 0) & same_key & (client[before] == client[order])
     predecessor[order[follows]] = before[follows]
     return predecessor
 
