@@ -94,11 +94,14 @@ def cut_at_repeats(rows: Int64, key: Int64, time: Int64) -> Int64:
     """
     cuts = np.zeros(len(time), np.int64)
     order = order_by(key)
-    again = np.diff(key[order]) == 0
-    for first, second in zip(
-        rows[order][:-1][again].tolist(), rows[order][1:][again].tolist(), strict=True
-    ):
-        cuts[second - np.abs(np.diff(time[first : second + 1]))[::-1].argmax()] = 1
+    by_key = rows[order]
+    is_repeat = np.diff(key[order]) == 0
+    firsts = by_key[:-1][is_repeat].tolist()
+    seconds = by_key[1:][is_repeat].tolist()
+    for first, second in zip(firsts, seconds, strict=True):
+        pauses = np.abs(np.diff(time[first : second + 1]))
+        # Searching backward picks the last of several equally long pauses.
+        cuts[second - pauses[::-1].argmax()] = 1
     return cuts
 
 
@@ -191,23 +194,26 @@ def _is_crowded(name: Int64, piece: Int64, time: Int64, first: Int64) -> Bool:
     A piece is merged if a name comes back after another, or if two names follow each other within a
     second.
     """
+    # A turn is a named row whose name differs from the previous one in its piece.
     named = np.flatnonzero(name >= 0)
-    changes = (np.diff(name[named]) != 0) & (np.diff(piece[named]) == 0)
-    turns = named[1:][changes]
-    earlier = named[:-1][changes]
-    introduced = named[
-        np.unique(piece[named] * len(name) + factorize(name[named])[1], return_index=True)[1]
-    ]
-    merged = piece[turns[~isin(turns, introduced) | (time[turns] - time[earlier] < SECOND)]]
-    other_wrote = np.full(len(name) + 1, -1)
-    other_wrote[turns] = earlier
-    other = np.maximum.accumulate(other_wrote)[first]
-    follows_one = (
-        (first >= 0)
-        & (time - time[first] < SECOND)
-        & ((other < 0) | (time - time[other] >= SECOND))
-    )
-    crowded: Bool = isin(piece, merged) & ~follows_one
+    is_turn = (np.diff(name[named]) != 0) & (np.diff(piece[named]) == 0)
+    turns = named[1:][is_turn]
+    before_turns = named[:-1][is_turn]
+
+    piece_and_name = piece[named] * len(name) + factorize(name[named])[1]
+    first_mentions = named[np.unique(piece_and_name, return_index=True)[1]]
+    comes_back = ~isin(turns, first_mentions)
+    is_quick = time[turns] - time[before_turns] < SECOND
+    merged_pieces = piece[turns[comes_back | is_quick]]
+
+    # `first` is the nearest named row at or above each row, and `other` is the named row before the
+    # latest turn up to there.
+    row_before_turn = np.full(len(name) + 1, -1)
+    row_before_turn[turns] = before_turns
+    other = np.maximum.accumulate(row_before_turn)[first]
+    follows_name = (first >= 0) & (time - time[first] < SECOND)
+    others_are_quiet = (other < 0) | (time - time[other] >= SECOND)
+    crowded: Bool = isin(piece, merged_pieces) & ~(follows_name & others_are_quiet)
     return crowded
 
 

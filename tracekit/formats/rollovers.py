@@ -81,12 +81,15 @@ def unwrap(times: Int64, process: Codes, period: int) -> Int64:
     steps = np.diff(times)
     turns = turns_between(times[:-1], times[1:], period)
 
-    # a line from before the last turn
-    turns[(steps > period * 3 // 4) & (np.cumsum(turns > 0) > 0)] = -1
+    # Once the clock has turned, a long step forward leads to a line from before the last turn.
+    has_turned = np.cumsum(turns > 0) > 0
+    turns[has_turned & (steps > period * 3 // 4)] = -1
     shifts = np.append(0, np.cumsum(turns)) * period
-    jumps = np.abs(steps + turns * period) > period // 1000
+
+    is_jump = np.abs(steps + turns * period) > period // 1000
+    seams = np.flatnonzero(_seams(process)[1:] & is_jump) + 1
     begin = 0
-    for seam in (np.flatnonzero(_seams(process)[1:] & jumps) + 1)[:MAX_STEPS].tolist():
+    for seam in seams[:MAX_STEPS].tolist():
         # The next log either continues this one, or starts when it did.
         time = int(times[seam] + shifts[seam])
         moves = {int(times[k] + shifts[k]) - time for k in (seam - 1, begin)}
@@ -172,19 +175,23 @@ def _repeats_earlier_times(times: Int64, row: int) -> bool:
     """Whether the step after a row leads back to where the log began, as it does in concatenated
     logs.
     """
-    return bool(abs(times[row + 1] - times[0]) < times[row + 1] + HOUR - times[row])
+    after = times[row + 1]
+    distance_from_start = abs(after - times[0])
+    pause_if_clock_changed = after + HOUR - times[row]
+    return bool(distance_from_start < pause_if_clock_changed)
 
 
 def in_winter_time(times: Int64, process: Codes, hour: int) -> Bool:
     """Returns which local times were read after the clocks went back, given the `repeated_hour`."""
     steps = np.diff(times, prepend=times[0])
-    is_turn = (steps < -HOUR + HOUR // 12) & (times // HOUR == (times - steps) // HOUR)
-    seams = np.flatnonzero(_seams(process) & ((steps < 0) | (steps > HOUR // 2)) & ~is_turn)[
-        :MAX_STEPS
-    ]
-    return np.concatenate(
-        [_in_winter_time(times[a:b], hour) for a, b in pairwise([0, *seams, len(times)])]
-    )
+    is_same_hour = times // HOUR == (times - steps) // HOUR
+    is_clock_change = is_same_hour & (steps < -HOUR + HOUR // 12)
+    is_jump = (steps < 0) | (steps > HOUR // 2)
+
+    # Any other jump at a seam starts another log, which is judged on its own.
+    log_starts = np.flatnonzero(_seams(process) & is_jump & ~is_clock_change)[:MAX_STEPS]
+    bounds = pairwise([0, *log_starts, len(times)])
+    return np.concatenate([_in_winter_time(times[begin:end], hour) for begin, end in bounds])
 
 
 def _in_winter_time(times: Int64, hour: int) -> Bool:
@@ -214,9 +221,14 @@ def steps_back(first: Int64, last: Int64, process: Codes, *, local: bool) -> Int
     rows = possible_steps_back(first, last, process, local=local)
     if rows is None or not len(rows):
         return np.zeros(0, np.int64)
-    logs = 1 + int((_seams(process)[1:] & (first[:-1] > last[1:])).sum())
-    is_reversed = len(first) > 2 and bool((np.diff(first) <= 0).all() or (np.diff(last) <= 0).all())
-    return rows[:0] if is_reversed or len(rows) > min(logs + len(first) // 20, MAX_STEPS) else rows
+
+    starts_another_log = _seams(process)[1:] & (first[:-1] > last[1:])
+    log_count = 1 + int(starts_another_log.sum())
+    most_steps = min(log_count + len(first) // 20, MAX_STEPS)
+    is_reversed = len(first) > 2 and any((np.diff(times) <= 0).all() for times in (first, last))
+    if is_reversed or len(rows) > most_steps:
+        return rows[:0]
+    return rows
 
 
 def possible_steps_back(first: Int64, last: Int64, process: Codes, *, local: bool) -> Int64 | None:
@@ -224,22 +236,29 @@ def possible_steps_back(first: Int64, last: Int64, process: Codes, *, local: boo
 
     Returns None if there are far too many.
     """
-    if (first[:-1] <= last[1:]).all() and any(
-        (times[:-1] <= times[1:]).all() for times in (first, last)
-    ):
+    never_drops = (first[:-1] <= last[1:]).all()
+    if never_drops and any((times[:-1] <= times[1:]).all() for times in (first, last)):
         return np.zeros(0, np.int64)
-    drops = np.append(0, first[:-1] - last[1:])
+
+    # Compare each line with the previous line of its process.
     order = order_by(process)
-    back = np.flatnonzero((np.diff(process[order]) == 0) & (last[order[1:]] < first[order[:-1]]))
-    if len(back) > MAX_STEPS * 100:
+    earlier = order[:-1]
+    later = order[1:]
+    is_same_process = np.diff(process[order]) == 0
+    backward = np.flatnonzero(is_same_process & (last[later] < first[earlier]))
+    if len(backward) > MAX_STEPS * 100:
         return None
+
+    # Other processes may have lines between the two. The step is where the time falls most.
     falls = np.append(0, first[:-1] - first[1:])
-    rows = {
-        a + 1 + int(falls[a + 1 : b + 1].argmax())
-        for a, b in zip(order[back], order[back + 1], strict=True)
-    }
-    long_drops = np.flatnonzero(drops > LONG_STEP)[: MAX_STEPS + 1].tolist() if local else []
-    rows |= {row for row in long_drops if _is_clock_change(first, row - 1)}
+    rows = set()
+    for begin, end in zip(earlier[backward] + 1, later[backward] + 1, strict=True):
+        rows.add(begin + int(falls[begin:end].argmax()))
+
+    if local:
+        drops = np.append(0, first[:-1] - last[1:])
+        long_drops = np.flatnonzero(drops > LONG_STEP)[: MAX_STEPS + 1].tolist()
+        rows |= {row for row in long_drops if _is_clock_change(first, row - 1)}
     return np.array(sorted(rows), np.int64)
 
 
@@ -247,13 +266,16 @@ def _is_clock_change(times: Int64, row: int) -> bool:
     """Whether the long step back after a row is more likely a clock's than the start of another
     log.
     """
-    if times[row + 1] < times[: row + 1].min() - LONG_STEP:
+    before = times[row]
+    after = times[row + 1]
+    earliest_so_far = times[: row + 1].min()
+    if after < earliest_so_far - LONG_STEP:
         return True
-    is_hourly = HOUR - HOUR // 12 < times[row] - times[row + 1] <= HOUR
-    is_same_start = abs(times[row + 1] - times[0]) < LONG_STEP
-    return bool(
-        (is_hourly or _may_end_summer_time(times, row, has_year=True)) and not is_same_start
-    )
+
+    is_about_an_hour = HOUR - HOUR // 12 < before - after <= HOUR
+    is_same_start = abs(after - times[0]) < LONG_STEP
+    fits_clock_change = is_about_an_hour or _may_end_summer_time(times, row, has_year=True)
+    return bool(fits_clock_change and not is_same_start)
 
 
 class Restart(NamedTuple):
@@ -325,15 +347,22 @@ def in_line_order(first: Int64, last: Int64, process: Codes, steps: Int64) -> In
     """Returns what to add to the times so that each of the `steps_back` follows the lines before
     it.
     """
+    goes_back = np.diff(first, prepend=first[0]) < 0
+    log_starts = np.setdiff1d(np.flatnonzero(_seams(process) & goes_back), steps)
+    bounds = np.array([0, *log_starts, len(first)])
+
+    # A step moves only the rest of its own log.
     shifts = np.zeros(len(first), np.int64)
-    seams = np.setdiff1d(
-        np.flatnonzero(_seams(process) & (np.diff(first, prepend=first[0]) < 0)), steps
-    )
-    bounds = np.array([0, *seams, len(first)])
     for row in steps.tolist():
-        begin, end = bounds[np.searchsorted(bounds, row) - 1 :][:2]
-        least = int((last + shifts)[begin:row].max() - first[row] - shifts[row]) + 1
-        shifts[row:end] += HOUR if HOUR // 2 < least <= HOUR else max(least, 0)
+        next_bound = np.searchsorted(bounds, row)
+        begin = bounds[next_bound - 1]
+        end = bounds[next_bound]
+        latest_before = (last + shifts)[begin:row].max()
+        least_shift = int(latest_before - first[row] - shifts[row]) + 1
+        if HOUR // 2 < least_shift <= HOUR:
+            shifts[row:end] += HOUR
+        else:
+            shifts[row:end] += max(least_shift, 0)
     return shifts
 
 

@@ -142,15 +142,20 @@ def resolution(values: Values, unit: str) -> int:
     thousand values.
     """
     are_integers = isinstance(values.distinct, pa.Int64Array)
-    texts = Values(values.codes, values.distinct[: 1 if are_integers else 1000]).labels
-    endings = (_LAST_DIGITS.search(without_exponent(text[-MAX_LENGTH:])) for text in texts)
-    last_field = 60 * 10**9 if "%M" in unit and "%S" not in unit else 10**9
-    sizes = (
-        (SUFFIXES.get(ending[2]) or UNITS.get(unit) or last_field, ending[1] or "")
-        for ending in endings
-        if ending
-    )
-    return min((max(size // 10 ** len(digits[:18]), 1) for size, digits in sizes), default=1)
+    sample_size = 1 if are_integers else 1000
+    texts = Values(values.codes, values.distinct[:sample_size]).labels
+    ends_with_minutes = "%M" in unit and "%S" not in unit
+    last_field_ns = 60 * 10**9 if ends_with_minutes else 10**9
+
+    precisions = []
+    for text in texts:
+        ending = _LAST_DIGITS.search(without_exponent(text[-MAX_LENGTH:]))
+        if ending:
+            fraction, suffix = ending.groups()
+            unit_ns = SUFFIXES.get(suffix) or UNITS.get(unit) or last_field_ns
+            decimals = min(len(fraction or ""), 18)
+            precisions.append(max(unit_ns // 10**decimals, 1))
+    return min(precisions, default=1)
 
 
 # Zones
@@ -182,9 +187,14 @@ def zones_of(values: Values, unit: str) -> set[int | None]:
 
 def _named_offset(match: re.Match[bytes]) -> int | None:
     if not match["zone_hour"]:
-        return 0 if match[0].rstrip().endswith((b"Z", b"UTC", b"GMT")) else None
-    sign = -1 if match.string[match.start("zone_hour") - 1] == ord("-") else 1
-    return sign * (3600 * int(match["zone_hour"]) + 60 * int(match["zone_minute"] or 0)) * 10**9
+        is_utc = match[0].rstrip().endswith((b"Z", b"UTC", b"GMT"))
+        return 0 if is_utc else None
+
+    is_west = match.string[match.start("zone_hour") - 1] == ord("-")
+    hours = int(match["zone_hour"])
+    minutes = int(match["zone_minute"] or 0)
+    offset = (3600 * hours + 60 * minutes) * 10**9
+    return -offset if is_west else offset
 
 
 def parse_zone(text: str) -> int | None:
@@ -285,23 +295,27 @@ def _since_epoch(layout: re.Match[bytes], fields: Mapping[str, Any]) -> tuple[An
     The fields are integers or arrays.
     """
     days, valid = _week_date(fields) if "week" in fields else _calendar_date(fields)
+    if not isinstance(days, int):
+        days = days.astype(np.int64)  # in seconds, they may not fit 32 bits
+
     hour = fields.get("hour", 0)
     minute = fields.get("minute", 0)
     second = fields.get("second", 0)
+    valid &= (hour < 24) & (minute < 60) & (second < 60)
+
     zone = (
         3600 * fields.get("zone_hour", 0)
         + 60 * fields.get("zone_minute", 0)
         + fields.get("zone_second", 0)
     )
     is_west = "zone_hour" in fields and layout.string[layout.start("zone_hour") - 1] == ord("-")
-    days = days if isinstance(days, int) else days.astype(np.int64)
-    seconds = 86_400 * days + (3600 * hour + 60 * minute + second + (zone if is_west else -zone))
-    valid &= (
-        (hour < 24) & (minute < 60) & (second < 60) & (zone < 86_400) & (abs(seconds) < MAX_SECONDS)
-    )
-    return seconds * 10**9 + fields.get("fraction", 0) * 10 ** (
-        9 - len(layout["fraction"] or b"")
-    ), valid
+    to_utc = zone if is_west else -zone
+    seconds = 86_400 * days + (3600 * hour + 60 * minute + second + to_utc)
+    valid &= (zone < 86_400) & (abs(seconds) < MAX_SECONDS)
+
+    decimals = len(layout["fraction"] or b"")
+    fraction_ns = fields.get("fraction", 0) * 10 ** (9 - decimals)
+    return seconds * 10**9 + fraction_ns, valid
 
 
 def _calendar_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
@@ -310,9 +324,9 @@ def _calendar_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
     month = fields["month"]
     day = fields["day"]
     days = _first_of_month(year, month) + day - 1
-    return days, (month >= 1) & (month <= 12) & (day >= 1) & (
-        days < _first_of_month(year, month + 1)
-    )
+    is_month = (month >= 1) & (month <= 12)
+    is_day = (day >= 1) & (days < _first_of_month(year, month + 1))
+    return days, is_month & is_day
 
 
 def _week_date(fields: Mapping[str, Any]) -> tuple[Any, Any]:
@@ -335,10 +349,15 @@ def _first_of_month(year: Any, month: Any) -> Any:
 
     Years are counted from March, so leap days come last.
     """
-    before_march = (14 - month) // 12
+    before_march = (14 - month) // 12  # 1 in January and February, and 0 in the other months
     year = year - before_march
-    month = month + 12 * before_march - 3
-    return 365 * year + year // 4 - year // 100 + year // 400 + (153 * month + 2) // 5 - 719_468
+    months_since_march = month + 12 * before_march - 3
+
+    leap_days = year // 4 - year // 100 + year // 400
+    # From March on, the lengths of months repeat as 31, 30, 31, 30, 31: 153 days in five months.
+    days_since_march = (153 * months_since_march + 2) // 5
+    days_before_1970 = 719_468  # from March 1 of the year 0
+    return 365 * year + leap_days + days_since_march - days_before_1970
 
 
 # Numbers and durations
@@ -427,11 +446,10 @@ def _parse(text: str, unit: str) -> int | None:
         number = parse_decimal(text)
         return None if number is None else int((number * UNITS[unit]).to_integral_value())
     time = _in_some_year(text, unit) if period_of(unit) == YEAR else datetime.strptime(text, unit)
-    return (
-        ((time if time.tzinfo else time.replace(tzinfo=UTC)) - _EPOCH)
-        // timedelta(microseconds=1)
-        * 1000
-    )
+    if not time.tzinfo:
+        time = time.replace(tzinfo=UTC)
+    microseconds = (time - _EPOCH) // timedelta(microseconds=1)
+    return microseconds * 1000
 
 
 def _in_some_year(text: str, unit: str) -> datetime:

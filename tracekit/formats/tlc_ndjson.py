@@ -96,17 +96,16 @@ def _event(line: bytes) -> dict[str, Any] | int | str:
         return int(row["N"])
 
     packet = row.get("pkt")
-    if (
-        type(row.get("event")) is not str
-        or type(row.get("node")) not in (int, str)
-        or not isinstance(packet, dict)
-    ):
+    has_event = type(row.get("event")) is str
+    has_node = type(row.get("node")) in (int, str)
+    if not (has_event and has_node and isinstance(packet, dict)):
         return "an event, a node or a packet is missing"
 
-    clock = packet.get("vc")
-    if not isinstance(clock, dict) or not all(
+    clock: Any = packet.get("vc")
+    is_clock = isinstance(clock, dict) and all(
         type(n) is int and 0 <= n < 2**63 for n in clock.values()
-    ):
+    )
+    if not is_clock:
         return "the vector clock is not an object of integers"
     if str(row["node"]) not in clock:
         return "the clock does not name its own node"
@@ -117,34 +116,36 @@ def _trace(path: Path, events: list[dict[str, Any]], lines: list[int], run: Run)
     packets = [event["pkt"] for event in events]
     hosts = from_values([str(event["node"]) for event in events], pa.string())
     assert isinstance(hosts, Column), "texts are scalars"
-    ordered = order_by_clocks(
-        hosts, _clocks(packets), [str(node) for node in range(min(run.n or 0, len(events)))]
-    )
+    node_count = min(run.n or 0, len(events))
+    declared_nodes = [str(node) for node in range(node_count)]
+    ordered = order_by_clocks(hosts, _clocks(packets), declared_nodes)
+
     kinds = [KINDS.get(event["event"], "internal") for event in events]
-    ends = [{"send": "rcv", "receive": "snd"}.get(kind) for kind in kinds]
     messages: list[dict[str, Any]] = [
-        p["msg"] if isinstance(p.get("msg"), dict) else {} for p in packets
+        packet["msg"] if isinstance(packet.get("msg"), dict) else {} for packet in packets
     ]
     names = [
-        m.get("type") if k != "internal" else e["event"]
-        for m, k, e in zip(messages, kinds, events, strict=True)
+        event["event"] if kind == "internal" else message.get("type")
+        for event, kind, message in zip(events, kinds, messages, strict=True)
     ]
+    peer_field = {"send": "rcv", "receive": "snd"}
+    peers = [
+        None if kind == "internal" else packet.get(peer_field[kind])
+        for kind, packet in zip(kinds, packets, strict=True)
+    ]
+
     columns: dict[str, AnyColumn] = {
         "process": ordered.process,
         "seq": ordered.seq,
         "vclock": ordered.vclock,
         "kind": from_values(kinds),
         "name": _texts(names),
-        "peer": _texts(
-            [
-                None if end is None else packet.get(end)
-                for end, packet in zip(ends, packets, strict=True)
-            ]
-        ),
+        "peer": _texts(peers),
         "source": constant(path.name, len(events)),
         "line": Column(np.array(lines, np.int64)),
     }
-    for field in sorted({name for message in messages for name in message} - {"type"}):
+    fields = {field for message in messages for field in message}
+    for field in sorted(fields - {"type"}):
         columns[f"msg.{field}"] = _scalars([message.get(field) for message in messages])
 
     return assemble(
@@ -161,13 +162,12 @@ def _clocks(packets: list[dict[str, Any]]) -> Clocks:
     clocks = [packet["vc"] for packet in packets]
     names = list(dict.fromkeys(name for clock in clocks for name in clock))
     code = {name: k for k, name in enumerate(names)}
-    return Clocks(
-        names,
-        np.repeat(np.arange(len(clocks)), [len(clock) for clock in clocks]),
-        np.array([code[name] for clock in clocks for name in clock], np.int64),
-        np.array([number for clock in clocks for number in clock.values()], np.int64),
-        np.zeros(len(clocks), np.bool_),
-    )
+
+    # These arrays have one element for each entry of each clock.
+    rows = np.repeat(np.arange(len(clocks)), [len(clock) for clock in clocks])
+    components = np.array([code[name] for clock in clocks for name in clock], np.int64)
+    counts = np.array([number for clock in clocks for number in clock.values()], np.int64)
+    return Clocks(names, rows, components, counts, np.zeros(len(clocks), np.bool_))
 
 
 def _texts(values: list[Any]) -> AnyColumn:

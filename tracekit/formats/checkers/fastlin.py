@@ -96,20 +96,26 @@ def _trace(
 ) -> Trace:
     methods = [row[0] for row in rows]
     numbers = np.array([row[1:] for row in rows], np.int64).reshape(-1, 3)
-    twice = np.repeat(np.arange(len(rows)), 2)
-    invoke = np.arange(2 * len(rows)) % 2 == 0
+
+    # Operation k becomes the invocation 2k and the completion 2k + 1.
+    operation = np.repeat(np.arange(len(rows)), 2)
+    is_invoke = np.arange(2 * len(rows)) % 2 == 0
     time = numbers[:, 1:].reshape(-1)
-    adding = isin(methods, ADDING)[twice] if rows else np.zeros(0, np.bool_)
-    value = numbers[twice, 0]
+    value = numbers[operation, 0]
+
+    # A value that is added is an argument. Any other is a result, which only the completion has.
+    is_adding = isin(methods, ADDING)[operation] if rows else np.zeros(0, np.bool_)
+    has_value = is_adding | (~is_invoke & (value != EMPTY))
+
     columns = {
-        "process": coded([f"op{line}" for line in lines.tolist()], twice),
-        "kind": Column((~invoke).astype(np.int32), None, pa.array(["invoke", "ok"])),
-        "index": Column(_ranks(time, invoke)),
+        "process": coded([f"op{line}" for line in lines.tolist()], operation),
+        "kind": Column((~is_invoke).astype(np.int32), None, pa.array(["invoke", "ok"])),
+        "index": Column(_ranks(time, is_invoke)),
         "time": Column(time),
-        "f": coded([METHODS[method] for method in methods], twice),
-        "value": Column(value, adding | (~invoke & (value != EMPTY))),
-        "source": constant(path.name, len(twice)),
-        "line": Column(lines[twice]),
+        "f": coded([METHODS[method] for method in methods], operation),
+        "value": Column(value, has_value),
+        "source": constant(path.name, len(operation)),
+        "line": Column(lines[operation]),
     }
     trace = assemble(
         columns,

@@ -223,14 +223,13 @@ def _change(event: Any, flags_creation: bool) -> Row:
     flags_creation: whether a missing ``IsCreate`` means false.
     """
     kind = TYPES[event.get("Type")]
+    has_value = kind == "put" and "Value" in event
     before = event.get("PrevValue")
     return {
         "watch.key": typed(event["Key"], str),
         "watch.revision": natural(event["Revision"]),
         "watch.type": kind,
-        "watch.value": orjson.dumps(_value(event)).decode()
-        if kind == "put" and "Value" in event
-        else None,
+        "watch.value": orjson.dumps(_value(event)).decode() if has_value else None,
         "watch.created": typed(event.get("IsCreate", False), bool) if flags_creation else None,
         "watch.previous_revision": natural(before.get("ModRevision", 0)) if before else None,
         "watch.previous_value": orjson.dumps(_value(before)).decode() if before else None,
@@ -240,27 +239,32 @@ def _change(event: Any, flags_creation: bool) -> Row:
 def _request(record: Any, origin: Row) -> Request:
     request = record["Input"]
     output = record["Output"]
-    accesses = []
     responded = not any(map(output.get, ("Error", "ClientError", "PartialResponse", "Persisted")))
-    if request["Type"] == "txn":
-        accesses = list(
-            _transaction(request["Txn"], output["Txn"])
-            if responded
-            else _possible_writes(request["Txn"])
-        )
-    elif request["Type"] == "range":
+    kind = request["Type"]
+
+    accesses = []
+    revoked_lease = 0
+    if kind == "txn" and responded:
+        accesses = list(_transaction(request["Txn"], output["Txn"]))
+    elif kind == "txn":
+        accesses = list(_possible_writes(request["Txn"]))
+    elif kind == "range":
+        # A range with a revision reads an old state, which is not checked.
         if responded and not request["Range"].get("Revision"):
             accesses = list(_reads(request["Range"], output["Range"]))
-    elif request["Type"] not in ("leaseGrant", "leaseRevoke", "defragment", "compact"):
-        raise ValueError(request["Type"])
+    elif kind == "leaseRevoke":
+        revoked_lease = typed(request["LeaseRevoke"]["LeaseID"], int)
+    elif kind not in ("leaseGrant", "defragment", "compact"):
+        raise ValueError(kind)
 
+    client = natural(record["ClientId"])
     return Request(
-        {"process": f"c{natural(record['ClientId'])}", **origin},
-        natural(record["Call"]),
-        natural(record["Return"]) if responded else None,
-        natural(output["Revision"]) if responded and accesses else None,
-        accesses,
-        typed(request["LeaseRevoke"]["LeaseID"], int) if request["Type"] == "leaseRevoke" else 0,
+        origin={"process": f"c{client}", **origin},
+        start=natural(record["Call"]),
+        end=natural(record["Return"]) if responded else None,
+        revision=natural(output["Revision"]) if responded and accesses else None,
+        accesses=accesses,
+        revokes=revoked_lease,
     )
 
 
@@ -363,7 +367,8 @@ def _history(requests: list[Request]) -> Iterator[Row]:
             }
             response = {"kind": "ok", "time_ns": request.end, "history.revision": request.revision}
             completions.append({**row, **response, "value": text})
-        yield from completions if request.end is not None else ()
+        if request.end is not None:
+            yield from completions
 
     # A revocation deletes a key only if it still has the lease's value, and the response does not
     # say whether it did.

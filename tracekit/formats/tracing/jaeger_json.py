@@ -18,7 +18,7 @@ import numpy as np
 from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, collector_paused
 from tracekit.formats.tracing.json_records import Records, read_records
-from tracekit.formats.tracing.spans import Spans, microseconds, no_spans
+from tracekit.formats.tracing.spans import Spans, end_times, microseconds, no_spans
 from tracekit.order.spans import SpanKind
 from tracekit.trace.trace import Trace
 
@@ -81,9 +81,9 @@ def _process(process: Any) -> tuple[str, str]:
     if not isinstance(process, dict):
         return "", ""
     tags = _tags(process)
-    return str(process.get("serviceName") or ""), next(
-        (str(tags[name]) for name in INSTANCE if name in tags), ""
-    )
+    service = str(process.get("serviceName") or "")
+    instance = next((str(tags[name]) for name in INSTANCE if name in tags), "")
+    return service, instance
 
 
 def _tags(value: dict[str, Any]) -> dict[str, Any]:
@@ -94,43 +94,52 @@ def _tags(value: dict[str, Any]) -> dict[str, Any]:
 
 def _add(spans: Spans, records: Records, owners: defaultdict[tuple[int, str], int]) -> None:
     values = records.values
-    first = spans.count
-    tags = [_tags(value) for value in values]
+    tags_by_span = [_tags(value) for value in values]
     parents = []
-    for k, value in enumerate(values, first):
-        references = value.get("references")
-        known = (
-            [r for r in references if isinstance(r, dict)] if isinstance(references, list) else []
-        )
-        known.sort(key=lambda reference: reference.get("refType") != "CHILD_OF")
-        parent = next((r for r in known if r.get("traceID") in (None, value.get("traceID"))), None)
-        parents.append(parent.get("spanID") if parent else value.get("parentSpanID"))
-        spans.links += [
-            (k, str(r.get("traceID")), str(r.get("spanID"))) for r in known if r is not parent
-        ]
-        for name, tag in tags[k - first].items():
-            if name != "span.kind":
-                spans.attributes.add(name, [k], [tag])
+    for row, (value, tags) in enumerate(zip(values, tags_by_span, strict=True), spans.count):
+        listed = value.get("references")
+        references = [r for r in listed if isinstance(r, dict)] if isinstance(listed, list) else []
 
-    start = [microseconds(value.get("startTime")) for value in values]
-    took = [microseconds(value.get("duration")) for value in values]
-    failed = [
-        tag.get("error") in (True, "true") or tag.get("otel.status_code") == "ERROR" for tag in tags
+        # The parent is the first reference within the span's own trace, preferably a CHILD_OF.
+        # The other references become links.
+        references.sort(key=lambda reference: reference.get("refType") != "CHILD_OF")
+        own_trace = (None, value.get("traceID"))
+        parent = next((r for r in references if r.get("traceID") in own_trace), None)
+        parents.append(parent.get("spanID") if parent else value.get("parentSpanID"))
+        for reference in references:
+            if reference is not parent:
+                link = (row, str(reference.get("traceID")), str(reference.get("spanID")))
+                spans.links.append(link)
+
+        for name, tag in tags.items():
+            if name != "span.kind":
+                spans.attributes.add(name, [row], [tag])
+
+    starts = [microseconds(value.get("startTime")) for value in values]
+    durations = [microseconds(value.get("duration")) for value in values]
+    kinds = [
+        KINDS.get(str(tags.get("span.kind")).lower(), int(SpanKind.INTERNAL))
+        for tags in tags_by_span
+    ]
+    has_failed = [
+        tags.get("error") in (True, "true") or tags.get("otel.status_code") == "ERROR"
+        for tags in tags_by_span
+    ]
+    provisional_places = [
+        owners[run, str(value.get("processID"))]
+        for run, value in zip(records.run.tolist(), values, strict=True)
     ]
     spans.add(
         trace=[value.get("traceID") for value in values],
         id=[value.get("spanID") for value in values],
         parent=parents,
         name=[value.get("operationName") for value in values],
-        error=[tag.get("otel.status_description") for tag in tags],
-        kind=[KINDS.get(str(tag.get("span.kind")).lower(), int(SpanKind.INTERNAL)) for tag in tags],
-        start=start,
-        end=[None if a is None or b is None else a + b for a, b in zip(start, took, strict=True)],
-        failed=np.where(failed, 1, -1),
-        place=[
-            owners[run, str(v.get("processID"))]
-            for run, v in zip(records.run.tolist(), values, strict=True)
-        ],
+        error=[tags.get("otel.status_description") for tags in tags_by_span],
+        kind=kinds,
+        start=starts,
+        end=end_times(starts, durations),
+        failed=np.where(has_failed, 1, -1),
+        place=provisional_places,
         line=records.line,
     )
 

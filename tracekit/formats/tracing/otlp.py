@@ -79,17 +79,21 @@ def add_spans(
     stated = np.flatnonzero(numbers_of(pc.not_equal(states.fill_null(""), "")))
     if len(stated):
         spans.attributes.add_array(TRACE_STATE, spans.count + stated, states.take(stated))
-    owners, links = batch.children(LINKS)
+
+    link_owners, links = batch.children(LINKS)
     linked = zip(
-        (spans.count + owners).tolist(),
+        (spans.count + link_owners).tolist(),
         links.ids(TRACE).to_pylist(),
         links.ids(ID).to_pylist(),
         strict=True,
     )
     spans.links += [(owner, trace, span) for owner, trace, span in linked if trace and span]
-    owners, status = batch.children(STATUS)
-    error = spread(status.texts(MESSAGE), owners, len(batch))
-    code = numbers_of(spread(status.integers(CODE), owners, len(batch)).fill_null(0))
+
+    # The status code is 0 if unset, 1 for success and 2 for an error.
+    status_owners, status = batch.children(STATUS)
+    error = spread(status.texts(MESSAGE), status_owners, len(batch))
+    code = numbers_of(spread(status.integers(CODE), status_owners, len(batch)).fill_null(0))
+
     kind, start, end = (
         numbers_of(batch.integers(field).fill_null(0)) for field in (KIND, START, END)
     )

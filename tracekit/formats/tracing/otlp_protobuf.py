@@ -218,16 +218,12 @@ class _Reader:
 
 def _as_field(number: int, data: bytes) -> bytes:
     """Encodes a message as a field of another. The length is padded to five bytes."""
-    return (
-        bytes(
-            [
-                number << 3 | 2,
-                *(len(data) >> shift & 0x7F | 0x80 for shift in range(0, 28, 7)),
-                len(data) >> 28,
-            ]
-        )
-        + data
-    )
+    tag = (number << 3) | 2  # wire type 2 is followed by a length
+
+    # A varint has seven bits per byte, lowest first. The top bit says that another byte follows.
+    low_bytes = [((len(data) >> shift) & 0x7F) | 0x80 for shift in range(0, 28, 7)]
+    last_byte = len(data) >> 28
+    return bytes([tag, *low_bytes, last_byte]) + data
 
 
 def _count_other_signals(data: bytes) -> int:

@@ -67,21 +67,22 @@ def _merge_spans(traces: Sequence[Trace]) -> Trace:
     for trace in traces:
         _add(spans, SpanTable(trace))
     merged = spans.trace(Path(name), "")
+
     whole = {"start": True, "end": True}
-    declared = all(
+    are_all_whole = all(
         trace.run.coverage.get(process) == whole for trace in traces for process in trace.processes
     )
+    coverage = dict.fromkeys(merged.processes, whole) if are_all_whole else {}
+
+    all_traces = (*traces, merged)
+    inferred = dict.fromkeys(phrase for trace in all_traces for phrase in trace.inferred)
     return replace(
         merged,
-        run=replace(
-            traces[0].run, coverage=dict.fromkeys(merged.processes, whole) if declared else {}
-        ),
-        set_aside=sum((trace.set_aside for trace in (*traces, merged)), SetAsides()),
+        run=replace(traces[0].run, coverage=coverage),
+        set_aside=sum((trace.set_aside for trace in all_traces), SetAsides()),
         accounts=tuple(account for trace in traces for account in trace.accounts),
         complete=all(trace.complete for trace in traces),
-        inferred=tuple(
-            dict.fromkeys(phrase for trace in (*traces, merged) for phrase in trace.inferred)
-        ),
+        inferred=tuple(inferred),
     )
 
 

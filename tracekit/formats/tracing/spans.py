@@ -198,6 +198,14 @@ def microseconds(value: Any) -> int | None:
     return scale(time, "us") if time >= 0 else None
 
 
+def end_times(starts: Sequence[int | None], durations: Sequence[int | None]) -> list[int | None]:
+    """Adds each duration to its start. The end is None if either is missing."""
+    return [
+        None if start is None or duration is None else start + duration
+        for start, duration in zip(starts, durations, strict=True)
+    ]
+
+
 def _time(value: Any) -> int:
     try:
         number = int(value)
@@ -316,35 +324,37 @@ class _TraceMaker:
         """Finds requests, their responses, and the messages that consumers received through parents
         or links.
         """
-        f = self.family
-        own = np.arange(len(self.family))
-        called = own[f.is_remote]
-        caller = f.caused_by[called]
-        links = self._links()
-        sender = np.concatenate([caller, links[0]])
-        receiver = np.concatenate([called, links[1]])
-        _, once = np.unique(sender * (len(f) + 1) + receiver, return_index=True)
-        once.sort()
-        sender = sender[once]
-        receiver = receiver[once]
-        alone = np.bincount(caller, minlength=len(f))[caller] == 1
-        both_end = (
-            (self.end[caller] >= 0)
-            & (self.end[called] >= 0)
-            & (self.end[called] <= self.end[caller])
-        )
-        fits = self.end[called] - self.start[called] <= self.end[caller] - self.start[caller]
-        responded = alone & both_end & fits & (f.kind[caller] == SpanKind.CLIENT)
+        family = self.family
+        called = np.arange(len(family))[family.is_remote]
+        caller = family.caused_by[called]
+        link_senders, link_receivers = self._links()
+        sender = np.concatenate([caller, link_senders])
+        receiver = np.concatenate([called, link_receivers])
+
+        # Two spans exchange one request, even if both a parent and a link connect them.
+        _, distinct = np.unique(sender * (len(family) + 1) + receiver, return_index=True)
+        distinct.sort()
+        sender = sender[distinct]
+        receiver = receiver[distinct]
+
+        is_only_call = np.bincount(caller, minlength=len(family))[caller] == 1
+        responded = is_only_call & (family.kind[caller] == SpanKind.CLIENT)
+
+        # both spans have ended, and the called one neither ended later nor took longer
+        responded &= (self.end[caller] >= 0) & (self.end[called] >= 0)
+        responded &= self.end[called] <= self.end[caller]
+        responded &= self.end[called] - self.start[called] <= self.end[caller] - self.start[caller]
 
         # a caller that gave up got no response
         responded &= self.number["failed"][self.kept][caller] <= 0
         # a span's end is one event, so it cannot both receive and send a response
         responded &= ~isin(called, caller[responded])
-        back = np.flatnonzero(responded)
+
+        responses = np.flatnonzero(responded)
         return _Pairs(
-            np.concatenate([sender, called[back]]),
-            np.concatenate([receiver, caller[back]]),
-            np.arange(len(sender) + len(back)) >= len(sender),
+            sender=np.concatenate([sender, called[responses]]),
+            receiver=np.concatenate([receiver, caller[responses]]),
+            is_response=np.arange(len(sender) + len(responses)) >= len(sender),
         )
 
     def _links(self) -> tuple[Int64, Int64]:
@@ -390,24 +400,31 @@ class _TraceMaker:
         finish = np.zeros(len(trees), np.int64)
         np.minimum.at(begin, tree, self.start)
         np.maximum.at(finish, tree, np.maximum(self.start, self.end))
+
+        # Tree k begins at position 2k and finishes at 2k + 1. A lane that is freed at some time can
+        # be taken at that time, but a tree must begin before it finishes.
         time = np.stack([begin, finish], axis=1).ravel()
         tie_break = np.stack([np.ones(len(trees)), np.where(begin == finish, 2, 0)], axis=1).ravel()
         ends = order_by(time, tie_break)
+
         owner = self.family.place[trees]
         lane = np.empty(len(trees), np.int64)
         free = np.full(len(self.spans.places), -1)
         lane_count = kernels("lanes", work=len(ends)).lanes(
             ends, owner, lane, free, np.full(len(trees), -1)
         )
-        whose = np.empty(lane_count, np.int64)
-        whose[lane] = owner
+        owner_of_lane = np.empty(lane_count, np.int64)
+        owner_of_lane[lane] = owner
+
+        # A lane is named after its service, and numbered if the service has several.
         services = list(dict.fromkeys(service for service, _ in self.spans.places))
         code = {name: k for k, name in enumerate(services)}
-        service = np.array([code[name] for name, _ in self.spans.places] or [0])[whose]
+        service_of_owner = np.array([code[name] for name, _ in self.spans.places] or [0])
+        service = service_of_owner[owner_of_lane]
         number = file_order(service.astype(np.int32), len(services)) + 1
-        several = np.bincount(service, minlength=len(services)) > 1
+        has_several = np.bincount(service, minlength=len(services)) > 1
         names = [
-            f"{services[s]}/{k}" if several[s] else services[s]
+            f"{services[s]}/{k}" if has_several[s] else services[s]
             for s, k in zip(service.tolist(), number.tolist(), strict=True)
         ]
         return names, lane[tree]
@@ -465,10 +482,16 @@ class _TraceMaker:
 
     def _order(self, rows: _Rows) -> tuple[Int64, ...]:
         _, depth = self.family.roots
-        ends = rows.what == END
-        time = np.where(ends, self.end[rows.span], self.start[rows.span])
-        tie_break = np.where(~ends, 1, np.where(self.end[rows.span] == self.start[rows.span], 2, 0))
-        return rows.what, np.where(ends, -depth[rows.span], depth[rows.span]), tie_break, time
+        is_end = rows.what == END
+        time = np.where(is_end, self.end[rows.span], self.start[rows.span])
+
+        # At equal times, ends come first, except that of a span which also starts then.
+        is_instant = self.end[rows.span] == self.start[rows.span]
+        tie_break = np.where(is_end, np.where(is_instant, 2, 0), 1)
+
+        # A parent starts before its children, and ends after them.
+        nesting = np.where(is_end, -depth[rows.span], depth[rows.span])
+        return rows.what, nesting, tie_break, time
 
     def trace(self, path: Path, format: str) -> Trace:
         """Builds the trace.
@@ -513,43 +536,46 @@ class _TraceMaker:
     def _assemble(
         self, path: Path, format: str, rows: _Rows, names: list[str], lane: Int64
     ) -> Trace:
+        # `span` counts only the spans that are kept, and `record` counts all that were collected.
         span = rows.span
-        at = self.kept[rows.span]
-        begins = rows.what == START
-        ends = rows.what == END
-        failed = self.number["failed"][at]
-        places = list(self.spans.places)
+        record = self.kept[span]
+        is_start = rows.what == START
+        is_end = rows.what == END
+        failed = self.number["failed"][record]
+        line = self.number["line"][record]
+
+        span_kinds = ["", *(kind.name.lower() for kind in SpanKind)]
+        services = [service for service, _ in self.spans.places]
+        instances = [instance for _, instance in self.spans.places]
         columns: dict[str, AnyColumn] = {
             "process": coded(names, lane[span]),
             "kind": coded([kind.label for kind in Kind], rows.kind),
             "name": coded(NAMES, rows.what),
-            "time_ns": Column(np.where(ends, self.end[span], self.start[span])),
+            "time_ns": Column(np.where(is_end, self.end[span], self.start[span])),
             "message": Column(rows.message, rows.message >= 0),
             "peer": coded(names, np.where(rows.peer >= 0, lane[rows.peer], -1)),
-            "source": self.text["source"].take(at),
-            "line": Column(self.number["line"][at], self.number["line"][at] > 0),
-            "span.trace": self.text["trace"].take(at),
-            "span.id": self.text["id"].take(at),
-            "span.parent": _only(self.text["parent"].take(at), begins),
-            "span.name": self.text["name"].take(at),
-            "span.kind": coded(
-                ["", *(kind.name.lower() for kind in SpanKind)], self.number["kind"][at]
-            ),
-            "span.service": coded([service for service, _ in places], self.number["place"][at]),
-            "span.status": coded(["ok", "error"], np.where(ends, failed, -1)),
-            "span.error": _only(self.text["error"].take(at), ends),
-            "span.duration_ns": Column(self.end[span] - self.start[span], ends),
+            "source": self.text["source"].take(record),
+            "line": Column(line, line > 0),
+            "span.trace": self.text["trace"].take(record),
+            "span.id": self.text["id"].take(record),
+            "span.parent": _only(self.text["parent"].take(record), is_start),
+            "span.name": self.text["name"].take(record),
+            "span.kind": coded(span_kinds, self.number["kind"][record]),
+            "span.service": coded(services, self.number["place"][record]),
+            "span.status": coded(["ok", "error"], np.where(is_end, failed, -1)),
+            "span.error": _only(self.text["error"].take(record), is_end),
+            "span.duration_ns": Column(self.end[span] - self.start[span], is_end),
         }
-        if any(instance for _, instance in places):
-            columns["span.instance"] = coded(
-                [instance for _, instance in places], self.number["place"][at]
-            )
+        if any(instances):
+            columns["span.instance"] = coded(instances, self.number["place"][record])
 
-        start = np.full(self.spans.count, -1)
-        start[at[begins]] = np.flatnonzero(begins)
-        columns |= self.spans.attributes.columns(start, len(span))
+        # A span's attributes and links go on its start event.
+        start_row = np.full(self.spans.count, -1)
+        start_row[record[is_start]] = np.flatnonzero(is_start)
+        columns |= self.spans.attributes.columns(start_row, len(span))
         if self.spans.links:
-            columns["span.links"] = _only(self._link_texts().take(at), begins)
+            columns["span.links"] = _only(self._link_texts().take(record), is_start)
+
         return assemble(
             columns,
             at=str(path),

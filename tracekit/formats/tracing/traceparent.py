@@ -92,25 +92,29 @@ def read(path: Path) -> list[Trace]:
     """
     data = strip_colours(read_bytes(path))
     rejects = Ledger(path.name, NAME, data)
-    numbers, every = split_lines(data)
-    context = _find(every, CONTEXT)
-    valid = numbers_of(pc.invert(pc.match_substring_regex(context, "^0+-|-0+$")).fill_null(False))
+    numbers, all_lines = split_lines(data)
+    context = _find(all_lines, CONTEXT)
+    has_zero_id = pc.match_substring_regex(context, "^0+-|-0+$")
+    valid = numbers_of(pc.invert(has_zero_id).fill_null(False))
     if not valid.any():
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
 
-    others = np.flatnonzero(~valid)
-    rejects.add_many(numbers[others].tolist(), NO_CONTEXT, lambda k: every[int(others[k])].as_py())
-    lines = every.filter(valid).cast(pa.string())
+    skipped = np.flatnonzero(~valid)
+    rejects.add_many(
+        numbers[skipped].tolist(), NO_CONTEXT, lambda k: all_lines[int(skipped[k])].as_py()
+    )
+    lines = all_lines.filter(valid).cast(pa.string())
     context = context.filter(valid)
+
+    # The process defaults to the file's name. The event's name defaults to the line without its
+    # container, time and traceparent.
+    file_stem = path.name.split(".")[0] or path.name
     rest = pc.replace_substring_regex(
         lines, rf"{PROCESSES[0]}|{ISO}|\s*(?:traceparent[=:] ?)?{CONTEXT}", ""
     )
     table = pa.table(
         {
-            "process": pc.coalesce(
-                *(_find(lines, pattern) for pattern in PROCESSES),
-                path.name.split(".")[0] or path.name,
-            ),
+            "process": pc.coalesce(*(_find(lines, pattern) for pattern in PROCESSES), file_stem),
             "name": pc.coalesce(_find(lines, MESSAGE), pc.utf8_trim_whitespace(rest)),
             "time_ns": pc.coalesce(
                 *(_times(_find(lines, pattern), unit) for pattern, unit in TIMES)
@@ -121,11 +125,13 @@ def read(path: Path) -> list[Trace]:
             "line": numbers[valid],
         }
     )
+
     if not table["time_ns"].null_count:
         process = Values.of_texts(table["process"]).codes
         times = without_summer_time(numbers_of(table["time_ns"].combine_chunks()), process)
         table = table.set_column(table.column_names.index("time_ns"), "time_ns", pa.array(times))
-    return [rejects.close(_trace(table, str(path), SetAsides(), one_file=True), CLUES)]
+    trace = _trace(table, str(path), SetAsides(), one_file=True)
+    return [rejects.close(trace, CLUES)]
 
 
 def is_log(trace: Trace) -> bool:

@@ -19,7 +19,7 @@ from tracekit.base.arrays import Int64
 from tracekit.formats.format import Format
 from tracekit.formats.text import Rejects, collector_paused
 from tracekit.formats.tracing.json_records import read_records
-from tracekit.formats.tracing.spans import Spans, microseconds, no_spans
+from tracekit.formats.tracing.spans import Spans, end_times, microseconds, no_spans
 from tracekit.order.spans import SpanKind
 from tracekit.trace.trace import Trace
 
@@ -124,32 +124,33 @@ def _process(value: dict[str, Any]) -> tuple[str, str]:
     endpoint = value.get("localEndpoint")
     if not isinstance(endpoint, dict):
         return "", ""
-    return str(endpoint.get("serviceName") or ""), str(
-        endpoint.get("ipv4") or endpoint.get("ipv6") or ""
-    )
+    service = endpoint.get("serviceName") or ""
+    address = endpoint.get("ipv4") or endpoint.get("ipv6") or ""
+    return str(service), str(address)
 
 
 def _add(spans: Spans, values: list[Span], lines: Int64) -> None:
-    tags: list[dict[str, Any]] = [
-        v["tags"] if isinstance(v.get("tags"), dict) else {} for v in values
+    tags_by_span: list[dict[str, Any]] = [
+        value["tags"] if isinstance(value.get("tags"), dict) else {} for value in values
     ]
-    for k, some in enumerate(tags, spans.count):
-        for name, tag in some.items():
-            spans.attributes.add(name, [k], [tag])
-    start = [microseconds(value.get("timestamp") or None) for value in values]
-    took = [microseconds(value.get("duration")) for value in values]
+    for row, tags in enumerate(tags_by_span, spans.count):
+        for name, tag in tags.items():
+            spans.attributes.add(name, [row], [tag])
+
+    starts = [microseconds(value.get("timestamp") or None) for value in values]
+    durations = [microseconds(value.get("duration")) for value in values]
+    kinds = [KINDS.get(str(value.get("kind")).upper(), int(SpanKind.INTERNAL)) for value in values]
+    has_failed = ["error" in tags and tags["error"] != "false" for tags in tags_by_span]
     spans.add(
         trace=[value.get("traceId") for value in values],
         id=[value.get("id") for value in values],
         parent=[value.get("parentId") for value in values],
         name=[value.get("name") for value in values],
-        error=[some.get("error") for some in tags],
-        kind=[
-            KINDS.get(str(value.get("kind")).upper(), int(SpanKind.INTERNAL)) for value in values
-        ],
-        start=start,
-        end=[None if a is None or b is None else a + b for a, b in zip(start, took, strict=True)],
-        failed=np.where(["error" in some and some["error"] != "false" for some in tags], 1, -1),
+        error=[tags.get("error") for tags in tags_by_span],
+        kind=kinds,
+        start=starts,
+        end=end_times(starts, durations),
+        failed=np.where(has_failed, 1, -1),
         place=[spans.place(*_process(value)) for value in values],
         line=lines,
     )
