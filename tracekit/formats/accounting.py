@@ -275,14 +275,18 @@ class Ledger(Rejects):
 
     def _mark(self, lines: Numbers, status: int) -> None:
         numbers = np.asarray(lines, np.int64)
-        are_consecutive = len(numbers) and numbers[-1] - numbers[0] == len(numbers) - 1
-        if are_consecutive and numbers[0] >= self.offset and (numbers[1:] > numbers[:-1]).all():
-            self.status[numbers[0] - self.offset :][: len(numbers)] = status
+
+        # Consecutive lines are marked as one slice.
+        may_be_range = len(numbers) and numbers[-1] - numbers[0] == len(numbers) - 1
+        if may_be_range and numbers[0] >= self.offset and (numbers[1:] > numbers[:-1]).all():
+            start = numbers[0] - self.offset
+            self.status[start : start + len(numbers)] = status
             return
-        places = numbers - self.offset
-        if places.min(initial=0) < 0 or places.max(initial=0) >= len(self.status):
-            places = places[(places >= 0) & (places < len(self.status))]
-        self.status[places] = status
+
+        rows = numbers - self.offset
+        if rows.min(initial=0) < 0 or rows.max(initial=0) >= len(self.status):
+            rows = rows[(rows >= 0) & (rows < len(self.status))]
+        self.status[rows] = status
 
     # The account
 
@@ -333,12 +337,8 @@ class Ledger(Rejects):
         self._mark_skipped()
         if (self.status == UNEXPLAINED).any():
             self.ignore(self.unexplained(r"^\s*$"))
-        if (
-            clues.may_be_torn
-            and self.data
-            and not self.data.endswith(b"\n")
-            and self.status[-1] == UNEXPLAINED
-        ):
+        may_end_torn = clues.may_be_torn and self.data and not self.data.endswith(b"\n")
+        if may_end_torn and self.status[-1] == UNEXPLAINED:
             self.status[-1] = TORN
 
         notices, lost = self._find_losses()
@@ -355,11 +355,12 @@ class Ledger(Rejects):
                     relabelled[group.lines] = DISMISSED
             groups = [group for group in groups if not relabelled[group.lines[0]]]
 
-        for group in groups:
-            if trace is not None and not any(
-                field == ANY_FIELD or field in trace for field in group.fields
-            ):
-                relabelled[group.lines[self.status[group.lines] == UNEXPLAINED]] = HARMLESS
+        if trace is not None:
+            for group in groups:
+                may_matter = any(field == ANY_FIELD or field in trace for field in group.fields)
+                if not may_matter:
+                    is_unexplained = self.status[group.lines] == UNEXPLAINED
+                    relabelled[group.lines[is_unexplained]] = HARMLESS
 
         if self.scope.is_whole:
             status = self.status

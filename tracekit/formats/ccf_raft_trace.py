@@ -423,9 +423,9 @@ class _Node:
         """
         active = event.configurations or self.active
         if self.last and len(active) > 1 and active[1][0] <= self.last.commit:
-            active = active[
-                bisect_right(active, self.last.commit, key=lambda entry: entry[0]) - 1 :
-            ]
+            # A committed configuration replaces all older ones.
+            committed = bisect_right(active, self.last.commit, key=lambda entry: entry[0])
+            active = active[committed - 1 :]
         if active is self.active:
             return {}
         self.active = active

@@ -103,28 +103,31 @@ def _splice(pieces: list[Matches]) -> Matches | None:
     A piece may start or end in the middle of a match. After a match that both pieces contain, both
     searches proceed identically.
     """
-    firsts = [0]
-    lasts = []
-    for one, other in pairwise(pieces):
-        _, here, there = np.intersect1d(
-            one.spans[:, 0], other.spans[:, 0], assume_unique=True, return_indices=True
+    # Each piece contributes its matches up to the first one that it shares with the next piece.
+    ranges = []
+    start = 0
+    for earlier, later in pairwise(pieces):
+        _, in_earlier, in_later = np.intersect1d(
+            earlier.spans[:, 0], later.spans[:, 0], assume_unique=True, return_indices=True
         )
-        same = np.flatnonzero((one.spans[here, 1] == other.spans[there, 1]) & (here >= firsts[-1]))
-        if len(same) < 2:
+        has_same_end = earlier.spans[in_earlier, 1] == later.spans[in_later, 1]
+        shared = np.flatnonzero(has_same_end & (in_earlier >= start))
+        if len(shared) < 2:
             return None
-        lasts.append(int(here[same[0]]) + 1)
-        firsts.append(int(there[same[0]]) + 1)
+        ranges.append(slice(start, int(in_earlier[shared[0]]) + 1))
+        start = int(in_later[shared[0]]) + 1
+    ranges.append(slice(start, None))
 
+    # The buffers are concatenated, so each piece's captures move by the offset of its buffer.
     offsets = accumulate((len(piece.text) for piece in pieces), initial=0)
-    kept = list(zip(pieces, map(slice, firsts, [*lasts, None]), offsets, strict=False))
-    return Matches(
-        np.concatenate([piece.spans[some] for piece, some, _ in kept]),
-        np.concatenate([np.frombuffer(piece.text, np.uint8) for piece in pieces]).data,
-        {
-            name: np.concatenate([piece.groups[name][some] + by for piece, some, by in kept])
-            for name in pieces[0].groups
-        },
-    )
+    kept = list(zip(pieces, ranges, offsets, strict=False))
+    spans = np.concatenate([piece.spans[rows] for piece, rows, _ in kept])
+    text = np.concatenate([np.frombuffer(piece.text, np.uint8) for piece in pieces])
+    groups = {
+        name: np.concatenate([piece.groups[name][rows] + offset for piece, rows, offset in kept])
+        for name in pieces[0].groups
+    }
+    return Matches(spans, text.data, groups)
 
 
 def _search_by_kernel(expression: Expression, data: bytes, begin: int, end: int) -> Matches | None:
@@ -202,17 +205,23 @@ def skip_unmatched_lines(
     """Records as skipped the non-blank lines that no match touches."""
     starts = np.concatenate([[begin], feeds[(feeds >= begin) & (feeds < end)] + 1])
     ends = np.append(starts[1:] - 1, end)
-    covered = np.zeros(len(starts) + 1, np.int64)
     matched = matched[matched[:, 1] > matched[:, 0]]
-    np.add.at(covered, np.searchsorted(starts, matched[:, 0], side="right") - 1, 1)
-    np.add.at(covered, np.searchsorted(starts, matched[:, 1] - 1, side="right"), -1)
-    rest = np.flatnonzero(np.cumsum(covered)[:-1] == 0)
-    rest = np.array([k for k in rest.tolist() if data[starts[k] : ends[k]].strip()], np.int64)
-    lines = np.searchsorted(feeds, starts[rest]) + 1
+
+    # Each match adds 1 at its first line and -1 after its last, so the running sum counts the
+    # matches that touch a line.
+    changes = np.zeros(len(starts) + 1, np.int64)
+    np.add.at(changes, np.searchsorted(starts, matched[:, 0], side="right") - 1, 1)
+    np.add.at(changes, np.searchsorted(starts, matched[:, 1] - 1, side="right"), -1)
+    untouched = np.flatnonzero(np.cumsum(changes)[:-1] == 0)
+
+    skipped = np.array(
+        [row for row in untouched.tolist() if data[starts[row] : ends[row]].strip()], np.int64
+    )
+    line_numbers = np.searchsorted(feeds, starts[skipped]) + 1
     rejects.add_many(
-        lines.tolist(),
+        line_numbers.tolist(),
         reason,
-        lambda k: data[starts[rest[k]] : ends[rest[k]]].decode("utf-8", "replace"),
+        lambda k: data[starts[skipped[k]] : ends[skipped[k]]].decode("utf-8", "replace"),
     )
 
 

@@ -130,11 +130,13 @@ class _Parser:
             elif token["name"]:
                 pieces.append(self.group(token["name"], ignore_case))
             elif token["open"]:
-                inside = (ignore_case or "i" in token["on"]) and "i" not in (token["off"] or "")
+                turns_on = "i" in token["on"]
+                turns_off = "i" in (token["off"] or "")
+                now_ignores_case = (ignore_case or turns_on) and not turns_off
                 if token["scope"] == ":":
-                    pieces.append(self.alternatives(inside))
+                    pieces.append(self.alternatives(now_ignores_case))
                 else:
-                    ignore_case = inside
+                    ignore_case = now_ignores_case
             else:
                 raise _Unsupported
             can_repeat = bool(token["atom"] or token["name"] or token["scope"] == ":")
@@ -176,23 +178,30 @@ def _repeat(body: _Piece, least: int, most: int, *, lazy: bool) -> _Piece:
     def optional(code: Code) -> Code:
         take = 1
         skip = len(code) + 1
-        return [(SPLIT, skip, take, 0) if lazy else (SPLIT, take, skip, 0), *code]
+        split = (SPLIT, skip, take, 0) if lazy else (SPLIT, take, skip, 0)
+        return [split, *code]
 
     may_be_empty = body.may_be_empty or not least
     size = len(body.code)
-    if size == 1 and body.code[0][0] == RUN and body.code[0][2:] == (1, 1) and not lazy:
-        return _Piece([(RUN, body.code[0][1], least, most)], may_be_empty)
+    if size == 1 and not lazy:
+        operation, byte_set, body_least, body_most = body.code[0]
+        if operation == RUN and body_least == body_most == 1:
+            return _Piece([(RUN, byte_set, least, most)], may_be_empty)
 
     # Engines disagree about what a loop over an empty match captures.
-    if (
-        body.may_be_empty
-        or (size + 1) * (least + 1 if most == UNBOUNDED else most) > MAX_INSTRUCTIONS
-    ):
+    if body.may_be_empty:
+        raise _Unsupported
+    copies = least + 1 if most == UNBOUNDED else most
+    if (size + 1) * copies > MAX_INSTRUCTIONS:
         raise _Unsupported
 
+    # The required copies are followed by a loop, or by nested optional copies.
     rest: Code = []
     if most == UNBOUNDED:
-        rest = optional([*body.code, (JUMP, -size - 1, 0, 0)])
-    for _ in range(0 if most == UNBOUNDED else most - least):
-        rest = optional([*body.code, *rest])
-    return _Piece([*body.code * least, *rest], may_be_empty)
+        back_to_split = (JUMP, -size - 1, 0, 0)
+        rest = optional([*body.code, back_to_split])
+    else:
+        for _ in range(most - least):
+            rest = optional([*body.code, *rest])
+    required = body.code * least
+    return _Piece(required + rest, may_be_empty)

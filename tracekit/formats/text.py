@@ -354,9 +354,10 @@ def is_prose(row: str, delimiter: str, columns: int) -> bool:
     cells.
     """
     cells = row.split(delimiter)
-    return len(cells) == 1 or (
-        2 * len(cells) <= columns + 1 and any(len(cell.split()) > 1 for cell in cells)
-    )
+    if len(cells) == 1:
+        return True
+    has_few_cells = 2 * len(cells) <= columns + 1
+    return has_few_cells and any(len(cell.split()) > 1 for cell in cells)
 
 
 class Rejects:

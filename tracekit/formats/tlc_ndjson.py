@@ -101,11 +101,10 @@ def _event(line: bytes) -> dict[str, Any] | int | str:
     if not (has_event and has_node and isinstance(packet, dict)):
         return "an event, a node or a packet is missing"
 
-    clock: Any = packet.get("vc")
-    is_clock = isinstance(clock, dict) and all(
+    clock = packet.get("vc")
+    if not isinstance(clock, dict) or not all(
         type(n) is int and 0 <= n < 2**63 for n in clock.values()
-    )
-    if not is_clock:
+    ):
         return "the vector clock is not an object of integers"
     if str(row["node"]) not in clock:
         return "the clock does not name its own node"

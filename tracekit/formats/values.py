@@ -137,17 +137,15 @@ class Values:
         combinations, codes = np.unique(
             np.stack([member.codes for member in members]), axis=1, return_inverse=True
         )
-        lists = [
-            [
+        lists = []
+        for combination in combinations.T.tolist():
+            items = [
                 None if code < 0 else member.items[code]
                 for member, code in zip(members, combination, strict=True)
             ]
-            for combination in combinations.T.tolist()
-        ]
-        return cls.of(
-            codes.reshape(-1).astype(np.int32),
-            [None if set(map(type, items)) == {type(None)} else items for items in lists],
-        )
+            is_absent = set(map(type, items)) == {type(None)}
+            lists.append(None if is_absent else items)
+        return cls.of(codes.reshape(-1).astype(np.int32), lists)
 
     def __len__(self) -> int:
         return len(self.codes)

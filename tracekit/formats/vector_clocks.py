@@ -138,10 +138,9 @@ def _parse(text: str) -> dict[str, int] | None:
             clock = json.loads(written)
         except (ValueError, RecursionError):
             continue
-        numbers = isinstance(clock, dict) and all(
-            type(n) is int and -(2**63) <= n < 2**63 for n in clock.values()
-        )
-        if not numbers:
+        if not isinstance(clock, dict):
+            return None
+        if not all(type(n) is int and -(2**63) <= n < 2**63 for n in clock.values()):
             return None
         return {name.encode("utf-8", "replace").decode(): n for name, n in clock.items()}
     return None

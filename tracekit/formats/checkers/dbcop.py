@@ -191,11 +191,16 @@ def read_bincode(path: Path) -> list[Trace]:
     data = read_binary(path)
     session, start, size = _bincode_transactions(path, data)
     txn = np.repeat(np.arange(len(size)), size)
-    at = start[txn] + EVENT * (np.arange(len(txn)) - (np.cumsum(size) - size)[txn])
-    places = np.stack([at, at + EVENT - 1, (start + EVENT * size)[txn]])
-    flags = unpack_at(data, places, "u1")
+    first_event = np.cumsum(size) - size
+    at = start[txn] + EVENT * (np.arange(len(txn)) - first_event[txn])
+
+    # An event is a flag for a write, a key and a value of 8 bytes each, and a flag for success.
+    # The flag for a commit follows the transaction's last event.
+    end = start + EVENT * size
+    flag_offsets = np.stack([at, at + EVENT - 1, end[txn]])
+    flags = unpack_at(data, flag_offsets, "u1")
     if (flags > 1).any():
-        wrong = places[flags > 1].min()
+        wrong = flag_offsets[flags > 1].min()
         raise malformed(f"{path}, byte {wrong}", str(data[wrong]), "0 or 1")
 
     write, succeeded, committed = flags == 1
@@ -205,11 +210,9 @@ def read_bincode(path: Path) -> list[Trace]:
     )
     steps = Accesses(session[txn[kept]], txn[kept], write[kept], key, value, ~committed[kept])
     trace = steps.trace_from_zero(path, "0")
-    return [
-        with_records(
-            trace, path.name, "dbcop-bincode", int(size.sum()), len(key), int((~kept).sum())
-        )
-    ]
+    total = int(size.sum())
+    ignored = int((~kept).sum())
+    return [with_records(trace, path.name, "dbcop-bincode", total, len(key), ignored)]
 
 
 def _bincode_transactions(path: Path, data: bytes) -> Int64:

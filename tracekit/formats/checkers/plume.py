@@ -38,17 +38,19 @@ def read(path: Path) -> list[Trace]:
     # Adjacent lines usually belong to one transaction, so only the first of each such run is looked
     # up.
     begins_run = np.ones(len(at), np.bool_)
-    begins_run[1:] = (session.values[1:] != session.values[:-1]) | (
-        number.values[1:] != number.values[:-1]
-    )
+    begins_run[1:] = session.values[1:] != session.values[:-1]
+    begins_run[1:] |= number.values[1:] != number.values[:-1]
     starts = np.flatnonzero(begins_run | aborted)
     sizes = np.diff(starts, append=len(at))
+
+    # A transaction is identified by its first run. An aborted access is a run of its own.
     sessions, session_of_run = factorize(session.values[starts])
     first_run = _first_alike(combine_codes(session_of_run, number.values[starts]))
     txn = np.where(aborted[starts], np.arange(len(starts)), first_run).repeat(sizes)
     session_of = session_of_run.repeat(sizes)
 
-    order: Any = order_by(txn) if (txn[1:] < txn[:-1]).any() else slice(None)
+    are_interleaved = (txn[1:] < txn[:-1]).any()
+    order: Any = order_by(txn) if are_interleaved else slice(None)
     at = at[order]
     steps = Accesses(
         session_of[order],
@@ -62,7 +64,8 @@ def read(path: Path) -> list[Trace]:
     names = [
         f"s{code if session.texts is None else session.text(code)}" for code in sessions.tolist()
     ]
-    return [with_lines(steps.trace_from_zero(path, "0", names), steps, "plume", data)]
+    trace = steps.trace_from_zero(path, "0", names)
+    return [with_lines(trace, steps, "plume", data)]
 
 
 def _first_alike(numbers: Int64) -> Int64:

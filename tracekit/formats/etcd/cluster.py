@@ -240,18 +240,18 @@ def _require_one_cluster(files: Sequence[File]) -> None:
 
 
 def _require_no_overlap(logs: Sequence[ServerLog], segments: Sequence[Segment]) -> None:
-    overlaps: list[tuple[File, File]] = [
-        (one, other)
-        for one, other in pairwise(sorted(logs, key=lambda log: log.member))
-        if (other.steps[0].time_ns or 0) < (one.steps[-1].time_ns or 0)
-    ]
-    overlaps += [
-        (one, other)
-        for one, other in pairwise(
-            sorted(segments, key=lambda segment: (segment.member, segment.checksums))
-        )
-        if one.checksums[0] == other.checksums[0]
-    ]
+    overlaps: list[tuple[File, File]] = []
+    for log, next_log in pairwise(sorted(logs, key=lambda log: log.member)):
+        end = log.steps[-1].time_ns or 0
+        next_start = next_log.steps[0].time_ns or 0
+        if next_start < end:
+            overlaps.append((log, next_log))
+
+    sorted_segments = sorted(segments, key=lambda segment: (segment.member, segment.checksums))
+    for segment, next_segment in pairwise(sorted_segments):
+        if segment.checksums[0] == next_segment.checksums[0]:
+            overlaps.append((segment, next_segment))
+
     for first, second in overlaps:
         if first.member == second.member:
             raise TracekitError(

@@ -210,27 +210,35 @@ def _steps(path: Path, data: bytes, rejects: Ledger) -> Iterator[tuple[str, Step
     for line, start, whole, hit in _messages(data, rejects):
         member = hit[1].decode()
         text = REMARK.sub("", hit[2].decode("utf-8", "replace"))
-        what, match = next(
-            ((w, m) for w, pattern in PATTERNS.items() if (m := pattern.fullmatch(text))),
-            ("", None),
-        )
-        if not match or (hit.re is IN_JSON and not hit[3]):
-            rejects.add(
-                line,
-                TORN
-                if hit.re is IN_JSON and start + hit.end() == len(data)
-                else "a Raft line that was not understood",
-                text,
-            )
+        what, match = _classify(text)
+        is_json = hit.re is IN_JSON
+        lacks_closing_quote = is_json and not hit[3]
+        if not match or lacks_closing_quote:
+            is_torn = is_json and start + hit.end() == len(data)
+            rejects.add(line, TORN if is_torn else "a Raft line that was not understood", text)
             continue
+
         rejects.use([line])
         time_ns = _time(whole, 0, len(whole))
-        fields = {k: v if k in ("peer", "voters") else int(v) for k, v in match.groupdict().items()}
-        # by a log shipper
-        repeated = time_ns and what != "configuration" and (time_ns, hit[0]) in seen
-        if what and not repeated and (fields.get("peer") != member or what == "learns"):
+        fields = {
+            name: value if name in ("peer", "voters") else int(value)
+            for name, value in match.groupdict().items()
+        }
+
+        # A log shipper may repeat a line.
+        is_repeated = time_ns and what != "configuration" and (time_ns, hit[0]) in seen
+        is_to_itself = fields.get("peer") == member and what != "learns"
+        if what and not is_repeated and not is_to_itself:
             seen.add((time_ns, hit[0]))
             yield member, Step(what, path, line, start, time_ns, **fields)  # type: ignore[arg-type]
+
+
+def _classify(text: str) -> tuple[str, re.Match[str] | None]:
+    """Returns the name and the match of the first of `PATTERNS` that fits a message."""
+    for what, pattern in PATTERNS.items():
+        if match := pattern.fullmatch(text):
+            return what, match
+    return "", None
 
 
 def _in_time_order(steps: list[tuple[str, Step]]) -> list[tuple[str, Step]]:
@@ -256,23 +264,18 @@ def _append(steps: list[Step], step: Step) -> None:
         steps.pop()
         if steps and steps[-1].what == "configuration":
             step = step._replace(voters=steps.pop().voters)
-    if steps and (steps[-1].what, steps[-1].term, step.what, step.term) == (
-        "start",
-        0,
-        "follower",
-        1,
-    ):
-        steps[-1] = (
-            steps[-1]._replace(what="bootstrap")
-            if any(old.term > 0 for old in steps)
-            else steps[-1]
-        )
-    if not (
-        step.what == "learns"
-        and steps
-        and (steps[-1].what, steps[-1].term) == ("leader", step.term)
-    ):
-        steps.append(step)
+
+    if steps:
+        previous = steps[-1]
+        started_empty = previous.what == "start" and previous.term == 0
+        enters_first_term = step.what == "follower" and step.term == 1
+        if started_empty and enters_first_term and any(old.term > 0 for old in steps):
+            steps[-1] = previous._replace(what="bootstrap")
+
+        # A leader already knows who leads its term.
+        if step.what == "learns" and previous.what == "leader" and previous.term == step.term:
+            return
+    steps.append(step)
 
 
 def _time(data: bytes, start: int, end: int) -> int | None:

@@ -197,29 +197,33 @@ class Wal:
         `name` is this member's name, and `names` has all names by id.
         """
         entry, state, snapshot = (self.type == kind for kind in (ENTRY, STATE, SNAPSHOT))
+
+        # The value of a state record is its vote, and 0 means none.
         candidates = np.unique(self.value[state])
         vote = np.full(len(self), -1)
         vote[state] = np.searchsorted(candidates, self.value[state])
         voted_for = [names.get(hexadecimal(c), hexadecimal(c)) if c else "" for c in candidates]
-        offsets = np.append(0, np.cumsum(entry))
+
+        # A snapshot counts as taken by this member if it covers only what the member had committed.
         taken = snapshot & (self.index <= self.highest(self.index))
         events = ["raft.persist", "raft.take_snapshot"] if taken.any() else ["raft.persist"]
+
+        # A leader writes only entries of its own term, and a new term is written after the entries
+        # that came with it.
+        is_follower = entry & (self.term < self.highest(self.term))
+
+        sources = [f"{name}/{segment.path.name}" for segment in self.segments]
+        offsets = np.append(0, np.cumsum(entry))
         columns: dict[str, AnyColumn] = {
             "process": constant(name, len(self)),
             "kind": constant("internal", len(self)),
             "name": coded(events, taken.astype(np.int8)),
-            "source": coded(
-                [f"{name}/{segment.path.name}" for segment in self.segments], self.segment
-            ),
+            "source": coded(sources, self.segment),
             "line": Column(self.number),
             "raft.term": Column(self.term, state),
             "raft.vote": coded(voted_for, vote),
             "raft.commit": Column(self.index, state),
-            # A leader writes only entries of its own term, and a new term is written after the
-            # entries that came with it.
-            "raft.role": coded(
-                ["follower"], np.where(entry & (self.term < self.highest(self.term)), 0, -1)
-            ),
+            "raft.role": coded(["follower"], np.where(is_follower, 0, -1)),
             "raft.log_from": Column(self.index, entry),
             "raft.log_known_from": self._known_from(),
             "raft.entry_terms": ListColumn(offsets, Column(self.term[entry]), entry),

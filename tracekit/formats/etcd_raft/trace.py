@@ -210,22 +210,21 @@ class _Rows:
         sent = self.seen[True, message]
         if sent or not self.whole:
             self.seen[False, message] = min(self.seen[False, message], sent)
-        times = self.seen[event.sends, message]
-        about_entries = message.type in ("MsgApp", "MsgSnap")
+        occurrence = self.seen[event.sends, message]
+
+        has_entries = message.type in ("MsgApp", "MsgSnap")
+        has_log_term = has_entries or message.type == "MsgVote"
+        has_commit = has_entries or message.type == "MsgHeartbeat"
         return {
             "kind": "send" if event.sends else "receive",
             "name": MESSAGES[message.type],
-            "message": self.ids.setdefault((message, times), len(self.ids)),
+            "message": self.ids.setdefault((message, occurrence), len(self.ids)),
             "peer": message.receiver if event.sends else message.sender,
             "raft.message_term": message.term,
             "raft.message_index": message.log_index,
-            "raft.message_log_term": message.log_term
-            if about_entries or message.type == "MsgVote"
-            else None,
-            "raft.message_entries": message.entries if about_entries else None,
-            "raft.message_commit": message.commit
-            if about_entries or message.type == "MsgHeartbeat"
-            else None,
+            "raft.message_log_term": message.log_term if has_log_term else None,
+            "raft.message_entries": message.entries if has_entries else None,
+            "raft.message_commit": message.commit if has_commit else None,
             "raft.message_reject": message.reject if message.type.endswith("Resp") else None,
         }
 
@@ -266,7 +265,8 @@ def _parse_event(event: dict[str, Any], ts: object, number: int) -> Event:
     message = None
     if name.startswith(("Send", "Receive")):
         message = _parse_message(event)
-        if (message.sender if name.startswith("Send") else message.receiver) != event["nid"]:
+        own_end = message.sender if name.startswith("Send") else message.receiver
+        if own_end != event["nid"]:
             raise ValueError("msg: it is another process's")
     elif name not in NAMES:
         raise ValueError("name")
@@ -278,9 +278,8 @@ def _parse_event(event: dict[str, Any], ts: object, number: int) -> Event:
     conf = event["conf"]
     if role not in ROLES:
         raise ValueError("role")
-    if not (
-        isinstance(conf, list) and len(conf) == 2 and all(_is_texts(group or []) for group in conf)
-    ):
+    is_pair = isinstance(conf, list) and len(conf) == 2
+    if not is_pair or not all(_is_texts(group or []) for group in conf):
         raise TypeError("conf")
 
     return Event(

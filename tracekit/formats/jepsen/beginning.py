@@ -231,12 +231,14 @@ def _first_broadcast(trace: Trace) -> int:
     value = trace.get("value")
     if f is None or value is None:
         return 0
-    texts = {
-        str(value.at(row))
-        for row in np.flatnonzero(f.present & (f.values == f.code("broadcast")))[:20].tolist()
-    }
+
+    broadcasts = np.flatnonzero(f.present & (f.values == f.code("broadcast")))
+    texts = {str(value.at(row)) for row in broadcasts[:20].tolist()}
     numbers = sorted(int(text) for text in texts if text.isdecimal())
-    return numbers[0] if numbers and numbers[-1] - numbers[0] < 2 * len(numbers) else 0
+    if not numbers:
+        return 0
+    are_dense = numbers[-1] - numbers[0] < 2 * len(numbers)
+    return numbers[0] if are_dense else 0
 
 
 def _has_old_count(trace: Trace) -> bool:

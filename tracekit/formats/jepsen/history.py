@@ -221,16 +221,14 @@ def _scan(path: Path) -> tuple[Maps, Pasted | None]:
     if pasted is None:
         return maps, None
     pasted_maps = scan(Text(path, pasted.data), as_json=False)
-    gain = np.count_nonzero(
-        pasted_maps.names["type"].present & (pasted_maps.status == 0)
-    ) - np.count_nonzero(is_operation)
+    is_pasted_operation = pasted_maps.names["type"].present & (pasted_maps.status == 0)
+    gain = np.count_nonzero(is_pasted_operation) - np.count_nonzero(is_operation)
     is_confused = maps.open > 0 or not (is_operation | (maps.status == NO_MAP)).all()
-    is_better = (
-        gain > 0
-        or pasted.are_cited
-        or (gain == 0 and (pasted.test or is_confused) and not _BEFORE.match(data))
-    )
-    return (pasted_maps, pasted) if is_better else (maps, None)
+    if gain > 0 or pasted.are_cited:
+        return pasted_maps, pasted
+    if gain == 0 and (pasted.test or is_confused) and not _BEFORE.match(data):
+        return pasted_maps, pasted
+    return maps, None
 
 
 def _ignore_discarded(maps: Maps, rejects: Ledger) -> None:

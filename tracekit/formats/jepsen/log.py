@@ -270,12 +270,14 @@ def _split_errors(source: Source, value: Int64, error: Int64, failed: Bool) -> N
     """
     ends = np.empty(len(value), np.int64)
     source.kernel.first_forms(source.data, source.json, value, ends, source.stack)
-    more = (value[:, 0] >= 0) & (ends < value[:, 1]) & (error[:, 0] < 0)
-    for row in np.flatnonzero(more).tolist():
+    has_more_text = (value[:, 0] >= 0) & (ends < value[:, 1])
+    lacks_error = error[:, 0] < 0
+    for row in np.flatnonzero(has_more_text & lacks_error).tolist():
         end = int(ends[row])
         if not failed[row] and not _REMARK.match(source.data, end):
             continue
-        gap = len(source.data[end : value[row, 1]]) - len(source.data[end : value[row, 1]].lstrip())
+        rest = source.data[end : value[row, 1]]
+        gap = len(rest) - len(rest.lstrip())
         error[row] = end + gap, value[row, 1]
         value[row, 1] = end
 

@@ -154,18 +154,27 @@ def independent(
     cas = f.values == f.code("cas") if f.texts is not None else np.zeros(len(f), np.bool_)
     data = np.frombuffer(source.data, np.uint8)
 
-    def split(some: slice) -> list[Part] | None:
-        own = spans[some]
-        have = present[some]
-        is_cas = cas[some] & present[some]
-        counts = np.empty(len(own), np.int64)
-        parts = np.empty((3 * len(own), 2), np.int64)
-        source.kernel.members(source.data, source.json, own, counts, parts, source.stack)
-        has_new[some] = counts == 3
-        if (have & (counts != 2) & ~(is_cas & has_new[some])).any():
+    def split(rows: slice) -> list[Part] | None:
+        batch = spans[rows]
+        has_value = present[rows]
+        is_cas = cas[rows] & has_value
+
+        # Each value has three slots in `parts`, for the byte ranges of its elements.
+        counts = np.empty(len(batch), np.int64)
+        parts = np.empty((3 * len(batch), 2), np.int64)
+        source.kernel.members(source.data, source.json, batch, counts, parts, source.stack)
+        key_starts = parts[::3, 0]
+        second_starts = parts[1::3, 0]
+
+        # A cas is either [key old new] or [key [old new]]. Every other value must be a pair.
+        has_new[rows] = counts == 3
+        is_flat_cas = is_cas & has_new[rows]
+        is_nested_cas = is_cas & ~has_new[rows]
+        if (has_value & (counts != 2) & ~is_flat_cas).any():
             return None
-        are_pairs = isin(data[parts[1::3, 0][is_cas & ~has_new[some]]], tuple(b"[("))
-        if not are_pairs.all() or isin(data[parts[::3, 0][have]], NESTED).any():
+        if not isin(data[second_starts[is_nested_cas]], tuple(b"[(")).all():
+            return None
+        if isin(data[key_starts[has_value]], NESTED).any():
             return None
         return _members((source, source.verbatim, source.verbatim), parts)
 

@@ -134,10 +134,11 @@ class Clocks:
             numbers = list(chain.from_iterable(map(dict.values, maps)))
             if not _are_timestamps(numbers) or any("" in m or NEMESIS in m for m in maps):
                 return None
+
+            # Looking up a new name gives it the next code.
             codes = defaultdict[str, int](count().__next__)
-            component = np.fromiter(
-                map(codes.__getitem__, chain.from_iterable(maps)), np.int64, len(numbers)
-            )
+            names = chain.from_iterable(maps)
+            component = np.fromiter(map(codes.__getitem__, names), np.int64, len(numbers))
             return _Maps(
                 names=list(codes),
                 lengths=np.fromiter(map(len, maps), np.int64, len(maps)),
@@ -145,10 +146,11 @@ class Clocks:
                 value=np.fromiter(numbers, np.int64, len(numbers)),
                 present=np.fromiter((value is not None for value in values), np.bool_, len(values)),
             )
-        if kinds <= {list} and _are_timestamps(
-            list(chain.from_iterable(v for v in values if v is not None))
-        ):
-            return pa.array(values, LISTS)
+
+        if kinds <= {list}:
+            members = chain.from_iterable(value for value in values if value is not None)
+            if _are_timestamps(list(members)):
+                return pa.array(values, LISTS)
         return None
 
     def components(self, declared: Sequence[str], process: AnyColumn) -> list[str]:
@@ -242,13 +244,17 @@ def _as_lists(
 
     place: the number of each component.
     """
+
+    def renumber_components(batch: _Maps) -> NDArray[np.int32]:
+        """Translates a batch's own codes of components to the numbers that all batches share."""
+        numbers = np.array([place[name] for name in batch.names], np.int32)
+        return numbers.take(batch.component)
+
     lists = Entries(
-        lengths=np.concatenate([m.lengths for m in maps], dtype=np.int64),
-        component=np.concatenate(
-            [np.array([place[name] for name in m.names], np.int32).take(m.component) for m in maps]
-        ),
-        value=np.concatenate([narrow_to_32_bits(m.value) for m in maps]),
-        present=np.concatenate([m.present for m in maps]),
+        lengths=np.concatenate([batch.lengths for batch in maps], dtype=np.int64),
+        component=np.concatenate([renumber_components(batch) for batch in maps]),
+        value=np.concatenate([narrow_to_32_bits(batch.value) for batch in maps]),
+        present=np.concatenate([batch.present for batch in maps]),
     ).lists(at)
     assert isinstance(lists.items, Column), "clocks are lists of numbers"
     return narrow(np.diff(lists.offsets)), narrow(lists.items.values)

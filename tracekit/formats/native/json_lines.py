@@ -65,25 +65,38 @@ def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | 
     table = split.members
     is_event = table.has("kind")
     is_event[split.refused] = False
+
+    # The other non-empty lines are parsed one by one, and may still turn out to be events.
     odd = np.flatnonzero(~is_event & (spans[:, 1] > spans[:, 0]))
     lines = _lines_at(piece, spans, odd)
     repeated = repeated_keys(piece.texts().take(odd), guarded) if len(odd) else {}
     ambiguous = {lines.numbers[row]: name for row, name in repeated.items()}
     is_event[odd] = [
-        place not in repeated and _is_event(row) for place, row in enumerate(lines.rows)
+        position not in repeated and _is_event(row) for position, row in enumerate(lines.rows)
     ]
-    places = np.flatnonzero(is_event)
-    after = np.searchsorted(places, odd)
-    near = np.clip(np.concatenate([[0, len(places)], after - 1, after]), 0, len(places) - 1)
-    others = _lines_at(piece, spans, unique(np.append(odd, places[near]) if len(places) else odd))
-    firsts = [has.argmax() for name in table.names if (has := table.has(name) & is_event).any()]
-    examples = _lines_at(piece, spans, unique(np.array(firsts, np.int64))).rows
-    rows = None if is_event.all() else places
-    fields = {
-        name: table.column(name, rows)
-        for name in dict.fromkeys(name for row in examples for name in row)
-    }
-    return Events(places + piece.line, fields, others._replace(ambiguous=ambiguous))
+    event_rows = np.flatnonzero(is_event)
+
+    # Add the first and the last event, and the events on both sides of each odd line.
+    other_rows = odd
+    if len(event_rows):
+        last = len(event_rows) - 1
+        following = np.searchsorted(event_rows, odd)
+        neighbors = np.clip(np.concatenate([[0, last], following - 1, following]), 0, last)
+        other_rows = np.append(odd, event_rows[neighbors])
+    others = _lines_at(piece, spans, unique(other_rows))
+
+    # The first event with each field is parsed to find the order in which the fields appear.
+    first_uses = []
+    for name in table.names:
+        has_field = table.has(name) & is_event
+        if has_field.any():
+            first_uses.append(has_field.argmax())
+    examples = _lines_at(piece, spans, unique(np.array(first_uses, np.int64))).rows
+    names = dict.fromkeys(name for example in examples for name in example)
+
+    rows = None if is_event.all() else event_rows
+    fields = {name: table.column(name, rows) for name in names}
+    return Events(event_rows + piece.line, fields, others._replace(ambiguous=ambiguous))
 
 
 def _lines_at(piece: Piece, spans: Int64, places: Int64) -> Lines:

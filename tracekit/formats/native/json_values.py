@@ -267,15 +267,20 @@ class Objects:
 
     def add(self, values: list[Any]) -> None:
         """Adds the values of the next rows. None is absent."""
-        for place, value in enumerate(values):
-            if value is not None and not (
-                type(value) is list and all(type(v) in (dict, list) for v in value)
-            ):
-                self.bad(self.count + place, value)
-                values[place] = None
+        for row, value in enumerate(values):
+            if value is None:
+                continue
+            is_valid = type(value) is list and all(type(part) in (dict, list) for part in value)
+            if not is_valid:
+                self.bad(self.count + row, value)
+                values[row] = None
+
         lengths = np.array([len(value or ()) for value in values], np.int64)
-        self._add_rows(lengths, np.array([value is not None for value in values], np.bool_))
+        present = np.array([value is not None for value in values], np.bool_)
+        self._add_rows(lengths, present)
         self._ends = np.cumsum(lengths)
+
+        # A part is an object, or a list of its members in order.
         parts = list(chain.from_iterable(value for value in values if value is not None))
         parts = [
             part if type(part) is dict else dict(zip(self.members, part, strict=False))
@@ -424,30 +429,29 @@ def _in_range(values: Iterable[Any]) -> bool:
 
 def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
     """Infers the type of floats, booleans or uniform lists. Returns None for any other mix."""
-    if kinds <= {int, float} or (
-        kinds == {float, str} and all(type(v) is not str or v in NOT_FINITE for v in values)
-    ):
-        return pa.array(
-            [None if v is None else _convert(v, "float64") for v in values], pa.float64()
-        )
+    strings = (value for value in values if type(value) is str)
+    strings_are_floats = kinds == {float, str} and all(text in NOT_FINITE for text in strings)
+    if kinds <= {int, float} or strings_are_floats:
+        floats = [None if value is None else _convert(value, "float64") for value in values]
+        return pa.array(floats, pa.float64())
     if kinds == {bool}:
         return pa.array(values, pa.bool_())
     if kinds != {list}:
         return None
 
-    members = list(chain.from_iterable(v for v in values if v is not None))
-    inner = _types_of(members)
-    if not inner:
+    members = list(chain.from_iterable(value for value in values if value is not None))
+    member_kinds = _types_of(members)
+    if not member_kinds:
         return pa.array(values, EMPTY)
-    if inner == {int} and _in_range(members):
+    if member_kinds == {int} and _in_range(members):
         return pa.array(values, ARROW["list<int64>"])
-    if inner <= {int, float}:
-        return pa.array(
-            [None if v is None else list(map(float, v)) for v in values], ARROW["list<float64>"]
-        )
-    if inner not in (({str}, {bool})):
+    if member_kinds <= {int, float}:
+        float_lists = [None if value is None else list(map(float, value)) for value in values]
+        return pa.array(float_lists, ARROW["list<float64>"])
+    if member_kinds not in ({str}, {bool}):
         return None
-    return pa.array(values, ARROW[f"list<{_LISTS[inner.pop()]}>"])
+    member_type = _LISTS[member_kinds.pop()]
+    return pa.array(values, ARROW[f"list<{member_type}>"])
 
 
 _LISTS: Mapping[type, str] = {str: "string", bool: "bool"}

@@ -54,22 +54,23 @@ def extract(records: pa.Array, routes: Sequence[Route], guarded: Collection[str]
     """
     _, offsets = bytes_of(records)
     size = int(offsets[-1] - offsets[0])
+
+    # A batch holds whole records, and about `PIECE` bytes.
     cuts = np.searchsorted(offsets, np.arange(offsets[0] + PIECE, offsets[-1], PIECE))
     bounds = [0, *unique(np.append(cuts, len(records))).tolist()]
     batches = [records[start:end] for start, end in pairwise(bounds)]
     parts = parallel_map(partial(_extract_batch, routes, guarded, size), batches)
+
+    chunks_by_route = zip(*(part.columns for part in parts), strict=True)
+    repeated = {}
+    for start, part in zip(bounds, parts, strict=False):
+        for row, key in part.repeated.items():
+            repeated[start + row] = key
     return Extracted(
-        [
-            pa.chunked_array(chunks)
-            for chunks in zip(*(part.columns for part in parts), strict=True)
-        ],
-        np.concatenate([part.is_object for part in parts]),
-        {key for part in parts for key in part.keys},
-        {
-            start + row: key
-            for start, part in zip(bounds, parts, strict=False)
-            for row, key in part.repeated.items()
-        },
+        columns=[pa.chunked_array(chunks) for chunks in chunks_by_route],
+        is_object=np.concatenate([part.is_object for part in parts]),
+        keys={key for part in parts for key in part.keys},
+        repeated=repeated,
     )
 
 

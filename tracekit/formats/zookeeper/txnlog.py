@@ -48,15 +48,12 @@ def can_read(path: Path, head: bytes) -> bool:
 
 def can_read_folder(folder: Path) -> bool:
     """Whether the folder has the transaction logs of exactly one server."""
-    logs, snapshots = (
-        {file.parent for _, file in _files(folder, kind)} for kind in ("log", "snapshot")
-    )
-    return (
-        len(logs) == 1
-        and len(snapshots) <= 1
-        and any(
-            can_read(file, _head(file)) or file.suffix == ".gz" for _, file in _files(folder, "log")
-        )
+    log_folders = {file.parent for _, file in _files(folder, "log")}
+    snapshot_folders = {file.parent for _, file in _files(folder, "snapshot")}
+    if len(log_folders) != 1 or len(snapshot_folders) > 1:
+        return False
+    return any(
+        can_read(file, _head(file)) or file.suffix == ".gz" for _, file in _files(folder, "log")
     )
 
 
