@@ -39,15 +39,15 @@ def group_into_runs(logs: Sequence[Trace], *, mapped: bool = False) -> list[list
 
     # A single client's log does not name the other clients either, and an excerpt of a server's log
     # may not.
-    anonymous = [
-        mapped
-        or (
-            len(own) == 1
-            and "time_ns" in log
-            and (_names_no_peers(log) or bool(log.fragment and not system))
-        )
-        for log, own, system in zip(logs, recorded, systems, strict=True)
-    ]
+    def is_anonymous(number: int) -> bool:
+        if mapped:
+            return True
+        log = logs[number]
+        if len(recorded[number]) != 1 or "time_ns" not in log:
+            return False
+        return _names_no_peers(log) or bool(log.fragment and not systems[number])
+
+    anonymous = [is_anonymous(number) for number in range(len(logs))]
 
     def are_related(one: int, other: int) -> bool:
         if systems[one] and systems[one] == systems[other]:

@@ -125,10 +125,10 @@ def _describe_entries(entries: Fields) -> Fields:
 
     It cuts the lines of a service at 48 KiB, and Docker cuts them at 16 KiB.
     """
-    continues = matches(entries["_LINE_BREAK"], "^line-max$") | matches(
-        entries["CONTAINER_PARTIAL_MESSAGE"], "^true$"
-    )
-    continues &= ~matches(entries["CONTAINER_PARTIAL_LAST"], "^true$")
+    cut_by_journald = matches(entries["_LINE_BREAK"], "^line-max$")
+    cut_by_docker = matches(entries["CONTAINER_PARTIAL_MESSAGE"], "^true$")
+    is_last_part = matches(entries["CONTAINER_PARTIAL_LAST"], "^true$")
+    continues = (cut_by_journald | cut_by_docker) & ~is_last_part
     return {
         "text": entries["MESSAGE"],
         "time": format_microseconds(entries["__REALTIME_TIMESTAMP"]),
@@ -190,6 +190,7 @@ def locate_drops(fields: Fields, numbers: Int64, is_notice: Bool) -> Iterator[tu
     named = rows[matches(programs, ".")[rows]]
     if len(named):
         rows = named
+
     columns = {"host": hosts, "unit": units, "program": programs, "row": np.arange(len(hosts))}
     groups = pa.table(columns).take(rows).group_by(["host", "unit", "program"], use_threads=False)
     writers = groups.aggregate([("row", "list")])
@@ -200,13 +201,15 @@ def locate_drops(fields: Fields, numbers: Int64, is_notice: Bool) -> Iterator[tu
         notice = re.match(SUPPRESSED, fields["text"][row].as_py(), re.ASCII)
         if notice is None:
             continue
-        affected = [
-            rows_of_writer[k] for k in _find_writers(identities, hosts[row].as_py(), notice["unit"])
-        ]
-        previous = [own[np.searchsorted(own, row) - 1] for own in affected if own[0] < row]
-        start = min(previous, default=-1) + 1
+        suspects = _find_writers(identities, hosts[row].as_py(), notice["unit"])
+        affected = [rows_of_writer[writer] for writer in suspects]
+        previous_rows = [own[np.searchsorted(own, row) - 1] for own in affected if own[0] < row]
+        start = min(previous_rows, default=-1) + 1
         loss = Loss(int(numbers[start]), int(notice["count"]), DROPPED, notice[0])
-        yield loss, numbers[[own[0] for own in affected] + [own[-1] for own in affected]]
+
+        first_rows = [own[0] for own in affected]
+        last_rows = [own[-1] for own in affected]
+        yield loss, numbers[first_rows + last_rows]
 
 
 def _find_writers(writers: list[dict[str, str]], host: str, unit: str) -> list[int]:

@@ -204,34 +204,36 @@ class Logs:
             dropped.
         """
         outcomes: dict[Paths, Outcome] = {}
-        for group in [[paths] for paths in files] if self.join is False else [list(files)]:
-            logs = {paths: _logs_to_draft(files[paths], is_asked) for paths in group}
-            kept = without_servers([log for some in logs.values() for log in some])
-            alike = [
+        groups = [[paths] for paths in files] if self.join is False else [list(files)]
+        for group in groups:
+            logs_of = {paths: _logs_to_draft(files[paths], is_asked) for paths in group}
+            kept_logs = without_servers([log for logs in logs_of.values() for log in logs])
+            candidates = [
                 paths
                 for paths in group
-                if not logs[paths] or any(log in kept for log in logs[paths])
+                if not logs_of[paths] or any(log in kept_logs for log in logs_of[paths])
             ]
-            drafts = draft_by_kind(kept, self.about).drafts
+
+            drafts = draft_by_kind(kept_logs, self.about).drafts
             drafts = {log: draft for log, draft in drafts.items() if is_asked or draft.checkable}
-            own = {
-                paths: {drafts[log] for log in some if log in drafts}
-                for paths, some in logs.items()
+            drafts_of = {
+                paths: {drafts[log] for log in logs if log in drafts}
+                for paths, logs in logs_of.items()
             }
-            for paths in alike:
-                if own[paths] or (is_asked and (logs[paths] or len(self.formats) > 1)):
-                    note = how_to_save(
-                        [path for others in alike if own[others] == own[paths] for path in others]
-                    )
-                    drafted_outcome = self._try(files[paths], (Drafted(drafts),))
-                    outcomes[paths] = (
-                        [_with_note(log, note) for log in drafted_outcome]
-                        if isinstance(drafted_outcome, list)
-                        else drafted_outcome
-                    )
-            outcomes |= self._with_guessed_lines(
-                {p: outcomes[p] for p in alike if own[p]}, files, drafts
-            )
+
+            for paths in candidates:
+                is_forced = is_asked and (logs_of[paths] or len(self.formats) > 1)
+                if not drafts_of[paths] and not is_forced:
+                    continue
+                alike = [other for other in candidates if drafts_of[other] == drafts_of[paths]]
+                note = how_to_save([path for other in alike for path in other])
+                outcome = self._try(files[paths], (Drafted(drafts),))
+                if isinstance(outcome, list):
+                    outcome = [_with_note(trace, note) for trace in outcome]
+                outcomes[paths] = outcome
+
+            drafted = {paths: outcomes[paths] for paths in candidates if drafts_of[paths]}
+            outcomes |= self._with_guessed_lines(drafted, files, drafts)
         return outcomes
 
     def _with_guessed_lines(
@@ -311,28 +313,28 @@ class Logs:
         from tracekit.inputs.rotation import confirmed, continued, named_alike
 
         rotated = {}
-        for candidate in named_alike(
-            {path: file for path, file in files.items() if file.is_file()}
-        ):
+        regular_files = {path: file for path, file in files.items() if file.is_file()}
+        for candidate in named_alike(regular_files):
             by_path = {path: outcomes[(path,)] for path in candidate.files}
-            logs = {
-                path: one[0]
-                for path, one in by_path.items()
-                if isinstance(one, list) and len(one) == 1
+            traces = {
+                path: outcome[0]
+                for path, outcome in by_path.items()
+                if isinstance(outcome, list) and len(outcome) == 1
             }
-            is_whole = all(
-                path in logs or _is_misfit(one) or _is_idle(one) for path, one in by_path.items()
-            )
-            if is_whole and (log := confirmed(candidate, logs, bool(self.join))):
+            others = (outcome for path, outcome in by_path.items() if path not in traces)
+            is_whole = all(_is_misfit(outcome) or _is_idle(outcome) for outcome in others)
+            if is_whole and (log := confirmed(candidate, traces, bool(self.join))):
                 rotated[tuple(log.files)] = log
-        single = {
-            path: by_path[0]
-            for (path,), by_path in outcomes.items()
-            if isinstance(by_path, list)
-            and len(by_path) == 1
-            and not any(path in paths for paths in rotated)
-        }
-        return rotated | {tuple(log.files): log for log in continued(files, single)}
+
+        remaining = {}
+        for (path,), outcome in outcomes.items():
+            if not isinstance(outcome, list) or len(outcome) != 1:
+                continue
+            if not any(path in paths for paths in rotated):
+                remaining[path] = outcome[0]
+        for log in continued(files, remaining):
+            rotated[tuple(log.files)] = log
+        return rotated
 
     def _read_joined(
         self,

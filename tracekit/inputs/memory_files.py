@@ -164,48 +164,44 @@ def with_origin(trace: Trace, file: Path) -> Trace:
 
 
 def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
-    def place(written: str) -> str:
+    def original_place(written: str) -> str:
         source, _, number = written.rpartition(":")
-        if (
-            Path(source).name != name
-            or not number.isdecimal()
-            or not 0 < int(number[:18]) <= len(origin.lines)
-        ):
+        if Path(source).name != name or not number.isdecimal():
             return written
-        return f"{origin.names[origin.files[int(number) - 1]]}:{origin.lines[int(number) - 1]}"
+        if not 0 < int(number[:18]) <= len(origin.lines):
+            return written
+        row = int(number) - 1
+        file = origin.names[origin.files[row]]
+        return f"{file}:{origin.lines[row]}"
 
     columns = dict(trace.columns)
     source = trace.get("source")
     line = trace.get("line")
     if source is not None and source.texts is not None and line is not None and line.texts is None:
-        own = (source.values == source.code(name)) & source.present & line.present
+        is_moved = (source.values == source.code(name)) & source.present & line.present
         rows = np.clip(line.values.astype(np.int64) - 1, 0, len(origin.lines) - 1)
-        codes = np.where(own, len(source.texts) + origin.files[rows], source.values)
+        # The names of the original files are listed after the trace's own sources.
+        codes = np.where(is_moved, len(source.texts) + origin.files[rows], source.values)
         columns["source"] = coded([*source.texts.to_pylist(), *origin.names], codes)
-        columns["line"] = Column(np.where(own, origin.lines[rows], line.values), line.valid)
+        columns["line"] = Column(np.where(is_moved, origin.lines[rows], line.values), line.valid)
 
     accounts = []
     for account in trace.accounts:
-        located = replace(
-            account,
-            shapes=tuple(replace(shape, place=place(shape.place)) for shape in account.shapes),
-        )
-        located = replace(
-            located,
-            templates=tuple(replace(use, place=place(use.place)) for use in account.templates),
-        )
+        shapes = [replace(shape, place=original_place(shape.place)) for shape in account.shapes]
+        templates = [replace(use, place=original_place(use.place)) for use in account.templates]
+        located = replace(account, shapes=tuple(shapes), templates=tuple(templates))
         if account.source == name:
+            unit = origin.unit or account.unit
             notes = (*account.notes, origin.note) if origin.note else account.notes
-            located = replace(
-                located, source=origin.title, unit=origin.unit or account.unit, notes=notes
-            )
+            located = replace(located, source=origin.title, unit=unit, notes=notes)
         accounts.append(located)
 
-    skipped = tuple(replace(entry, place=place(entry.place)) for entry in trace.set_aside.first)
-    inferred = with_evidence(
-        trace.inferred, partial(re.sub, rf"(?<!\S){re.escape(name)}:\d+", lambda at: place(at[0]))
-    )
-    set_aside = SetAsides(trace.set_aside.counts, skipped)
+    skipped = [replace(entry, place=original_place(entry.place)) for entry in trace.set_aside.first]
+    set_aside = SetAsides(trace.set_aside.counts, tuple(skipped))
+
+    citation = rf"(?<!\S){re.escape(name)}:\d+"
+    relocate_citations = partial(re.sub, citation, lambda match: original_place(match[0]))
+    inferred = with_evidence(trace.inferred, relocate_citations)
     return replace(
         trace, columns=columns, accounts=tuple(accounts), set_aside=set_aside, inferred=inferred
     )

@@ -190,17 +190,18 @@ def _is_foreign_binary(file: Path) -> bool:
 def _parse(file: Path) -> _Name:
     name = re.sub(SUFFIXES, "", file.name)
     for kind, expression in enumerate(NAMES):
-        if match := re.fullmatch(expression, name):
-            live = file.parent / (match["stem"] + (match["end"] or "") or "log")
-            parts = match.groupdict()
-            if "day" in parts:
-                return _Name(
-                    live,
-                    None,
-                    match["day"] + (match["later"] or ""),
-                    len(match["later"] or "") <= len("T23"),
-                )
-            return _Name(live, int(match["number"] or 1), "", kind == 1)
+        match = re.fullmatch(expression, name)
+        if not match:
+            continue
+        live_name = match["stem"] + (match["end"] or "")
+        live = file.parent / (live_name or "log")
+
+        if "day" in match.groupdict():
+            after_day = match["later"] or ""
+            is_daily_or_hourly = len(after_day) <= len("T23")
+            return _Name(live, date=match["day"] + after_day, stands_alone=is_daily_or_hourly)
+        is_numbered_at_end = kind == 1  # app.log.1 or app.log.old, but not app.1.log
+        return _Name(live, number=int(match["number"] or 1), stands_alone=is_numbered_at_end)
     return _Name(file.parent / name)
 
 

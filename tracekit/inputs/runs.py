@@ -208,7 +208,8 @@ def unjoined_logs(runs: Origins, config: Config) -> list[str]:
         and EXCERPT not in trace.run.other
         and config.settings(files[0]).join is None
     }
-    return list(processes) if len(set(processes.values())) == len(processes) > 1 else []
+    are_distinct = len(set(processes.values())) == len(processes)
+    return list(processes) if are_distinct and len(processes) > 1 else []
 
 
 def _read_logs(
@@ -324,11 +325,11 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
     ]
     by_folder = defaultdict(list)
     for number, logs in enumerate(runs):
-        if (
-            len(logs) == 1
-            and len(files := _files_of(logs)) == 1
-            and EXCERPT not in next(iter(logs)).run.other
-        ):
+        if len(logs) != 1:
+            continue
+        (log,) = logs
+        files = _files_of(logs)
+        if len(files) == 1 and EXCERPT not in log.run.other:
             by_folder[Path(files[0]).absolute().parent].append(number)
 
     everywhere = [number for numbers in by_folder.values() for number in numbers]
@@ -338,9 +339,8 @@ def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
             with suppress(TracekitError):  # logs that cannot be joined are not one run
                 joined = as_run(logs, config)
                 for number in numbers:
-                    guesses[number] = guesses[number] or (
-                        guess_separate(len(logs), partial(replace, joined)),
-                    )
+                    if not guesses[number]:
+                        guesses[number] = (guess_separate(len(logs), partial(replace, joined)),)
     return guesses
 
 

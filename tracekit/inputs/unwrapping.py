@@ -261,34 +261,38 @@ def _name_programs(fields: Fields) -> pa.Array:
 
     A new pid is a restart of the same program, unless the lines of two pids alternate.
     """
-    parts = [fields.get(name, fields["host"]).fill_null("") for name in ("host", "program", "pid")]
-    writers = pc.if_else(
-        fields["program"].is_valid(), concatenate(parts[0], "\t", parts[1], "\t", parts[2]), None
+    hosts, programs, pids = (
+        fields.get(field, fields["host"]).fill_null("") for field in ("host", "program", "pid")
     )
+    has_program = fields["program"].is_valid()
+    writers = pc.if_else(has_program, concatenate(hosts, "\t", programs, "\t", pids), None)
     encoded = writers.dictionary_encode()
     codes = numbers_of(encoded.indices.fill_null(len(encoded.dictionary)))
+
+    # The last assignment wins, so assigning in reverse leaves each writer's first row.
     rows = np.arange(len(writers))
     first, last = np.zeros((2, len(encoded.dictionary) + 1), np.int64)
     first[codes[::-1]] = rows[::-1]
     last[codes] = rows
+
+    # Pids alternate if one appears before an earlier pid of the same program has its last row.
     keys = [writer.split("\t", 2) for writer in encoded.dictionary.to_pylist()]
-    ends: dict[str, dict[str, int]] = {}
+    last_rows: dict[str, dict[str, int]] = {}  # by host and program
     concurrent = set()
     for code, (host, program, _) in enumerate(keys):
-        if ends.setdefault(host, {}).get(program, -1) > first[code]:
+        last_so_far = last_rows.setdefault(host, {}).get(program, -1)
+        if last_so_far > first[code]:
             concurrent.add((host, program))
-        ends[host][program] = max(last[code], ends[host].get(program, -1))
+        last_rows[host][program] = max(last[code], last_so_far)
 
-    names = [
-        "-".join(
-            [
-                host,
-                *([program] if len(ends[host]) > 1 else []),
-                *([pid] if (host, program) in concurrent else []),
-            ]
-        )
-        for host, program, pid in keys
-    ]
+    names = []
+    for host, program, pid in keys:
+        name = host
+        if len(last_rows[host]) > 1:
+            name += f"-{program}"
+        if (host, program) in concurrent:
+            name += f"-{pid}"
+        names.append(name)
     return pa.array(names, pa.large_string()).take(encoded.indices)
 
 

@@ -83,14 +83,14 @@ def _are_containers(matches: Sequence[re.Match[str]]) -> bool:
     names = {match["source"] for match in matches}
     if any(re.fullmatch(LEVEL, name) for name in names):
         return False
-    if all(re.search(r"[-_]\d+$", name) for name in names) and all(
-        "  |" in match[0] for match in matches
-    ):
+    are_numbered = all(re.search(r"[-_]\d+$", name) for name in names)
+    if are_numbered and all("  |" in match[0] for match in matches):
         return True
-    bars = {_rest(match).count("|") for match in matches}
-    return (len(bars) > 1 or bars == {0}) and (
-        _mostly(OWN_TIME, matches) or _are_padded_names(names, matches)
-    )
+
+    # The rows of a table all have the same number of further bars.
+    bar_counts = {_rest(match).count("|") for match in matches}
+    is_not_table = len(bar_counts) > 1 or bar_counts == {0}
+    return is_not_table and (_mostly(OWN_TIME, matches) or _are_padded_names(names, matches))
 
 
 def _are_padded_names(names: set[str], matches: Sequence[re.Match[str]]) -> bool:

@@ -175,17 +175,22 @@ def digests(trace: Trace, rows: Int64, made_up: Collection[str]) -> dict[str, st
         "seq": trace.seq[rows].tolist() if trace.numbered else "counted",
     }
     for name, column in trace.columns.items():
-        if (
-            name not in ("source", "line", MAY_BE_TORN, VALUE_SPELLING)
-            and column.present[rows].any()
-        ):
+        if name in ("source", "line", MAY_BE_TORN, VALUE_SPELLING):
+            continue
+        if column.present[rows].any():
             values[name] = "made up" if name in made_up else _values(column.take(rows))
+
+    # A clock's digest must not depend on the order of the processes, or on those that it lacks.
     if "vclock" in values:
-        clocks = (zip(trace.processes, clock or (), strict=False) for clock in values["vclock"])
-        values["vclock"] = [sorted(entry for entry in clock if entry[1] != "0") for clock in clocks]
+        clocks = []
+        for clock in values["vclock"]:
+            entries = zip(trace.processes, clock or (), strict=False)
+            clocks.append(sorted((process, count) for process, count in entries if count != "0"))
+        values["vclock"] = clocks
+
     return {
-        name: hashlib.sha256(json.dumps(some).encode()).hexdigest()[:16]
-        for name, some in values.items()
+        name: hashlib.sha256(json.dumps(cells).encode()).hexdigest()[:16]
+        for name, cells in values.items()
     }
 
 

@@ -43,25 +43,26 @@ class Described(Mapped):
         description = Description(self.mapping.lines)
         targets = self._targets()
         names = [clause.verb.constants.get("name", "") for _, clause in description.events]
-        others = [
-            description.evidence_of(*event)
-            for event in description.events
-            if event[1].name != "send"
+        evidence_of_non_sends = [
+            description.evidence_of(line, clause)
+            for line, clause in description.events
+            if clause.name != "send"
         ]
+
+        spans_lines = any(line.height > 1 for line in description.lines)
+        has_vectors = not targets.isdisjoint(VECTORS)
+        counts_per_sender = any(fields >= {"peer", "message"} for fields in evidence_of_non_sends)
+        mixes_calls = self.has_intervals and bool(targets & {"call", "op"})
         obstacles = {
             "divides the log into runs (new-run)": description.has(NEW_RUN),
-            r"has a template that spans lines (\n)": any(
-                line.height > 1 for line in description.lines
-            ),
-            "has vector clocks, whose components depend on all logs": not targets.isdisjoint(
-                VECTORS
-            ),
+            r"has a template that spans lines (\n)": spans_lines,
+            "has vector clocks, whose components depend on all logs": has_vectors,
             "numbers the markers of snapshots": any(name.startswith("snapshot.") for name in names),
-            "lets each sender count its own messages (if their ids are unique, leave out the receiver's `peer`)": any(
-                own >= {"peer", "message"} for own in others
-            ),
-            "has both requests and calls with a duration": self.has_intervals
-            and bool(targets & {"call", "op"}),
+            (
+                "lets each sender count its own messages "
+                "(if their ids are unique, leave out the receiver's `peer`)"
+            ): counts_per_sender,
+            "has both requests and calls with a duration": mixes_calls,
         }
         return next(
             (obstacle for obstacle, applies in obstacles.items() if applies), super()._obstacle()

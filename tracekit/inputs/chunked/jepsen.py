@@ -135,19 +135,14 @@ def _may_be_pairs(trace: Trace) -> bool:
     """
     f = trace.get("f")
     value = trace.get("value")
-    if (
-        f is None
-        or value is None
-        or value.texts is None
-        or "key" in trace
-        or "txn" in trace
-        or f.code("cas") >= 0
-    ):
+    if f is None or value is None or value.texts is None:
         return False
-    return bool(
-        value.present.any()
-        and matching(value.texts, r"^\[[^\[\]{},]+,.*\]$")[value.values[value.present]].all()
-    )
+    if "key" in trace or "txn" in trace or f.code("cas") >= 0:
+        return False
+    if not value.present.any():
+        return False
+    is_pair = matching(value.texts, r"^\[[^\[\]{},]+,.*\]$")
+    return bool(is_pair[value.values[value.present]].all())
 
 
 def _is_about_start(statement: str) -> bool:

@@ -59,23 +59,23 @@ class Mapped(Adapter):
 
     def _obstacle(self) -> str | None:
         mapping = self.mapping
-        sources = self.mapping.sources
-        targets = {s.target for s in sources}
-        of_events = {s.target for table in mapping.events for s in table}
+        sources = mapping.sources
+        targets = {source.target for source in sources}
+        event_targets = {source.target for table in mapping.events for source in table}
         line_feed = "\n".encode(mapping.layout.encoding or "ascii")  # perhaps after a BOM
+
+        finds_servers = mapping.servers is not None
+        has_transactions = any(source.target == "transaction" for source in mapping.operation)
+        carries_state = any(source.carry and "." in source.target for source in sources)
+        has_op_and_table = self.has_intervals and "op" in event_targets
         obstacles = {
             "reads spans, which may be in any order": self.kind == "spans",
-            "needs the whole log to find out which server wrote each line": mapping.servers
-            is not None,
-            "groups statements into transactions": any(
-                s.target == "transaction" for s in mapping.operation
-            ),
+            "needs the whole log to find out which server wrote each line": finds_servers,
+            "groups statements into transactions": has_transactions,
             "counts equal values (`per`)": any(source.per for source in sources),
             "collects the messages in the channels of a snapshot": {"name", SENDER} <= targets,
-            "carries a state forward, which depends on later lines": any(
-                s.carry and "." in s.target for s in sources
-            ),
-            "has both an `op` and an [operation] table": self.has_intervals and "op" in of_events,
+            "carries a state forward, which depends on later lines": carries_state,
+            "has both an `op` and an [operation] table": has_op_and_table,
             "has an encoding with wide characters": line_feed[-2:] not in (b"\n", b"\xbf\n"),
         }
         return next((obstacle for obstacle, applies in obstacles.items() if applies), None)
@@ -222,33 +222,43 @@ def _number_names(names: Column, chunk: Trace, scope: ChunkScope) -> Column:
     memory = scope.memory
     texts = names.texts
     known = memory.get("ops", {})  # by name, the number and how many calls are open
-    places = numbers_of(
-        pc.index_in(texts, value_set=pa.array(list(known), pa.string())).fill_null(-1)
-    )
-    numbers, calls = np.array([*known.values(), (-1, 0)], np.int64)[places].T
+
+    # Look up this chunk's names. The position -1 of an unknown name selects the extra last row.
+    known_names = pa.array(list(known), pa.string())
+    positions = numbers_of(pc.index_in(texts, value_set=known_names).fill_null(-1))
+    numbers, open_calls = np.array([*known.values(), (-1, 0)], np.int64)[positions].T
+
     codes = names.values[names.present]
     firsts, lasts = first_and_last(codes)
-    new = codes[firsts][numbers[codes[firsts]] < 0]
-    numbers[new] = memory.get("next_op", 0) + np.arange(len(new))
-    memory["next_op"] = memory.get("next_op", 0) + len(new)
-    steps = chunk.is_kind(Kind.INVOKE).astype(np.int64) - chunk.is_kind(
-        Kind.OK, Kind.FAIL, Kind.INFO
-    )
-    np.add.at(calls, codes, steps[names.present])
-    used = codes[lasts]
-    seen = set(places[used].tolist())
-    known = {name: entry for place, (name, entry) in enumerate(known.items()) if place not in seen}
-    kept = used[(calls[used] > 0) | (np.arange(len(used)) >= len(used) - RECENT_OPS)]
-    known |= zip(
-        texts.take(kept).to_pylist(),
-        np.stack([numbers, calls.clip(0)], axis=1)[kept].tolist(),
-        strict=True,
-    )
-    entries = [
-        entry
-        for place, entry in enumerate(known.items())
-        if entry[1][1] or place >= len(known) - RECENT_OPS
-    ]
+    by_first_use = codes[firsts]
+    new = by_first_use[numbers[by_first_use] < 0]
+    next_number = memory.get("next_op", 0)
+    numbers[new] = next_number + np.arange(len(new))
+    memory["next_op"] = next_number + len(new)
+
+    # An invocation opens a call, and a completion closes one.
+    changes = chunk.is_kind(Kind.INVOKE).astype(np.int64)
+    changes -= chunk.is_kind(Kind.OK, Kind.FAIL, Kind.INFO)
+    np.add.at(open_calls, codes, changes[names.present])
+
+    # This chunk's names move to the end of `known`, so that it stays in order of last use.
+    by_last_use = codes[lasts]
+    moved = set(positions[by_last_use].tolist())
+    known = {
+        name: state for position, (name, state) in enumerate(known.items()) if position not in moved
+    }
+    is_recent = np.arange(len(by_last_use)) >= len(by_last_use) - RECENT_OPS
+    kept = by_last_use[(open_calls[by_last_use] > 0) | is_recent]
+    states = np.stack([numbers, open_calls.clip(0)], axis=1)[kept]
+    known |= zip(texts.take(kept).to_pylist(), states.tolist(), strict=True)
+
+    # Only the open operations and the most recent ones are remembered.
+    first_recent = len(known) - RECENT_OPS
+    entries = []
+    for position, (name, state) in enumerate(known.items()):
+        _, still_open = state
+        if still_open or position >= first_recent:
+            entries.append((name, state))
     if len(entries) > MAX_OPEN_OPS:
         scope.doubts.append(f"more than {MAX_OPEN_OPS:,} operations are open at once")
     memory["ops"] = dict(entries[-MAX_OPEN_OPS:])

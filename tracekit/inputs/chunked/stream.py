@@ -235,11 +235,15 @@ def _are_interleaved(reading: Reading, scope: ChunkScope) -> bool:
     new = np.flatnonzero(scope.owns(reading.lines))
     if not len(earlier) or not len(new) or earlier[-1] < new[0]:
         return False
-    lasts = np.full(len(trace.processes), -1)
-    np.maximum.at(lasts, trace.process[earlier], earlier)
-    return has_line_order(trace) or (
-        not trace.numbered and bool((new < lasts[trace.process[new]]).any())
-    )
+    if has_line_order(trace):
+        return True
+    if trace.numbered:
+        return False
+
+    # Only the order within each process matters.
+    last_earlier_row = np.full(len(trace.processes), -1)
+    np.maximum.at(last_earlier_row, trace.process[earlier], earlier)
+    return bool((new < last_earlier_row[trace.process[new]]).any())
 
 
 def _of_new_lines(skipped: SetAsides, raw: RawChunk, scope: ChunkScope) -> SetAsides:

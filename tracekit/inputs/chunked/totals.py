@@ -245,9 +245,12 @@ def _sum(earlier: Account, later: Account) -> Account:
         key: object = (_form(shape), frozenset(shape.fields))
         if key not in shapes and len(shapes) >= MAX_SHAPES:
             key = frozenset(shape.fields)
-        shapes[key] = (
-            replace(shapes[key], count=shapes[key].count + shape.count) if key in shapes else shape
-        )
+        if key in shapes:
+            shapes[key] = replace(shapes[key], count=shapes[key].count + shape.count)
+        else:
+            shapes[key] = shape
+
+    rare_first = sorted(shapes.values(), key=lambda shape: (shape.count, not shape.fields))
     return Account(
         later.source,
         later.reader,
@@ -255,7 +258,7 @@ def _sum(earlier: Account, later: Account) -> Account:
         earlier.total + later.total,
         earlier.used + later.used,
         earlier.ignored + later.ignored,
-        tuple(sorted(shapes.values(), key=lambda s: (s.count, not s.fields))),
+        tuple(rare_first),
         templates=tuple(joint_uses([earlier, later])),
     )
 
