@@ -149,59 +149,56 @@ def _with_one_system(traces: Sequence[Trace]) -> list[Trace]:
 
 def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Trace:
     traces = _disambiguate_sources(_without_own_index(traces))
-    here = [name for trace in traces for name in first_seqs(trace)]
-    components = dict.fromkeys(
-        name for trace in traces for name in trace.processes[: trace.components]
-    )
-    owners = [name for name in dict.fromkeys(here) if name in components]
-    processes, count = process_order(
-        [*dict.fromkeys(here), *(name for trace in traces for name in trace.processes)],
-        [*owners, *(name for name in components if name not in owners)],
-    )
-    place = {name: code for code, name in enumerate(processes)}
-    codes = [np.array([place[name] for name in trace.processes], np.int32) for trace in traces]
-    names = dict.fromkeys(name for trace in traces for name in trace.columns)
+    with_events = dict.fromkeys(name for trace in traces for name in first_seqs(trace))
+    every_process = [name for trace in traces for name in trace.processes]
+
+    # Among the components of the clocks, the processes that have events come first.
+    components = _components(traces)
+    active = [name for name in with_events if name in components]
+    silent = [name for name in components if name not in active]
+    processes, count = process_order([*with_events, *every_process], [*active, *silent])
+    codes = _new_codes(traces, processes)
+
+    column_names = dict.fromkeys(name for trace in traces for name in trace.columns)
     inferred = dict.fromkeys(
-        p for trace in traces for p in trace.inferred if not _is_about(p, "coverage")
+        phrase for trace in traces for phrase in trace.inferred if not _is_about(phrase, "coverage")
     )
     accounts = [account for trace in traces for account in trace.accounts]
-    return as_log(
-        Trace(
-            processes=processes,
-            components=count,
-            process=np.concatenate(
-                [code[trace.process] for code, trace in zip(codes, traces, strict=True)]
-            ),
-            seq=np.concatenate([trace.seq for trace in traces]),
-            kind=np.concatenate([trace.kind for trace in traces]),
-            columns={name: _column(name, traces, codes) for name in names},
-            run=_merge_runs(traces, set(here)),
-            set_aside=reduce(add, (trace.set_aside for trace in traces), SetAsides()),
-            complete=all(trace.complete for trace in traces),
-            numbered=all(trace.numbered for trace in traces),
-            closed=frozenset(here).difference(
-                *(first_seqs(trace) for trace in traces if not trace.complete)
-            ),
-            path=", ".join(Path(trace.path or "a trace").name for trace in traces),
-            inferred=about_whole_run(
-                (guesses.get(phrase, phrase) for phrase in inferred), accounts
-            ),
-            accounts=joint_accounts(accounts),
-        )
+    in_incomplete_logs = (first_seqs(trace) for trace in traces if not trace.complete)
+
+    joined = Trace(
+        processes=processes,
+        components=count,
+        process=np.concatenate(
+            [code[trace.process] for code, trace in zip(codes, traces, strict=True)]
+        ),
+        seq=np.concatenate([trace.seq for trace in traces]),
+        kind=np.concatenate([trace.kind for trace in traces]),
+        columns={name: _column(name, traces, codes) for name in column_names},
+        run=_merge_runs(traces, set(with_events.keys())),
+        set_aside=reduce(add, (trace.set_aside for trace in traces), SetAsides()),
+        complete=all(trace.complete for trace in traces),
+        numbered=all(trace.numbered for trace in traces),
+        closed=frozenset(with_events.keys()).difference(*in_incomplete_logs),
+        path=", ".join(Path(trace.path or "a trace").name for trace in traces),
+        inferred=about_whole_run((guesses.get(phrase, phrase) for phrase in inferred), accounts),
+        accounts=joint_accounts(accounts),
     )
+    return as_log(joined)
 
 
 def in_sequence(earlier: Trace, later: Trace) -> Trace:
     """Concatenates two stretches of one log. The result has the metadata of the later one."""
     traces = earlier, later
-    components = dict.fromkeys(
-        name for trace in traces for name in trace.processes[: trace.components]
-    )
-    processes, count = process_order(
-        list(dict.fromkeys(earlier.processes + later.processes)), list(components)
-    )
-    place = {name: code for code, name in enumerate(processes)}
-    codes = [np.array([place[name] for name in trace.processes], np.int32) for trace in traces]
+    names = list(dict.fromkeys(earlier.processes + later.processes))
+    processes, count = process_order(names, list(_components(traces)))
+    codes = _new_codes(traces, processes)
+    column_names = dict.fromkeys([*earlier.columns, *later.columns])
+
+    kept = None
+    if earlier.kept is not None and later.kept is not None:
+        kept = np.append(earlier.kept, later.kept)
+
     return replace(
         later,
         processes=processes,
@@ -209,13 +206,20 @@ def in_sequence(earlier: Trace, later: Trace) -> Trace:
         process=np.append(codes[0][earlier.process], codes[1][later.process]),
         seq=np.append(earlier.seq, later.seq),
         kind=np.append(earlier.kind, later.kind),
-        columns={
-            name: _column(name, traces, codes) for name in {**earlier.columns, **later.columns}
-        },
-        kept=None
-        if earlier.kept is None or later.kept is None
-        else np.append(earlier.kept, later.kept),
+        columns={name: _column(name, traces, codes) for name in column_names},
+        kept=kept,
     )
+
+
+def _components(traces: Sequence[Trace]) -> dict[str, None]:
+    """Returns the processes that have a component in the vector clocks of any trace, in order."""
+    return dict.fromkeys(name for trace in traces for name in trace.processes[: trace.components])
+
+
+def _new_codes(traces: Sequence[Trace], processes: Sequence[str]) -> list[NDArray[np.int32]]:
+    """Returns, for each trace, the position of each of its processes in `processes`."""
+    code_of = {name: code for code, name in enumerate(processes)}
+    return [np.array([code_of[name] for name in trace.processes], np.int32) for trace in traces]
 
 
 def _is_about(inferred: str, subject: str) -> bool:
@@ -362,8 +366,9 @@ def concatenate(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyCo
         return concatenate_alike(alike)
 
     # A column without values says nothing about its type, so it counts only if all are empty.
-    some = [part if part is not None and part.present.any() else None for part in parts]
-    parts = some if any(part is not None for part in some) else parts
+    with_values = [part if part is not None and part.present.any() else None for part in parts]
+    if any(part is not None for part in with_values):
+        parts = with_values
     shapes = {
         (type(part), type(getattr(part, "items", None))) for part in parts if part is not None
     }
@@ -374,9 +379,16 @@ def concatenate(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyCo
     kinds = {a.type for a in arrays} - {pa.null()}
 
     # Only some logs' clocks are stored in 32 bits.
-    kinds -= {pa.int32()} if pa.int64() in kinds else set()
-    numbers = pa.float64() if kinds == {pa.int64(), pa.float64()} else pa.string()
-    target = kinds.pop() if len(kinds) == 1 else numbers
+    if pa.int64() in kinds:
+        kinds.discard(pa.int32())
+
+    if len(kinds) == 1:
+        target = kinds.pop()
+    elif kinds == {pa.int64(), pa.float64()}:
+        target = pa.float64()
+    else:
+        target = pa.string()
+
     if pa.types.is_dictionary(target) or target == pa.string():
         arrays = [
             a if pa.types.is_dictionary(a.type) else a.cast(pa.string()).dictionary_encode()

@@ -527,11 +527,10 @@ def _read_columns(
     rows = file.metadata.num_rows
     schema = file.schema_arrow
     members = {name: members_by_group(file, name) for name in names}
-    if (
-        rows * (BYTES_PER_EVENT + 8 * len(names))
-        + 4 * sum(map(sum, filter(None, members.values())))
-        > installed()
-    ):
+
+    total_members = sum(sum(bounds) for bounds in members.values() if bounds)
+    bytes_per_row = BYTES_PER_EVENT + 8 * len(names)
+    if rows * bytes_per_row + 4 * total_members > installed():
         raise too_large(place, f"{rows:,} events")
     if len(names) == len(schema) and (stored := _stored_bytes(file)) > installed():
         raise too_large(place, f"{stored / 1e6:,.0f} MB after decompression")

@@ -194,23 +194,31 @@ def _with_distant_repeats(
     A batch that is shipped again, or a repeated line with a call and its response, shows as a time
     that goes back.
     """
+    known_originals, known_repeats = pairs
     times = time.values[order]
     process = trace.process[order]
-    if not ((times[1:] < times[:-1]) & (process[1:] == process[:-1])).any():
-        return pairs[1], np.ones(len(pairs[0]), np.bool_)
+    time_goes_back = ((times[1:] < times[:-1]) & (process[1:] == process[:-1])).any()
+    if not time_goes_back:
+        return known_repeats, np.ones(len(known_originals), np.bool_)
+
+    # Sorting by process, time and contents puts a repeat next to its original.
     timed = np.flatnonzero(time.present)
     by_time = timed[order_by(trace.process[timed], time.values[timed], _fingerprints(trace)[timed])]
-    first, again = equal_rows(trace, (by_time[:-1], by_time[1:]))
-    new = ~isin(again, pairs[1])
-    first = np.append(pairs[0], first[new])
-    again = np.append(pairs[1], again[new])
-    before = np.empty(len(trace), np.int64)
-    before[order] = np.roll(order, 1)
-    column = trace.get("line")
-    line = column.values if column is not None else np.arange(len(trace))
-    between = line[before[again]]
-    adjacent = (between == line[first]) | ((between == line[again]) & isin(before[again], again))
-    return again, adjacent
+    originals, repeats = equal_rows(trace, (by_time[:-1], by_time[1:]))
+    is_new = ~isin(repeats, known_repeats)
+    originals = np.append(known_originals, originals[is_new])
+    repeats = np.append(known_repeats, repeats[is_new])
+
+    previous_row = np.empty(len(trace), np.int64)
+    previous_row[order] = np.roll(order, 1)
+    line_column = trace.get("line")
+    line = line_column.values if line_column is not None else np.arange(len(trace))
+
+    # A line may hold several events, so the previous row may be a repeat on the same line.
+    previous_line = line[previous_row[repeats]]
+    follows_original = previous_line == line[originals]
+    continues_repeat = (previous_line == line[repeats]) & isin(previous_row[repeats], repeats)
+    return repeats, follows_original | continues_repeat
 
 
 def _fingerprints(trace: Trace) -> Int64:

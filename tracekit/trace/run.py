@@ -214,13 +214,12 @@ def _is_int(value: object) -> bool:
 
 
 def _maps_to(kind: type) -> Any:
-    return lambda value: (
-        isinstance(value, dict)
-        and all(
-            isinstance(v, kind) and (kind is bool or not isinstance(v, bool))
-            for v in value.values()
-        )
-    )
+    def has_kind(value: Any) -> bool:
+        if isinstance(value, bool) and kind is not bool:  # Python counts a bool as an int.
+            return False
+        return isinstance(value, kind)
+
+    return lambda table: isinstance(table, dict) and all(map(has_kind, table.values()))
 
 
 def _is_span(value: object) -> bool:

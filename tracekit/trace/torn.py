@@ -128,24 +128,30 @@ def _writable(trace: Trace, name: str) -> Column | None:
 def _share_ending_in(name: str, trace: Trace, lines: Int64, texts: Mapping[int, str]) -> float:
     """Returns the share of similar lines that end in a field, or 0 if the last line does not."""
     column = trace.get(name)
-    sort = trace.get("f") or trace.get("name")
-    last = max(texts)
+    event_type = trace.get("f") or trace.get("name")
+    last_line = max(texts)
     assert column is not None, "the trace has the field"
-    atoms: dict[int, set[str]] = {}
-    for row, line in enumerate(lines.tolist()):
-        atoms.setdefault(line, set()).add(_last_atom(name, column.at(row)))
 
-    written = {line: some - {""} for line, some in atoms.items() if some != {""}}
-    if not any(_ends_in(texts[last], atom) for atom in written.get(last, {""})):
+    atoms_by_line: dict[int, set[str]] = {}
+    for row, line in enumerate(lines.tolist()):
+        atoms_by_line.setdefault(line, set()).add(_last_atom(name, column.at(row)))
+    written = {line: atoms - {""} for line, atoms in atoms_by_line.items() if atoms != {""}}
+    if not any(_ends_in(texts[last_line], atom) for atom in written.get(last_line, {""})):
         return 0
-    alike = set(lines[sort.values == sort.values[lines == last][0]].tolist()) if sort else set()
-    similar = alike & written.keys() or written.keys()
-    ending = [
+
+    # Similar lines have the field and, if any such line does, the same type as the last line.
+    of_same_type = set()
+    if event_type:
+        last_type = event_type.values[lines == last_line][0]
+        of_same_type = set(lines[event_type.values == last_type].tolist())
+    similar = (of_same_type & written.keys()) or written.keys()
+
+    ending_in_field = [
         line
         for line in similar
         if any(_ends_in(texts[line].rstrip(), atom) for atom in written[line])
     ]
-    return len(ending) / max(len(similar), 1)
+    return len(ending_in_field) / max(len(similar), 1)
 
 
 def _ends_in(line: str, atom: str) -> bool:

@@ -495,28 +495,25 @@ class Trace:
 
         Returns None if there is no such event.
         """
-        name, _, seq = event.rpartition(":")
+        name, _, digits = event.rpartition(":")
+        if not digits.isdecimal() or len(digits) > 18:
+            return None
+        number = int(digits)
+
         code = self._codes.get(name, -1)
-        if code >= 0 and seq.isdecimal() and len(seq) <= 18:
-            rows = np.flatnonzero((self.process == code) & (self.run_seq == int(seq)))
+        if code >= 0:
+            rows = np.flatnonzero((self.process == code) & (self.run_seq == number))
             if len(rows):
                 return int(rows[0])
 
         source = self.get("source")
         line = self.get("line")
-        if (
-            source is not None
-            and line is not None
-            and source.texts is not None
-            and seq.isdecimal()
-            and len(seq) <= 18
-        ):
-            rows = np.flatnonzero(
-                (source.values == source.code(name)) & (line.values == int(seq)) & line.present
-            )
-            if len(rows):
-                return int(rows[0])
-        return None
+        if source is None or line is None or source.texts is None:
+            return None
+        rows = np.flatnonzero(
+            (source.values == source.code(name)) & (line.values == number) & line.present
+        )
+        return int(rows[0]) if len(rows) else None
 
     def fields(self, row: int) -> dict[str, Any]:
         """Returns the recorded values of one event, without the absent ones."""
