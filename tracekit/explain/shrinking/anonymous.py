@@ -191,9 +191,8 @@ class _Rewriter:
             never=tuple(map(self._expression, mark.never)),
             inevitable=tuple(map(self._expression, mark.inevitable)),
         )
-        return replace(self.target, mark=mark), replace(
-            trace, processes=processes, columns=columns, run=self._run()
-        )
+        target = replace(self.target, mark=mark)
+        return target, replace(trace, processes=processes, columns=columns, run=self._run())
 
     def event(self, name: str) -> str:
         process, colon, seq = name.rpartition(":")
@@ -349,12 +348,16 @@ class _Rewriter:
     def _run(self) -> Run:
         run = self.trace.run
         name = self.aliases.name
-        clocks = {
-            name(process): self.aliases.label("clock", clock)
-            if isinstance(clock, str)
-            else {bound: clock[bound] for bound in ("skew_ns",) if bound in clock}
-            for process, clock in run.clocks.items()
-        }
+
+        clocks: dict[str, Any] = {}
+        for process, clock in run.clocks.items():
+            alias = name(process)
+            if isinstance(clock, str):
+                clocks[alias] = self.aliases.label("clock", clock)
+            elif "skew_ns" in clock:
+                clocks[alias] = {"skew_ns": clock["skew_ns"]}
+            else:
+                clocks[alias] = {}
         return Run(
             n=run.n,
             f=run.f,

@@ -213,16 +213,22 @@ def _first_violation(result: RunResult, execution: Execution, patterns: Sequence
 def _target(execution: Execution, violation: Violation) -> Target:
     trace = execution.trace
     options = execution.options
-    earlier = mark_of(execution.trace)
+    earlier = mark_of(trace)
+
+    # Keep only the options that the violated check uses.
+    is_predicate = violation.check.startswith("predicate.")
     monitors = options.monitors if violation.check.startswith("monitor.") else ()
-    model = (
-        options.model
-        if violation.check.startswith(FAMILIES) and not _is_builtin(options.model)
-        else None
-    )
-    code = [("--monitor", one) for one in monitors] + [
-        ("--model", one) for one in filter(None, [model])
-    ]
+    uses_own_model = violation.check.startswith(FAMILIES) and not _is_builtin(options.model)
+    model = options.model if uses_own_model else None
+
+    user_code: list[tuple[str, object]] = [("--monitor", monitor) for monitor in monitors]
+    if model:
+        user_code.append(("--model", model))
+    needed_flags = []
+    for flag, code in user_code:
+        file_name = Path(code).name if isinstance(code, str) else "FILE.py"
+        needed_flags.append(shell.quoted(flag, file_name))
+
     mark = Mark(
         violation.check,
         violation.anomaly,
@@ -232,13 +238,10 @@ def _target(execution: Execution, violation: Violation) -> Target:
         coverage=trace.run.coverage,
         closes_gaps=True,
         skew_ns=options.skew_ns,
-        never=options.never if violation.check.startswith("predicate.") else (),
-        inevitable=options.inevitable if violation.check.startswith("predicate.") else (),
+        never=options.never if is_predicate else (),
+        inevitable=options.inevitable if is_predicate else (),
         causality=options.causality,
-        needs=tuple(
-            shell.quoted(flag, Path(one).name if isinstance(one, str) else "FILE.py")
-            for flag, one in code
-        ),
+        needs=tuple(needed_flags),
         cause=to_stored(violation.cause) if violation.cause else None,
     )
     return Target(

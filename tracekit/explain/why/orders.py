@@ -201,14 +201,21 @@ def _entries(part: Subhistories, operations: Int64) -> Int64 | None:
 def _keeps_order(ordered: Subhistories, order: Int64) -> bool:
     """Whether an order has every completed operation, and respects real time and program order."""
     actions = ordered.actions
-    before = previous(ordered)[order]
+    predecessor = previous(ordered)[order]
     position = np.full(len(actions.end), -1)
     position[order] = np.arange(len(order))
-    return bool(
-        (position[actions.end != NEVER] >= 0).all()
-        and (np.maximum.accumulate(actions.start[order]) <= actions.end[order]).all()
-        and (position[before] < position[order])[before >= 0].all()
-    )
+
+    has_all_completed = (position[actions.end != NEVER] >= 0).all()
+    if not has_all_completed:
+        return False
+
+    # No operation may end before one that is ordered earlier starts.
+    latest_start = np.maximum.accumulate(actions.start[order])
+    if not (latest_start <= actions.end[order]).all():
+        return False
+
+    follows_predecessor = position[predecessor] < position[order]
+    return bool(follows_predecessor[predecessor >= 0].all())
 
 
 def _replay(part: Subhistories, budget: Budget) -> Int64 | None:

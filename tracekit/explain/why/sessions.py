@@ -208,22 +208,21 @@ class SessionCertificate:
         this = f"the {self.phrases.noun(operation)}"
         fact = f"{self.phrases.name(write)} {self.phrases.compare(write, operation, this)}"
         is_causal = "consistency.causal" in (self.check, *ladder.implied(self.check))
-        if write in position and source in position and position[write] < position[source]:
-            return sentence(f"{fact}, but it may be ordered before the write that {this} sees")
-        if (
+        is_ordered = write in position
+        is_arbitrated = is_ordered and self.certificate.get("kind") == "arbitration"
+
+        if is_ordered and source in position and position[write] < position[source]:
+            reason = f"it may be ordered before the write that {this} sees"
+        elif (
             self._lists_reads
             and operation in position
             and position.get(write, np.inf) > position[operation]
         ):
-            return sentence(f"{fact}, but it may be ordered after {this}")
-        if is_causal and (
-            source == INITIAL
-            or (self.certificate.get("kind") == "arbitration" and write in position)
-        ):
-            return sentence(f"{fact}, but it is not in the causal past of {this}")
-        if is_causal:
-            return sentence(
-                f"{fact}, but it does not lie causally between {this} and the write that {this} "
-                "sees"
-            )
-        return sentence(f"{fact}, but this model does not require {this} to return it")
+            reason = f"it may be ordered after {this}"
+        elif not is_causal:
+            reason = f"this model does not require {this} to return it"
+        elif source == INITIAL or is_arbitrated:
+            reason = f"it is not in the causal past of {this}"
+        else:
+            reason = f"it does not lie causally between {this} and the write that {this} sees"
+        return sentence(f"{fact}, but {reason}")
