@@ -109,11 +109,15 @@ class Divergence:
     def _fork(self, process: str, number: int) -> Fork:
         rows = [_row(run, process, number) for run in self.runs]
         present = [(run, row) for run, row in zip(self.runs, rows, strict=True) if row is not None]
+
+        first_run = self.runs[0]
+        last_common = _event(first_run, _row(first_run, process, number - 1))
+        following = tuple(map(_event, self.runs, rows))
         return Fork(
             process,
             number,
-            _event(self.runs[0], _row(self.runs[0], process, number - 1)),
-            tuple(map(_event, self.runs, rows)),
+            last_common,
+            following,
             inherited=any(self._is_inherited(run, row) for run, row in present),
             when=min((_event_time(run, row) for run, row in present), default=(0, 0)),
             fields=_differing_fields(*present) if len(present) == 2 else (),

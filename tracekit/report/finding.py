@@ -53,23 +53,36 @@ def _steps(violation: Violation, width: int, style: Style) -> list[str]:
     """
     steps = violation.story
     names = [clean(step.event) for step in steps]
-    texts = [clean(step.text + (f"   ({step.source})" if step.source else "")) for step in steps]
+    texts = [
+        clean(f"{step.text}   ({step.source})" if step.source else step.text) for step in steps
+    ]
+
     culprit = max(number for number, step in enumerate(steps, 1) if step.event == violation.culprit)
     marks = [f"<- conflicts with {culprit}" if step.rival else "" for step in steps]
     marks[culprit - 1] = BROKEN
     links = [f"{clean(step.tie)}   {mark}".strip() for step, mark in zip(steps, marks, strict=True)]
+
+    # The columns are the step's number, the event's name, the text and the link.
     margin = len(f"  {len(names)}  ")
-    indent = margin + max(map(len, names)) + 2
-    column = min(max(map(len, texts)) + 3, width - indent - 24)
+    name_width = max(map(len, names)) + 2
+    indent = margin + name_width
+    text_width = min(max(map(len, texts)) + 3, width - indent - 24)
+
     lines = []
     for i, (step, name, text, link) in enumerate(zip(steps, names, texts, links, strict=True), 1):
+        padding = " " * (name_width - len(name))
+        head = f"{i:>{margin - 2}}  {style(name, 'name')}{padding}"
         first, *more = wrapped(text, width - indent)
-        head = f"{i:>{margin - 2}}  {style(name, 'name')}{' ' * (indent - margin - len(name))}"
-        fits = not more and len(first) + 2 <= column and indent + column + len(link) <= width
-        lines.append(head + (f"{first:<{column}}{style(link, 'dim')}" if fits and link else first))
-        lines += [" " * indent + line for line in more]
-        if link and not fits:
-            lines.append(" " * (indent + 2) + style(link, "dim"))
+        text_fits = not more and len(first) + 2 <= text_width
+        link_fits = indent + text_width + len(link) <= width
+
+        if link and text_fits and link_fits:
+            lines.append(head + first.ljust(text_width) + style(link, "dim"))
+        else:
+            lines.append(head + first)
+            lines += [" " * indent + line for line in more]
+            if link:
+                lines.append(" " * (indent + 2) + style(link, "dim"))
         lines += [" " * margin + style(line, "dim") for line in _quotation(step, width - margin)]
     return lines
 

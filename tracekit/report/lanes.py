@@ -118,12 +118,13 @@ def _describe(execution: Execution, row: int, shown: Sequence[int], room: int) -
     """Describes an event. A receive also names its send, unless that is on the line above."""
     order = execution.happens_before
     text = execution.text(row)
-    senders = [
-        s
-        for s in order.senders(row).tolist()
-        if not shown or s != shown[max(shown.index(row) - 1, 0)]
-    ]
+
+    senders = order.senders(row).tolist()
+    if senders and shown:
+        row_above = shown[max(shown.index(row) - 1, 0)]
+        senders = [sender for sender in senders if sender != row_above]
     if senders:
-        text += f"   from {', '.join(execution.trace.event(s) for s in senders[:3])}"
+        text += "   from " + ", ".join(map(execution.trace.event, senders[:3]))
+
     text = clean(text)
     return text if len(text) <= room else text[: room - 4] + " ..."

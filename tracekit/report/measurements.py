@@ -58,25 +58,24 @@ def measured(result: RunResult, verbose: bool = False) -> list[tuple[str, str]]:
 
 def notable(result: RunResult) -> list[str]:
     """The remarkable facts, each once, the most important first."""
-    says_more = any(
-        c.check in RELATED and not c.required and (c or c.violations) for c in result.checks
-    )
-    ladder = [fact for _, fact in _ladder(result) if says_more]
+    optional_models = (c for c in result.checks if c.check in RELATED and not c.required)
+    ladder_says_more = any(c.verdict is Verdict.HOLDS or c.violations for c in optional_models)
+    ladder = [fact for _, fact in _ladder(result) if ladder_says_more]
+
     broken = [
         f"{c.check} is violated, but not required"
         for c in _off_the_ladder(result)
         if c.verdict is Verdict.VIOLATED and c.check not in RELATED
     ]
-    is_all_there_is = not any(
-        c.verdict in (Verdict.HOLDS, Verdict.VIOLATED) for c in result.required
-    )
-    remarks = [
-        c.remark
-        for c in result.checks
-        if c.remark
-        and (c.remarkable or (is_all_there_is and c.required))
-        and not (ladder and c.check == STALENESS)
-    ]
+
+    has_verdict = any(c.verdict in (Verdict.HOLDS, Verdict.VIOLATED) for c in result.required)
+    remarks = []
+    for check in result.checks:
+        if not check.remark or (ladder and check.check == STALENESS):
+            continue
+        if check.remarkable or (check.required and not has_verdict):
+            remarks.append(check.remark)
+
     return list(dict.fromkeys([*ladder, *broken, *remarks]))
 
 

@@ -33,52 +33,63 @@ def sketch(violation: Violation, execution: Execution | None) -> str:
         return ""
     intervals = _intervals(steps, execution) if execution else []
     spans = intervals or [(k, k) for k in range(len(steps))]
+
+    # Each distinct time lies in the middle of a column, and all columns are equally wide.
     times = sorted({time for span in spans for time in span})
-    x = {
+    x_of_time = {
         time: NAMES + (WIDTH - NAMES) * (2 * k + 1) // (2 * len(times))
         for k, time in enumerate(times)
     }
     processes = [step.event.rpartition(":")[0] for step in steps]
-    lanes = {name: LANE * k + LANE // 2 for k, name in enumerate(sorted(set(processes)))}
+    y_of_lane = {name: LANE * k + LANE // 2 for k, name in enumerate(sorted(set(processes)))}
     boxes = [
-        (x[start], x[end], lanes[name]) for (start, end), name in zip(spans, processes, strict=True)
+        (x_of_time[start], x_of_time[end], y_of_lane[name])
+        for (start, end), name in zip(spans, processes, strict=True)
     ]
-    parts = [
-        f'<text x="0" y="{y + 4}" fill="currentColor">{html.escape(clean(name)[-14:])}</text>'
-        f'<path d="M{NAMES} {y}H{WIDTH}" stroke="currentColor" opacity=".25"/>'
-        for name, y in lanes.items()
-    ]
+
+    parts = []
+    for name, y in y_of_lane.items():
+        label = html.escape(clean(name)[-14:])
+        parts.append(f'<text x="0" y="{y + 4}" fill="currentColor">{label}</text>')
+        parts.append(f'<path d="M{NAMES} {y}H{WIDTH}" stroke="currentColor" opacity=".25"/>')
+
     for step, (left, _, y) in zip(steps, boxes, strict=True):
         if step.after is not None and not intervals:
-            _, right, other = boxes[step.after - 1]
-            dashes = "none" if step.message or other == y else "4"
+            _, from_x, from_y = boxes[step.after - 1]
+            dashes = "none" if step.message or from_y == y else "4"
             parts.append(
-                f'<path d="M{right} {other}L{left} {y}" stroke="{BLUE}" '
+                f'<path d="M{from_x} {from_y}L{left} {y}" stroke="{BLUE}" '
                 f'stroke-dasharray="{dashes}"/>'
             )
 
     for number, (step, box) in enumerate(zip(steps, boxes, strict=True), 1):
-        parts.append(
-            _mark(
-                number, clean(step.text), *box, RED if step.rival or number == len(steps) else BLUE
-            )
-        )
+        colour = RED if step.rival or number == len(steps) else BLUE
+        parts.append(_mark(number, clean(step.text), *box, colour))
 
+    height = LANE * len(y_of_lane)
     return (
         f'<svg role="img" aria-label="{html.escape(clean(violation.summary))}" '
-        f'font-family="sans-serif" font-size="12" viewBox="0 0 {WIDTH} {LANE * len(lanes)}" '
+        f'font-family="sans-serif" font-size="12" viewBox="0 0 {WIDTH} {height}" '
         f'style="display: block; max-width: {WIDTH}px">{"".join(parts)}</svg>'
     )
 
 
 def _mark(number: int, text: str, left: int, right: int, y: int, colour: str) -> str:
-    label = f"{number}: {text}" if 6.5 * len(text) < right - left else str(number)
-    return (
-        f'<g><title>{html.escape(text)}</title><rect x="{left - RADIUS}" y="{y - RADIUS}" '
-        f'rx="{RADIUS}" width="{right - left + 2 * RADIUS}" height="{2 * RADIUS}" '
-        f'fill="{colour}"/><text x="{(left + right) // 2}" y="{y + 4}" text-anchor="middle" '
-        f'fill="white">{html.escape(label)}</text></g>'
+    text_fits = 6.5 * len(text) < right - left
+    label = f"{number}: {text}" if text_fits else str(number)
+    width = right - left + 2 * RADIUS
+    middle = (left + right) // 2
+
+    tooltip = f"<title>{html.escape(text)}</title>"
+    bar = (
+        f'<rect x="{left - RADIUS}" y="{y - RADIUS}" rx="{RADIUS}" '
+        f'width="{width}" height="{2 * RADIUS}" fill="{colour}"/>'
     )
+    caption = (
+        f'<text x="{middle}" y="{y + 4}" text-anchor="middle" fill="white">'
+        f"{html.escape(label)}</text>"
+    )
+    return f"<g>{tooltip}{bar}{caption}</g>"
 
 
 def _intervals(steps: Sequence[Step], execution: Execution) -> list[tuple[int, int]]:

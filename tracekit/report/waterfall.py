@@ -39,19 +39,22 @@ def waterfall(picture: Mapping[str, Any], width: int, style: Style = plain) -> l
     spans = picture["spans"]
     total_ns = max(int(picture["took"]), 1)
     names = [_shorten_name("  " * min(span["depth"], 8) + clean(span["name"])) for span in spans]
-    indent = max(map(len, names)) + 4
-    room = max(width - indent - 20, 10)
-    lines = [f"  {'critical path':<{indent - 2 + room}}{'self time':>10}"]
+    name_width = max(map(len, names)) + 2
+    bar_width = max(width - name_width - 22, 10)
+
+    lines = [f"  {'critical path':<{name_width + bar_width}}{'self time':>10}"]
     for name, span in zip(names, spans, strict=True):
-        first = min(int(span["start"] * room / total_ns), room - 1)
-        length = max(min(round(span["end"] * room / total_ns), room) - first, 1)
-        bar = " " * first + "█" * length
-        own = duration(span["own"]) if span["own"] else ""
-        text = (
-            "  "
-            f"{name:<{indent - 2}}{style(f'{bar:<{room}}', 'violated' if span['failed'] else 'holds')}{own:>10}"
-        )
-        lines.append(text + (style("  failed", "violated") if span["failed"] else ""))
+        left = min(int(span["start"] * bar_width / total_ns), bar_width - 1)
+        right = min(round(span["end"] * bar_width / total_ns), bar_width)
+        bar = " " * left + "█" * max(right - left, 1)
+        styled_bar = style(bar.ljust(bar_width), "violated" if span["failed"] else "holds")
+        self_time = duration(span["own"]) if span["own"] else ""
+
+        line = f"  {name:<{name_width}}{styled_bar}{self_time:>10}"
+        if span["failed"]:
+            line += style("  failed", "violated")
+        lines.append(line)
+
     if picture["others"]:
         lines.append(f"  {count(picture['others'], 'more span')} took less time")
     return lines

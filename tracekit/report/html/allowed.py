@@ -35,30 +35,35 @@ def explanations(
     from tracekit.explain.why import explain
 
     violations = [(article, article.violation) for article in articles if article.violation]
+    # In reverse, so that the first article about a culprit wins.
     anchors = {
         (article.check.check, violation.culprit): article.id
         for article, violation in reversed(violations)
     }
     culprits = [
-        trace.find(one.culprit)
-        for article, one in violations
-        if article.check.required and one.culprit
+        trace.find(violation.culprit)
+        for article, violation in violations
+        if article.check.required and violation.culprit
     ]
-    rows = _nearest(execution.operations.row, [row for row in culprits if row is not None] or [0])
-    return [
-        {
-            "event": trace.event(row),
-            "subject": why.subject.event,
-            "check": why.check,
-            "sentences": plain([why.violation.summary] if why.violation else why.sentences),
-            "order": [[step.event, plain(step.text), step.source] for step in why.order],
-            "finding": anchors.get((why.check, why.violation.culprit), "")
-            if why.violation
-            else None,
-            "assumes": plain(why.rests_on),
-        }
-        for row, why in explain(execution, result, rows[:MAX_OPERATIONS].tolist()).items()
-    ]
+    culprit_rows = [row for row in culprits if row is not None]
+    rows = _nearest(execution.operations.row, culprit_rows or [0])
+
+    packed = []
+    for row, why in explain(execution, result, rows[:MAX_OPERATIONS].tolist()).items():
+        sentences = [why.violation.summary] if why.violation else why.sentences
+        anchor = anchors.get((why.check, why.violation.culprit), "") if why.violation else None
+        packed.append(
+            {
+                "event": trace.event(row),
+                "subject": why.subject.event,
+                "check": why.check,
+                "sentences": plain(sentences),
+                "order": [[step.event, plain(step.text), step.source] for step in why.order],
+                "finding": anchor,
+                "assumes": plain(why.rests_on),
+            }
+        )
+    return packed
 
 
 def _nearest(rows: Rows, centres: Sequence[int]) -> Rows:

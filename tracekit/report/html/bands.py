@@ -44,44 +44,48 @@ class Changes:
 def phase_changes(execution: Execution) -> Changes | None:
     """The recorded phase changes, or None if no phases are recorded. O(n)."""
     trace = execution.trace
-    declared = [v.phase for v in vocabularies().values() if v.phase]
-    known = {phase: trace.get(phase.number) for phase in declared}
-    phase, column = next(
-        ((p, c) for p, c in known.items() if c is not None and c.texts is None), (None, None)
-    )
-    if phase is None or column is None:
+    declared = [vocabulary.phase for vocabulary in vocabularies().values() if vocabulary.phase]
+    for phase in declared:
+        column = trace.get(phase.number)
+        if column is not None and column.texts is None:
+            break
+    else:
         return None
 
-    roles = trace.get(phase.role)
+    # Each event is in the phase that its process recorded last.
     rows = execution.program_order.rows
-    at = last_recorded(execution, column.present)[rows]
-    number = np.where(at >= 0, column.values[at], -1)
+    phase_row = last_recorded(execution, column.present)[rows]
+    number = np.where(phase_row >= 0, column.values[phase_row], -1)
+
+    roles = trace.get(phase.role)
     leads = np.zeros(len(rows), np.bool_)
     if roles is not None and roles.texts is not None:
         sets_role = roles.present | trace.is_kind(Kind.CRASH, Kind.RESTART)
         role_row = last_recorded(execution, sets_role)[rows]
-        code = roles.code(phase.leader)
-        leads = (
-            (role_row >= 0)
-            & roles.present[role_row]
-            & (roles.values[role_row] == code)
-            & (code >= 0)
-        )
-        before = np.where(role_row >= 0, last_recorded(execution, column.present)[role_row], -1)
-        # Entering another phase ends leadership.
-        leads &= np.where(before >= 0, column.values[before], -1) == number
+        leader = roles.code(phase.leader)
+        leads = (role_row >= 0) & roles.present[role_row]
+        leads &= (roles.values[role_row] == leader) & (leader >= 0)
 
-    down = trace.kind[rows] == Kind.CRASH
-    number = np.where(down, -1, number)
-    leads = leads & ~down
+        # Entering another phase ends leadership.
+        phase_row_of_role = np.where(
+            role_row >= 0, last_recorded(execution, column.present)[role_row], -1
+        )
+        leads &= np.where(phase_row_of_role >= 0, column.values[phase_row_of_role], -1) == number
+
+    is_crash = trace.kind[rows] == Kind.CRASH
+    number = np.where(is_crash, -1, number)
+    leads = leads & ~is_crash
+
     process = trace.process[rows]
-    new = np.ones(len(rows), np.bool_)
-    new[1:] = (
-        (process[1:] != process[:-1]) | (number[1:] != number[:-1]) | (leads[1:] != leads[:-1])
-    )
-    first = np.flatnonzero(new & ((number >= 0) | down))
-    first = first[order_by(execution.derive(Numbering).position[rows[first]])]
-    return Changes(phase.word, rows[first], number[first], leads[first])
+    is_change = np.ones(len(rows), np.bool_)
+    is_change[1:] = process[1:] != process[:-1]
+    is_change[1:] |= number[1:] != number[:-1]
+    is_change[1:] |= leads[1:] != leads[:-1]
+
+    changes = np.flatnonzero(is_change & ((number >= 0) | is_crash))
+    position = execution.derive(Numbering).position
+    changes = changes[order_by(position[rows[changes]])]
+    return Changes(phase.word, rows[changes], number[changes], leads[changes])
 
 
 def phases(columns: Columns) -> dict[str, Any] | None:
@@ -115,17 +119,20 @@ def faults(columns: Columns) -> dict[str, Any]:
     rows = columns.execution.derive(fault_rows).tolist()
     omitted = int(trace.is_kind(*FAULTS).sum()) - len(rows)
     unended = int(number[rows[-1]]) if omitted else None  # An omitted event may have ended it.
-    spans = [
-        {
-            "what": plain(
-                episode.name + (f": {' | '.join(episode.groups)}" if episode.groups else "")
-            ),
-            "state": plain(episode.state),
-            "process": plain(episode.process),
-            "start": int(number[episode.start]),
-            "end": unended if episode.end is None else int(number[episode.end]),
-            "kind": Kind(trace.kind[episode.start]).label,
-        }
-        for episode in episodes(trace, rows)
-    ]
+
+    spans = []
+    for episode in episodes(trace, rows):
+        what = episode.name
+        if episode.groups:
+            what += ": " + " | ".join(episode.groups)
+        spans.append(
+            {
+                "what": plain(what),
+                "state": plain(episode.state),
+                "process": plain(episode.process),
+                "start": int(number[episode.start]),
+                "end": unended if episode.end is None else int(number[episode.end]),
+                "kind": Kind(trace.kind[episode.start]).label,
+            }
+        )
     return {"spans": spans, "omitted": omitted}

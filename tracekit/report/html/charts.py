@@ -113,18 +113,22 @@ def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
     sort.
     """
     times = execution.derive(Times)
-    spans = [
-        (start, end, e.state)
-        for e in episodes(execution.trace, execution.derive(fault_rows).tolist())
-        if (start := times.at(e.start)) is not None
-        and (end := times.end - times.origin if e.end is None else times.at(e.end)) is not None
-        and start < end
-    ]
+    spans = []
+    for episode in episodes(execution.trace, execution.derive(fault_rows).tolist()):
+        start = times.at(episode.start)
+        if start is None:
+            continue
+        end = times.end - times.origin if episode.end is None else times.at(episode.end)
+        if end is not None and start < end:
+            spans.append((start, end, episode.state))
+    longest_first = sorted(spans, key=lambda span: span[1] - span[0], reverse=True)
+
     bands: list[dict[str, Any]] = []
-    sorts: list[str] = []
-    for start, end, state in sorted(spans, key=lambda span: span[0] - span[1])[:MAX_BANDS]:
-        first = state not in sorts
-        sorts += [state] if first else []
+    colours: dict[str, str] = {}
+    for start, end, state in longest_first[:MAX_BANDS]:
+        is_new_state = state not in colours
+        if is_new_state:
+            colours[state] = BAND_COLOURS[len(colours) % len(BAND_COLOURS)]
         bands.append(
             {
                 "type": "rect",
@@ -134,11 +138,11 @@ def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
                 "y0": 0,
                 "y1": 1,
                 "layer": "below",
-                "fillcolor": BAND_COLOURS[sorts.index(state) % len(BAND_COLOURS)],
+                "fillcolor": colours[state],
                 "line": {"width": 0},
                 "name": _label(state, 24),
                 "legendgroup": _label(state, 24),
-                "showlegend": first,
+                "showlegend": is_new_state,
             }
         )
     return bands
@@ -167,46 +171,46 @@ def messages(execution: Execution) -> Figure | None:
     names = execution.trace.processes
     process = execution.trace.process
     edges = execution.happens_before.edges()
-    n = len(names)
     if not len(edges.sources):
         return None
 
+    # Shape (2, messages): the sender and the receiver of each message.
     ends = process[np.stack([edges.sources, edges.targets])]
-    total = np.bincount(ends.ravel(), minlength=n)
-    busy = np.sort(order_by(-total)[: min(MAX_PROCESSES, np.count_nonzero(total))])
-    sender, receiver = (
-        axis.ravel()
-        for axis in np.meshgrid(np.arange(len(busy)), np.arange(len(busy)), indexing="ij")
-    )
-    source, target = np.searchsorted(busy, ends[:, isin(ends, busy).all(axis=0)])
-    counts = np.bincount(source * len(busy) + target, minlength=len(busy) ** 2)
-    used = counts > 0
-    labels = [_label(names[p], 12) for p in busy.tolist()]
-    shades = [
-        f"rgba(30, 120, 220, {0.08 + 0.62 * value / counts.max():.2f})"
-        for value in counts[used].tolist()
+    traffic = np.bincount(ends.ravel(), minlength=len(names))
+    side = min(MAX_PROCESSES, int(np.count_nonzero(traffic)))
+    busiest = np.sort(order_by(-traffic)[:side])
+
+    # The cells of the map are numbered row by row.
+    row, column = np.searchsorted(busiest, ends[:, isin(ends, busiest).all(axis=0)])
+    count_by_cell = np.bincount(row * side + column, minlength=side**2)
+    used_cells = np.flatnonzero(count_by_cell)
+    senders, receivers = np.divmod(used_cells, side)
+    counts = count_by_cell[used_cells].tolist()
+
+    labels = [_label(names[code], 12) for code in busiest.tolist()]
+    opacities = [0.08 + 0.62 * number / count_by_cell.max() for number in counts]
+    tooltips = [
+        f"{labels[sender]} to {labels[receiver]}: {count(number, 'message')}"
+        for sender, receiver, number in zip(
+            senders.tolist(), receivers.tolist(), counts, strict=True
+        )
     ]
     cells = {
         "type": "bar",
-        "x": receiver[used],
-        "y": np.ones(used.sum(), np.int64),
-        "base": sender[used] - 0.5,
+        "x": receivers,
+        "y": np.ones(len(used_cells), np.int64),
+        "base": senders - 0.5,
         "width": 1,
-        "marker": {"color": shades},
-        "text": [f"{value:,}" for value in counts[used].tolist()],
+        "marker": {"color": [f"rgba(30, 120, 220, {opacity:.2f})" for opacity in opacities]},
+        "text": [f"{number:,}" for number in counts],
         "textposition": "inside",
         "insidetextanchor": "middle",
         "textangle": 0,
         "hoverinfo": "text",
-        "hovertext": [
-            f"{labels[a]} to {labels[b]}: {count(value, 'message')}"
-            for a, b, value in zip(
-                sender[used].tolist(), receiver[used].tolist(), counts[used].tolist(), strict=True
-            )
-        ],
+        "hovertext": tooltips,
     }
     ticks = {
-        "tickvals": list(range(len(busy))),
+        "tickvals": list(range(side)),
         "ticktext": labels,
         "showgrid": False,
         "zeroline": False,
@@ -216,7 +220,7 @@ def messages(execution: Execution) -> Figure | None:
         [cells],
         xaxis=ticks,
         yaxis=ticks | {"autorange": "reversed"},
-        height=max(320, 120 + BAR_HEIGHT * len(busy)),
+        height=max(320, 120 + BAR_HEIGHT * side),
     )
 
 
@@ -249,21 +253,21 @@ def offsets(execution: Execution) -> Figure | None:
     """Bounds on the offset between each pair of clocks at the start of the run, derived from their
     messages.
     """
-    bounds = [
-        (name, float(line.offset_ns[0]) / 1e9, float(line.offset_ns[1]) / 1e9)
-        for name, line in execution.derive(_clock_lines)
-        if line.offset_ns[0] is not None and line.offset_ns[1] is not None
-    ]
+    bounds = []
+    for name, line in execution.derive(_clock_lines):
+        low_ns, high_ns = line.offset_ns
+        if low_ns is not None and high_ns is not None:
+            bounds.append((name, float(low_ns) / 1e9, float(high_ns) / 1e9))
     return _ranges("Clock offset at the start (possible range)", bounds, SECONDS)
 
 
 def drift(execution: Execution) -> Figure | None:
     """Bounds on how much faster one clock ran than another, in parts per million."""
-    bounds = [
-        (name, 1e6 * (float(line.rate[0]) - 1), 1e6 * (float(line.rate[1]) - 1))
-        for name, line in execution.derive(_clock_lines)
-        if line.rate[1] is not None
-    ]
+    bounds = []
+    for name, line in execution.derive(_clock_lines):
+        slowest, fastest = line.rate
+        if fastest is not None:
+            bounds.append((name, 1e6 * (float(slowest) - 1), 1e6 * (float(fastest) - 1)))
     return _ranges("Drift of the second clock (possible range)", bounds, {"ticksuffix": " ppm"})
 
 

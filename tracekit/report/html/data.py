@@ -316,22 +316,10 @@ class Report:
             )
 
         columns = Columns(execution, part, len(self.execution.trace))
-        findings = {
-            article.id: _finding(self.snapshots.with_cut(article), columns)
-            for article in self.articles
-        }
-        for name, nearby in self.surroundings.items():
-            marks = [{"event": columns.of(one.event), "label": plain(one.label)} for one in nearby]
-            findings[name]["around"] = [mark for mark in marks if mark["event"] is not None]
-
-        findings[f"{self.prefix}run"] = self._overview(columns)
-        if self.compared:
-            findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)
-        findings |= {
-            one.article.id: _finding(one.article, columns) for one in self.snapshots.listed
-        }
+        findings = self._pack_findings(columns)
         named = [number for number in map(columns.of, asked) if number is not None]
         named += [step["event"] for finding in findings.values() for step in finding["steps"]]
+
         times = columns.times
         data = {
             "processes": list(execution.trace.processes),
@@ -357,11 +345,30 @@ class Report:
             "show": shell.command("show", *self.arguments),
             "quoted": _quoted_events(execution.trace.processes),
         }
-        data["events"] = columns.pack(named, size - len(str(data)) - self.lines.reserve(size))
-        data["lines"] = self.lines.pack(
-            columns, named, asked, min(size // 3, size - len(str(data)))
-        )
+
+        # The events and the log's lines share the room that is left.
+        room_for_events = size - len(str(data)) - self.lines.reserve(size)
+        data["events"] = columns.pack(named, room_for_events)
+        room_for_lines = min(size // 3, size - len(str(data)))
+        data["lines"] = self.lines.pack(columns, named, asked, room_for_lines)
         return data
+
+    def _pack_findings(self, columns: Columns) -> dict[str, dict[str, Any]]:
+        """Returns the findings, the overview, the comparison and the snapshots, by their ids."""
+        findings = {
+            article.id: _finding(self.snapshots.with_cut(article), columns)
+            for article in self.articles
+        }
+        for name, nearby in self.surroundings.items():
+            marks = [{"event": columns.of(one.event), "label": plain(one.label)} for one in nearby]
+            findings[name]["around"] = [mark for mark in marks if mark["event"] is not None]
+
+        findings[f"{self.prefix}run"] = self._overview(columns)
+        if self.compared:
+            findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)
+        for snapshot in self.snapshots.listed:
+            findings[snapshot.article.id] = _finding(snapshot.article, columns)
+        return findings
 
     def _overview(self, columns: Columns) -> dict[str, Any]:
         """The picture of the whole run, in the form of a finding: its leaders, or a snapshot."""

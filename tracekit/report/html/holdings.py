@@ -40,21 +40,28 @@ def holdings(columns: Columns) -> list[dict[str, Any]]:
 
 def _pack(columns: Columns, source: Holdings, wanted: NDArray[np.bool_]) -> dict[str, Any]:
     position = columns.whole.position
-    last = _ends(columns, source)
+    end_position = _ends(columns, source)
+    start_position = position[source.locks.rows[source.all.at]]
+
+    # The page may show only some events, so positions in the run become event numbers on the page.
     on_page = np.append(position[columns.rows], len(position))
-    first = position[source.locks.rows[source.all.at]]
-    start, end = np.interp([first, last], on_page, np.arange(len(on_page)))
+    start, end = np.interp([start_position, end_position], on_page, np.arange(len(on_page)))
+
     has_lane = source.all.holder < len(columns.trace.processes)
     has_event = np.ceil(start) <= end
     shown = np.flatnonzero(wanted & has_lane & has_event)
-    _, example, lock = np.unique(source.all.lock[shown], return_index=True, return_inverse=True)
+
+    _, first_of_lock, lock = np.unique(
+        source.all.lock[shown], return_index=True, return_inverse=True
+    )
+    naming_events = source.all.at[shown[first_of_lock]]
     return {
-        "locks": [shorten(source.locks.lock_name(at), 40) for at in source.all.at[shown[example]]],
+        "locks": [shorten(source.locks.lock_name(at), 40) for at in naming_events],
         "lock": numbers(lock),
         "holder": numbers(source.all.holder[shown]),
         "start": numbers(np.rint(start[shown] * SUBDIVISIONS).astype(np.int64)),
         "end": numbers(np.rint(end[shown] * SUBDIVISIONS).astype(np.int64)),
-        "open": numbers(np.isinf(last[shown]).astype(np.int64)),
+        "open": numbers(np.isinf(end_position[shown]).astype(np.int64)),
     }
 
 

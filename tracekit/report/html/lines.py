@@ -165,10 +165,13 @@ class OriginalLines:
         places = places[order]
         blocks = [texts.take(order[start : start + BLOCK]) for start in range(0, len(order), BLOCK)]
         events = np.flatnonzero(isin(merged.place_of_event, places))
+        line_of_event = np.searchsorted(places, merged.place_of_event[events])
+        withheld = 0 if self.choice == "all" else sum(file.unlisted for file in self.files)
+
         return {
             "files": [file.name for file in self.files],
             "total": len(merged.anchor),
-            "withheld": 0 if self.choice == "all" else sum(file.unlisted for file in self.files),
+            "withheld": withheld,
             "notes": list(self._write_notes()),
             "place": numbers(places),
             "file": numbers(merged.file[places]),
@@ -176,7 +179,7 @@ class OriginalLines:
             "anchor": numbers(merged.anchor[places]),
             "used": numbers(merged.is_used[places]),
             "events": numbers(events),
-            "owners": numbers(np.searchsorted(places, merged.place_of_event[events])),
+            "owners": numbers(line_of_event),
             "texts": [compress(joined_lines(block)) for block in blocks],
         }
 

@@ -62,8 +62,10 @@ def merge(files: Sequence[FileLines], execution: Execution) -> Merged:
     places = inverse_permutation(order)
     sizes = np.array([len(file.numbers) for file in files], np.int64)
     place_of_event = np.full(len(position), -1)
-    for file, start in zip(files, np.cumsum(sizes) - sizes, strict=True):
-        place_of_event[position[file.rows]] = places[start + file.line_of_row]
+    first_lines = np.cumsum(sizes) - sizes
+    for file, first_line in zip(files, first_lines, strict=True):
+        place_of_event[position[file.rows]] = places[first_line + file.line_of_row]
+
     return Merged(
         file=np.repeat(np.arange(len(files)), sizes)[order],
         number=_join([file.numbers for file in files])[order],
