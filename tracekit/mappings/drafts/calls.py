@@ -356,16 +356,18 @@ class _Calls:
         log = self.log
         reads = self.rows("read")
         writes = self.rows("write")
-        read = {path: log.labels(path, reads) for path in log.free()}
-        written = {path: log.labels(path, writes) for path in read if not read[path]}
-        common = {
-            (given, got): len(written[given] & read[got]) for given in written for got in read
-        }
-        return max(
-            (pair for pair in common if common[pair] * 2 > len(read[pair[1]])),
-            key=common.__getitem__,
-            default=None,
-        )
+        in_reads = {path: log.labels(path, reads) for path in log.free()}
+        in_writes = {path: log.labels(path, writes) for path in in_reads if not in_reads[path]}
+
+        best = None
+        most_shared = 0
+        for argument, written in in_writes.items():
+            for result, returned in in_reads.items():
+                shared = len(written & returned)
+                if shared * 2 > len(returned) and shared > most_shared:
+                    best = argument, result
+                    most_shared = shared
+        return best
 
     def unnamed_key(self) -> str | None:
         """Finds the key by its behavior: reads return what was written under the same value of this
@@ -453,22 +455,23 @@ class _Calls:
         """
         log = self.log
         rows = self.rows()
-        paths = [
-            p for p in log.units if (p == known or p not in log.used) and log.present(p)[rows].all()
-        ]
-        paths = [p for p in paths if not is_named(p, "argument", "op", "offset", "expected")]
-        times = {
-            path: self.in_ns(path)[rows]
-            for path in paths
-            if len(log.labels(path, rows)) > 0.7 * rows.sum()
-        }
+
+        times = {}
+        for path in log.units:
+            is_available = path == known or path not in log.used
+            if not is_available or not log.present(path)[rows].all():
+                continue
+            if is_named(path, "argument", "op", "offset", "expected"):
+                continue
+            is_mostly_distinct = len(log.labels(path, rows)) > 0.7 * rows.sum()
+            if is_mostly_distinct:
+                times[path] = self.in_ns(path)[rows]
+
         for start, end in permutations(times, 2):
+            if known not in (None, start, end):
+                continue
             took = times[end] - times[start]
-            if (
-                known in (None, start, end)
-                and took.min() >= 0
-                and 0 < np.median(took) < np.ptp(times[start]) / 2
-            ):
+            if took.min() >= 0 and 0 < np.median(took) < np.ptp(times[start]) / 2:
                 return start, end
         return None
 

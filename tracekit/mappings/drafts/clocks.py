@@ -155,17 +155,20 @@ class Clocks:
         """
         options = {}
         for act in ACTS:
-            counts = {
-                path: sum(self.stamps[path][k] is not None for k in self.parties.rows[act])
-                for path in paths
-            }
-            if some := [path for path in paths if counts[path] * 2 > max(counts.values())]:
-                options[act] = some[:MAX_OPTIONS]
+            rows = self.parties.rows[act]
+            stamped = {path: sum(self.stamps[path][k] is not None for k in rows) for path in paths}
+            most_stamped = max(stamped.values(), default=0)
+            candidates = [path for path in paths if stamped[path] * 2 > most_stamped]
+            if candidates:
+                options[act] = candidates[:MAX_OPTIONS]
+
+        def score(own: Mapping[str, str]) -> tuple[int, int]:
+            right_steps, _, _ = self._ticks(own)
+            growth = sum(step.size for step in self._steps(own))
+            return right_steps, growth
+
         choices = (dict(zip(options, choice, strict=True)) for choice in product(*options.values()))
-        return max(
-            choices,
-            key=lambda own: (self._ticks(own)[0], sum(step.size for step in self._steps(own))),
-        )
+        return max(choices, key=score)
 
     def _steps(self, own: Mapping[str, str]) -> list[Step]:
         who = self.parties.who
@@ -196,11 +199,14 @@ class Clocks:
         )
 
     def _lacks_messages(self, own: Mapping[str, str]) -> bool:
-        rows = [(k, act) for act in (SEND, RECEIVE) for k in self.parties.rows[act]]
-        stamped = Counter(
-            act for k, act in rows if act in own and self.stamps[own[act]][k] is not None
-        )
-        return any(stamped[act] * 2 < len(self.parties.rows[act]) for act in (SEND, RECEIVE))
+        for act in (SEND, RECEIVE):
+            rows = self.parties.rows[act]
+            stamped = 0
+            if act in own:
+                stamped = sum(self.stamps[own[act]][k] is not None for k in rows)
+            if stamped * 2 < len(rows):
+                return True
+        return False
 
     def order(self) -> list[str]:
         """Returns the processes in the order of a list's components.

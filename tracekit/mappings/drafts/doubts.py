@@ -326,34 +326,39 @@ class _Trial:
 
         Other units may fit the calls as well.
         """
-        stamp = "start" if "start" in self.targets else "end"
         if "duration" not in self.targets:
             return
-        crowded = self.overlaps(stamp, 1) > 0.25
-        for target, sign in (("duration", 1), (stamp, -1)):
+        stamp = "start" if "start" in self.targets else "end"
+        is_crowded = self.overlaps(stamp, 1) > 0.25
+
+        # Compared with the gaps between them, calls grow with the unit of the durations, and shrink
+        # with the unit of the times.
+        for target, exponent in (("duration", 1), (stamp, -1)):
             (path,) = self.sources(target)
             if not self.log.has_guessed_unit(path):
                 continue
             chosen = self.log.units[path]
             took = [int(text) for text in self.of["duration"] if text]
-            others = []
+            is_duration = target == "duration"
+
+            readings = []
             for unit in ("ns", "us", "ms", "s"):
-                scale = (UNITS[unit] / UNITS[chosen]) ** sign
-                if sign < 0 and unit != chosen and unit == self._stated_unit("duration"):
-                    others.append(_in_unit(path, unit, "the durations are in that unit"))
+                scale = (UNITS[unit] / UNITS[chosen]) ** exponent
+                may_end_overlaps = scale < 1 and is_crowded and not self.is_anonymous
+                if not is_duration and unit != chosen and unit == self._stated_unit("duration"):
+                    evidence = "the durations are in that unit"
                 elif round(scale) == 1000 and not self.overlaps(stamp, scale):
-                    others.append(_in_unit(path, unit, "the calls would still not overlap"))
-                elif (
-                    scale < 1
-                    and crowded
-                    and not self.is_anonymous
-                    and self.overlaps(stamp, scale * 1000) > 0.25
-                ):
-                    others.append(_in_unit(path, unit, "the calls of one process overlap"))
-                elif round(1 / scale) == 1000 and sign > 0 and median(took or [0]) >= SLOW_NS:
-                    others.append(_in_unit(path, unit, "the calls would be slow"))
-            if others:
-                yield Doubt("unsure", target, others)
+                    evidence = "the calls would still not overlap"
+                elif may_end_overlaps and self.overlaps(stamp, scale * 1000) > 0.25:
+                    evidence = "the calls of one process overlap"
+                elif round(1 / scale) == 1000 and is_duration and median(took or [0]) >= SLOW_NS:
+                    evidence = "the calls would be slow"
+                else:
+                    continue
+                readings.append(_in_unit(path, unit, evidence))
+
+            if readings:
+                yield Doubt("unsure", target, readings)
 
     def _stated_unit(self, target: str) -> str | None:
         (path,) = self.sources(target)
@@ -363,16 +368,23 @@ class _Trial:
         """Returns the share of calls that overlap the previous one of their process, if durations
         are scaled.
         """
-        rows = [k for k in self.rows if self.of[stamp][k] and self.of["duration"][k]]
         calls = sorted(
-            (self.of["process"][k], int(self.of[stamp][k] or 0), int(self.of["duration"][k] or 0))
-            for k in rows
+            (self.of["process"][k], int(time), int(took))
+            for k in self.rows
+            if (time := self.of[stamp][k]) and (took := self.of["duration"][k])
         )
-        pairs = [(a, b) for a, b in pairwise(calls) if a[0] == b[0] and a[1] < b[1]]
-        return fmean(
-            [(a if stamp == "start" else b)[2] * scale > 1.5 * (b[1] - a[1]) for a, b in pairs]
-            or [scale > 1]
-        )
+
+        is_overlap = []
+        for (process, time_ns, took_ns), (next_process, next_time_ns, next_took_ns) in pairwise(
+            calls
+        ):
+            if process != next_process or time_ns == next_time_ns:
+                continue
+            # The earlier call must fit between two starts, and the later one between two ends.
+            duration = took_ns if stamp == "start" else next_took_ns
+            is_overlap.append(duration * scale > 1.5 * (next_time_ns - time_ns))
+
+        return fmean(is_overlap) if is_overlap else float(scale > 1)
 
     def leases(self) -> Iterator[Doubt]:
         """A lease is compared with times, so both units matter."""
@@ -397,10 +409,20 @@ class _Trial:
         """Counts the reads that end before their write starts, if a line's time is taken as its
         start or end.
         """
-        at, took = ([int(text or 0) for text in self.of[name]] for name in (target, "duration"))
-        return sum(
-            at[w] - at[r] > took[r if taken_as == "start" else w] for r, w in self.reads_from
-        )
+        times = [int(text or 0) for text in self.of[target]]
+        durations = [int(text or 0) for text in self.of["duration"]]
+
+        too_early = 0
+        for read, write in self.reads_from:
+            if taken_as == "start":
+                read_end = times[read] + durations[read]
+                write_start = times[write]
+            else:
+                read_end = times[read]
+                write_start = times[write] - durations[write]
+            if read_end < write_start:
+                too_early += 1
+        return too_early
 
     def statements(self) -> Iterator[Doubt]:
         """A transaction is judged by all of its statements, and a row by a single value."""
@@ -429,8 +451,9 @@ class _Trial:
 
         Nobody reads such writes, and such reads return nothing.
         """
-        rows = self.succeeded(*filter(None, {*self.of["f"]}))
-        if (len(rows) + 1) * 2 < len(self.events("f")) - len(self.where("kind", "invoke")):
+        ok_rows = self.succeeded(*filter(None, {*self.of["f"]}))
+        responses = len(self.events("f")) - len(self.where("kind", "invoke"))
+        if (len(ok_rows) + 1) * 2 < responses:
             yield Doubt(
                 "unread",
                 "outcome",
@@ -448,18 +471,19 @@ class _Trial:
                 f"Other writes say that they succeeded. Did writes like `{silent}` succeed too?",
             )
 
-        effective = {k for pair in self.reads_from for k in pair}
-        for path, cells in self.dividers(rows):
-            states = {cells[k] for k in rows}
-            names = all(state and LIKE_A_PROCESS.fullmatch(state) for state in states)
-            explained = any(
-                _is_determined(cells, rows, self.of[target]) for target in ("f", "key", "process")
+        effective_rows = {k for pair in self.reads_from for k in pair}
+        for path, cells in self.dividers(ok_rows):
+            states = {cells[k] for k in ok_rows}
+            are_processes = all(state and LIKE_A_PROCESS.fullmatch(state) for state in states)
+            is_explained = any(
+                _is_determined(cells, ok_rows, self.of[target])
+                for target in ("f", "key", "process")
             )
-            if (
-                len(states) <= STATES
-                and states - {cells[k] for k in effective}
-                and not (names or explained)
-            ):
+            if len(states) > STATES or are_processes or is_explained:
+                continue
+
+            states_without_effect = states - {cells[k] for k in effective_rows}
+            if states_without_effect:
                 yield Doubt(
                     "unsure",
                     "outcome",
@@ -472,18 +496,15 @@ class _Trial:
         """
         rows = self.where("f", "read", "write")
         for path, cells in self.dividers(rows):
-            alike = [cells[read] == cells[write] is not None for read, write in self.reads_from]
-            several = len({cells[read] for read, _ in self.reads_from}) > 1 or not alike
-            divides = (
-                several
-                and all(cells[k] for k in rows)
-                and not _is_determined(cells, rows, self.of["key"])
-            )
-            if (
-                divides
-                and sum(alike) >= 0.9 * len(alike)
-                and not _is_determined(cells, rows, self.of["f"])
-            ):
+            values_in_reads = {cells[read] for read, _ in self.reads_from}
+            if len(values_in_reads) == 1 or not all(cells[k] for k in rows):
+                continue
+            if _is_determined(cells, rows, self.of["key"]):
+                continue
+
+            agreeing = sum(cells[read] == cells[write] for read, write in self.reads_from)
+            mostly_agree = agreeing >= 0.9 * len(self.reads_from)
+            if mostly_agree and not _is_determined(cells, rows, self.of["f"]):
                 yield Doubt(
                     "unsure",
                     "key",
@@ -505,9 +526,10 @@ class _Trial:
         reads = self.succeeded("read")
         seen = {self.value(k, "answer") for k in reads}
         written = {self.value(k, "argument") for k in self.where("f", "write")} - {None}
-        if len(seen - written - {None}) > max(2, len(seen) / 2) or (
-            len(reads) > 3 and not seen & written
-        ):
+        never_written = seen - written - {None}
+        most_are_unwritten = len(never_written) > max(2, len(seen) / 2)
+        no_write_is_seen = len(reads) > 3 and seen.isdisjoint(written)
+        if most_are_unwritten or no_write_is_seen:
             for sort in BOTH:
                 yield Doubt(
                     sort,
@@ -584,18 +606,22 @@ class _Trial:
 
         If it often does, it may not be the process's.
         """
-        for target in self.targets & {"lamport", "vclock"} if "seq" not in self.targets else ():
-            sums = defaultdict[str | None, list[int]](list)
+        if "seq" in self.targets:
+            return
+        for target in self.targets & {"lamport", "vclock"}:
+            totals_by_process = defaultdict[str | None, list[int]](list)
             for k in self.events(target):
-                sums[self.of["process"][k]].append(
-                    sum(
-                        map(int, re.findall(r"(?<![\w.-])\d+\b(?![\"'])", self.of[target][k] or ""))
-                    )
-                )
-            back = [later < earlier for own in sums.values() for earlier, later in pairwise(own)]
-            if sum(back) > max(STATES, len(back) / 10) or (
-                self.is_anonymous and any(back) and self.skips_values
-            ):
+                # The pattern skips digits that belong to the name of a process.
+                components = re.findall(r"(?<![\w.-])\d+\b(?![\"'])", self.of[target][k] or "")
+                totals_by_process[self.of["process"][k]].append(sum(map(int, components)))
+
+            goes_back = [
+                later < earlier
+                for totals in totals_by_process.values()
+                for earlier, later in pairwise(totals)
+            ]
+            is_frequent = sum(goes_back) > max(STATES, len(goes_back) / 10)
+            if is_frequent or (self.is_anonymous and any(goes_back) and self.skips_values):
                 yield Doubt(
                     "unsure",
                     target,

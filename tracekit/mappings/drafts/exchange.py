@@ -71,32 +71,44 @@ class Exchange(Parties):
 
         width: how many of the value, the sender and the receiver name a message.
         """
-        first = self.log.cells(sent)
-        second = self.log.cells(got)
-        sends = [(first[k], self.who[k], self.peer[k]) for k in self.rows[SEND] if first[k]]
-        receives = [(second[k], self.peer[k], self.who[k]) for k in self.rows[RECEIVE] if second[k]]
-        senders = {send[:width]: send[1] for send in sends}
-        distinct = {*sends}
-        if len(distinct) < len(sends) or any(
-            senders[s[:width]] != s[1] or None in s[:width] for s in sends
-        ):
+        in_sends = self.log.cells(sent)
+        in_receives = self.log.cells(got)
+
+        # Sends and receives are both (value, sender, receiver).
+        sends = [(in_sends[k], self.who[k], self.peer[k]) for k in self.rows[SEND] if in_sends[k]]
+        receives = [
+            (in_receives[k], self.peer[k], self.who[k])
+            for k in self.rows[RECEIVE]
+            if in_receives[k]
+        ]
+
+        sender_of = {send[:width]: send[1] for send in sends}
+        distinct_sends = set(sends)
+        if len(distinct_sends) < len(sends):
             return 0
+        for send in sends:
+            message = send[:width]
+            if sender_of[message] != send[1] or None in message:
+                return 0
 
         matched = [
-            (receive, sender) for receive in receives if (sender := senders.get(receive[:width]))
+            (receive, sender) for receive in receives if (sender := sender_of.get(receive[:width]))
         ]
         if is_id:  # with one process, the other ends are in other logs
             if len(self.names) == 1:
                 return bool(sends or receives) and not matched
             return len(matched) / (len(receives) or 1)
 
-        fitting = {
-            (value, sender, receiver)
-            for (value, named, receiver), sender in matched
-            if named in (sender, None)
-            and sender != receiver
-            and not distinct.isdisjoint([(value, sender, receiver), (value, sender, None)])
-        }
+        fitting = set()
+        for (value, named_sender, receiver), sender in matched:
+            if named_sender not in (sender, None) or sender == receiver:
+                continue
+            if (value, sender, receiver) in distinct_sends or (
+                value,
+                sender,
+                None,
+            ) in distinct_sends:
+                fitting.add((value, sender, receiver))
         return len(fitting) / len(self.rows[RECEIVE]) if len(fitting) > 1 else 0
 
     def name_source(self, source: Source, act: str = RECEIVE) -> Source:

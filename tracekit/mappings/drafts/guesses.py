@@ -166,36 +166,38 @@ def has_word(text: str, spec: str) -> bool:
 @cache
 def rank(path: str, role: str) -> int | None:
     """Ranks how well a column's name suggests a role. 0 is best, and None means not at all."""
-    if role.startswith("raft.") and {*listed("@envelope")} & set(path.lower().split(".")[:-1]):
+    parents = path.lower().split(".")[:-1]
+    if role.startswith("raft.") and not set(listed("@envelope")).isdisjoint(parents):
         return None  # a field of a message is not the state of the process
+
     names = COLUMNS[role].split()
     parts = words(path)
-    if (
-        role == "lock.name"
-        and len(parts) > 1
-        and (parts[0] not in names or parts[-1] not in listed("@naming"))
-    ):
-        return None  # excludes thread_name and lock_wait
-    if role == "key" and parts[1:] and parts[-1] in listed("@property"):
+    is_compound = len(parts) > 1
+    if role == "lock.name" and is_compound:
+        names_a_lock = parts[0] in names and parts[-1] in listed("@naming")
+        if not names_a_lock:
+            return None  # excludes thread_name and lock_wait
+    if role == "key" and is_compound and parts[-1] in listed("@property"):
         return None  # item_version is not an item
-    if role == "message" and len(parts) > 1 and parts[-1] in ("id", "uuid"):
+    if role == "message" and is_compound and parts[-1] in ("id", "uuid"):
         return len(names)  # the id of whatever is sent, such as job_id
 
     # A unit after the name, as in took_ms, says nothing about the role.
-    whole = "".join(parts[:-1] if len(parts) > 1 and parts[-1] in UNIT_WORDS else parts)
-    depth = path.count(".") * 3
+    has_unit = is_compound and parts[-1] in UNIT_WORDS
+    whole = "".join(parts[:-1] if has_unit else parts)
+    depth_penalty = path.count(".") * 3
     if whole in names:
         # in output.value, "output" is more informative
-        within = words(path.rpartition(".")[0])[-1:]
-        return names.index(within[0] if within and within[0] in names else whole) + depth * (
-            not set(within) & {*names}
-        )
+        parent_words = words(path.rpartition(".")[0])
+        if parent_words and parent_words[-1] in names:
+            return names.index(parent_words[-1])
+        return names.index(whole) + depth_penalty
 
-    inside = [
-        names.index(part) for part in {*parts[:1], *parts[-1:]} if part in names and len(part) > 2
-    ]
-    if inside and ("." not in role or role == "lock.name"):
-        return min(inside) + len(names) + depth
+    # The first or the last word may match instead, which counts for less than the whole name.
+    outer_words = {*parts[:1], *parts[-1:]}
+    ranks = [names.index(word) for word in outer_words if word in names and len(word) > 2]
+    if ranks and ("." not in role or role == "lock.name"):
+        return min(ranks) + len(names) + depth_penalty
     return None
 
 

@@ -156,36 +156,19 @@ def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[s
                 found="; ".join(listed([path.name for path in kind]) for kind in kinds),
                 help="draft a mapping for each kind, then give --from once for each",
             )
-        for known in FORMATS:
-            if known.scattered and not any(
-                known.can_read(path, data) for path, data in logs.items()
-            ):
-                continue
-            try:
-                # its first lines show most cheaply that a log is of another kind
-                if not known.scattered:
-                    _read(
-                        {
-                            path: data[: data.find(b"\n", 1 << 16) + 1] or data
-                            for path, data in logs.items()
-                        },
-                        known.example,
-                    )
-                traces = _read(logs, known.example)
-            except TracekitError:
-                continue
-            if known.scattered or all(trace.set_aside.count * 100 < len(trace) for trace in traces):
-                return _annotate(
-                    paths, traces, f"{DRAFTED}\n\n{known.example}", f"a log for --from {known.name}"
-                )
+
+        shipped = _draft_from_shipped(paths, logs)
+        if shipped is not None:
+            return shipped
+
         stripped = [strip_headers(data) for data in logs.values()]
         has_tests = any(announces_test(headers) for _, headers in stripped)
         texts = [text for text, _ in stripped] if has_tests else logs.values()
         kept = [_without_damage(_without(data, echoes)) for data in texts]
         tables = _draft_tables(list(logs), kept, about, echoes)
-        body = "\n".join(
-            [*tables.lines, ""] if tables.checkable else [*tables.lines, "", NO_CHECK, ""]
-        )
+
+        ending = [""] if tables.checkable else ["", NO_CHECK, ""]
+        body = "\n".join([*tables.lines, *ending])
         if has_tests:
             body = body.replace(DRAFTED, f"{DRAFTED}\n{TESTS}", 1)
         try:
@@ -193,6 +176,30 @@ def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[s
             return replace(annotated, topic=tables.topic, meant=tables.meant)
         except TracekitError as error:
             raise _no_draft(paths[0], error.summary) from None
+
+
+def _draft_from_shipped(paths: Sequence[Path], logs: dict[Path, bytes]) -> Draft | None:
+    """Returns the first mapping that ships with tracekit and fits the logs, if there is one."""
+    for known in FORMATS:
+        if known.scattered and not any(known.can_read(path, data) for path, data in logs.items()):
+            continue
+
+        try:
+            # its first lines show most cheaply that a log is of another kind
+            if not known.scattered:
+                first_lines = {
+                    path: data[: data.find(b"\n", 1 << 16) + 1] or data
+                    for path, data in logs.items()
+                }
+                _read(first_lines, known.example)
+            traces = _read(logs, known.example)
+        except TracekitError:
+            continue
+
+        if known.scattered or all(trace.set_aside.count * 100 < len(trace) for trace in traces):
+            body = f"{DRAFTED}\n\n{known.example}"
+            return _annotate(paths, traces, body, f"a log for --from {known.name}")
+    return None
 
 
 def by_kind(paths: Sequence[Path]) -> list[list[Path]]:
@@ -356,12 +363,10 @@ def _draft_tables(
     layout.
     """
     beginnings = [log[: 1 << 22].decode("utf-8", "replace").splitlines() for log in logs]
-    some = [
-        line
-        for lines in beginnings
-        for line in lines[: None if len(logs) == 1 else SAMPLE // len(logs) + 1]
-    ]
-    lines = [line for line in some if line.strip()]
+    if len(logs) > 1:
+        lines_per_log = SAMPLE // len(logs) + 1
+        beginnings = [beginning[:lines_per_log] for beginning in beginnings]
+    lines = [line for beginning in beginnings for line in beginning if line.strip()]
     if not lines or is_binary(logs[0]):
         raise _no_draft(files[0], first_line(logs[0]))
     drafts = (
@@ -539,19 +544,23 @@ def _header(lines: Sequence[str]) -> list[str]:
     """
     if re.search(r"\d\d", lines[0]):
         return []
-    rows = list(
-        csv.reader(lines, delimiter=max(DELIMITERS, key=lines[0].count), skipinitialspace=True)
-    )
-    names = [name.strip() for name in rows[0] if name.strip()]
-    named = len(set(names)) == len(names) > 1 and all(
-        re.fullmatch(r"[A-Za-z_@#][\w @.()/-]*", name) for name in names
-    )
+    delimiter = max(DELIMITERS, key=lines[0].count)
+    rows = list(csv.reader(lines, delimiter=delimiter, skipinitialspace=True))
+    header = rows[0]
+
+    names = [name.strip() for name in header if name.strip()]
+    if len(names) < 2 or len(set(names)) < len(names):
+        return []
+    if not all(re.fullmatch(r"[A-Za-z_@#][\w @.()/-]*", name) for name in names):
+        return []
+
     sentences = {re.sub(r"\d", "0", name) for name in names if " " in name}
-    below = {re.sub(r"\d+", "0", cell.strip()) for row in rows if row != rows[0] for cell in row}
-    named = named and sentences.isdisjoint(below)  # or the first line is a row like the others
-    if named and sum(len(row) == len(rows[0]) for row in rows) > 0.8 * len(rows):
-        return names
-    return []
+    below = {re.sub(r"\d+", "0", cell.strip()) for row in rows if row != header for cell in row}
+    if not sentences.isdisjoint(below):  # the first line is a row like the others
+        return []
+
+    equally_wide = sum(len(row) == len(header) for row in rows)
+    return names if equally_wide > 0.8 * len(rows) else []
 
 
 def _json(text: str | bytes) -> Any:

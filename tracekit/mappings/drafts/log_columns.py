@@ -306,35 +306,37 @@ class LogColumns:
         """Returns the columns that may say who acts in the given rows, judged by name and then by
         their values.
         """
-        common = [
-            path
-            for path in self.free()
-            if self.present(path)[rows].mean() > (0.99 if self.templates else 0.5)
-        ]
-        candidates = [path for role in roles for path in self.ranked(role) if path in common]
+        min_share = 0.99 if self.templates else 0.5
+        common = [path for path in self.free() if self.present(path)[rows].mean() > min_share]
+        by_name = [path for role in roles for path in self.ranked(role) if path in common]
+
         ends = [path for path in (self.named("to"), self.named("from")) if path]
         peers = {name for path in ends for name in self.words(path)}
-        others = [
-            p
-            for p in common
-            if not is_named(p, "to", "key", "argument", "answer") and p not in (*ends, "code")
-        ]
-        candidates += [
-            p for p in others if len(peers & {*self.words(p)}) * 2 > len(self.words(p))
-        ]  # they appear as peers
-        candidates += [
-            p
-            for p in others
-            if sum(map(bool, map(LIKE_A_PROCESS.fullmatch, w := self.words(p)))) * 2 > len(w)
-        ]
-        candidates += [
-            p
-            for p in others
-            if p.startswith(("bracket", "logger")) and len(self.labels(p, rows)) > 1
-        ]
+
+        like_peers = []
+        like_processes = []
+        from_prefix = []
+        for path in common:
+            if is_named(path, "to", "key", "argument", "answer") or path in (*ends, "code"):
+                continue
+            values = self.words(path)
+            if len(peers.intersection(values)) * 2 > len(values):
+                like_peers.append(path)
+            process_names = [value for value in values if LIKE_A_PROCESS.fullmatch(value)]
+            if len(process_names) * 2 > len(values):
+                like_processes.append(path)
+            if path.startswith(("bracket", "logger")) and len(self.labels(path, rows)) > 1:
+                from_prefix.append(path)
+
+        candidates = [*by_name, *like_peers, *like_processes, *from_prefix]
         if not candidates:  # try a number before each message, or the address that a monitor polled
-            candidates = [p for p in common if has_word("".join(words(p)[-1:]), "number @address")]
-            candidates = [p for p in candidates if 1 < len(self.words(p)) <= len(self.table) // 3]
+            for path in common:
+                last_word = "".join(words(path)[-1:])
+                is_number_or_address = has_word(last_word, "number @address")
+                if is_number_or_address and 1 < len(self.words(path)) <= len(self.table) // 3:
+                    candidates.append(path)
+
+        # Columns that never change come last.
         return sorted(dict.fromkeys(candidates), key=lambda path: len(self.labels(path, rows)) < 2)
 
     def process(self, rows: Bool, *roles: str, threads: bool = False) -> list[str]:
@@ -355,16 +357,15 @@ class LogColumns:
         actors = self.actors(rows, *roles)
         logs = len(np.unique(self.log))
 
-        def apart(path: str) -> bool:
-            pairs = np.unique(
-                np.stack([self.table.column(path).codes, self.log])[:, rows & self.present(path)],
-                axis=1,
-            )
-            return len(pairs.T) == len(set(pairs[0])) and (
-                threads or logs == 1 or len(pairs.T) <= logs
-            )
+        def separates_logs(path: str) -> bool:
+            codes = self.table.column(path).codes
+            pairs = np.unique(np.stack([codes, self.log])[:, rows & self.present(path)], axis=1)
+            names = pairs[0]  # A name appears once for each log that has it.
+            if len(set(names)) < len(names):
+                return False
+            return threads or logs == 1 or len(names) <= logs
 
-        def telling(path: str) -> bool:
+        def is_distinctive(path: str) -> bool:
             """A constant such as `component=election` would be the same in other nodes' logs."""
             labels = self.labels(path, rows)
             return threads or logs > 1 or len(labels) > 1 or not has_word(path, "@component")
@@ -373,28 +374,39 @@ class LogColumns:
             """Several servers write to each log, which is then a run of its own."""
             labels = self.labels(path, rows)
             is_server = has_word(path, "@server") and not any(map(CLIENT.search, labels))
-            return (
-                not threads
-                and is_server
-                and len(labels) > 1
-                and bool(self.present(path).mean() > 0.9)
-            )
+            if threads or not is_server or len(labels) < 2:
+                return False
+            return bool(self.present(path).mean() > 0.9)
 
-        own = next(filter(telling, filter(apart, actors)), None) or next(
-            filter(names_servers, actors), None
+        actor = next(
+            (path for path in actors if separates_logs(path) and is_distinctive(path)), None
         )
-        parts = [own or self.file]
-        if threads and not own:
-            parts += [
-                path
-                for path in actors[:1]
-                if len(self.labels(path, rows)) > 1 and not path.startswith("logger")
-            ]
-        elif threads and (thread := self.covering(rows, "thread")):
-            hosts = [p for p in actors if is_named(p, "process") and not is_named(p, "thread")]
-            several = all(len(self.labels(path, rows)) > 1 for path in (*hosts[:1], thread))
-            parts = [hosts[0], thread] if hosts and several and own in (hosts[0], thread) else parts
-        return parts
+        if not actor:
+            actor = next(filter(names_servers, actors), None)
+        if not threads:
+            return [actor or self.file]
+
+        if not actor:
+            if (
+                actors
+                and len(self.labels(actors[0], rows)) > 1
+                and not actors[0].startswith("logger")
+            ):
+                return [self.file, actors[0]]
+            return [self.file]
+
+        thread = self.covering(rows, "thread")
+        if not thread:
+            return [actor]
+        hosts = [
+            path for path in actors if is_named(path, "process") and not is_named(path, "thread")
+        ]
+        if not hosts:
+            return [actor]
+
+        host_and_thread = [hosts[0], thread]
+        both_vary = all(len(self.labels(path, rows)) > 1 for path in host_and_thread)
+        return host_and_thread if both_vary and actor in host_and_thread else [actor]
 
     def shared_object(self, first: Bool, second: Bool) -> str | None:
         """Finds the column of the object that processes share, such as a lock or a transaction,
@@ -426,14 +438,14 @@ class LogColumns:
     def scoped(self, target: str, path: str | None, **options: Any) -> list[str]:
         """Writes the line for a name, prefixed with the table or tenant in which it is unique."""
         rows = self.present(path)
-        scopes = [
-            p
-            for p in self.ranked("scope")
-            if self.present(p)[rows].all() and len(self.labels(p, rows)) > 1
-        ]
-        scopes = [
-            self.take(p) for p in scopes if p not in self.units or "id" in words(p) or p == "db"
-        ]
+        scopes = []
+        for scope in self.ranked("scope"):
+            if not self.present(scope)[rows].all() or len(self.labels(scope, rows)) < 2:
+                continue
+            may_be_a_time = scope in self.units and "id" not in words(scope) and scope != "db"
+            if not may_be_a_time:
+                scopes.append(self.take(scope))
+
         if scopes:
             return assignment(target, [{"join": [*scopes, path]}])
         return self.line(target, path, **options)

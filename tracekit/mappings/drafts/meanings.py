@@ -130,8 +130,7 @@ def _templates(column: str, sentences: list[Sentence], log: LogColumns) -> list[
 def _is_prose(log: LogColumns, path: str) -> bool:
     """Whether a column holds sentences. ``HTTP GET`` and ``Thread Group 1-2`` do not count."""
     texts = [re.sub(CLOCK, "0", text) for text in log.examples(path, 2000)]
-    if is_named(
-        path,
+    roles = (
         "client",
         "process",
         "error",
@@ -141,14 +140,20 @@ def _is_prose(log: LogColumns, path: str) -> bool:
         "key",
         "contents",
         "vclock",
-    ):
+    )
+    if is_named(path, *roles):
         return False
-    long = sum(
-        text.count(" ") > 1 or (" " in text and bool(re.search(r"[\d/]", text))) for text in texts
-    )
-    return (path == "text" and not log.table.typed) or (
-        path not in log.units and not path.startswith("bracket") and long * 3 > len(texts)
-    )
+    if path == "text" and not log.table.typed:
+        return True
+    if path in log.units or path.startswith("bracket"):
+        return False
+
+    sentences = 0
+    for text in texts:
+        spaces = text.count(" ")
+        if spaces > 1 or (spaces == 1 and re.search(r"[\d/]", text)):
+            sentences += 1
+    return sentences * 3 > len(texts)
 
 
 def _is_message(log: LogColumns, path: str) -> bool:

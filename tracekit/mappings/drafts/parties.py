@@ -39,27 +39,34 @@ class Parties:
     def __init__(self, log: LogColumns, rows: Bool) -> None:
         self.log = log
         kind = log.of_words(KINDS, (SEND, RECEIVE)) or log.of_words(KINDS, (RECEIVE,), 0.95)
-        letters = {word.lower() for word in log.words(kind or "") if _kind(word)}
-        kind = None if letters in ({"s"}, {"r"}) else kind
-        self.kind = log.take(MEANING if RECEIVE in map(_kind, log.words(MEANING)) else kind)
+        kind_words = {word.lower() for word in log.words(kind or "") if _kind(word)}
+        if kind_words in ({"s"}, {"r"}):
+            kind = None
+        if RECEIVE in map(_kind, log.words(MEANING)):
+            kind = MEANING
+        self.kind: str | None = log.take(kind)
         self.kinds = {
             word: known for word in log.words(self.kind or MEANING) if (known := _kind(word))
         }
+
         self.actor = self._find_actor(rows)
         self.seq = self._restore_order()
-        self.acts = [
-            act if (act := self.kinds.get(word or "")) in ACTS else INTERNAL
-            for word in log.cells(self.kind)
-        ]
+
+        kind_by_row = (self.kinds.get(word or "", INTERNAL) for word in log.cells(self.kind))
+        self.acts = [act if act in ACTS else INTERNAL for act in kind_by_row]
         self.rows = {act: [k for k, did in enumerate(self.acts) if did == act] for act in ACTS}
+
         self.who = self.by_act({act: log.cells(path) for act, path in self.actor.items()})
+        # Padding the numbers sorts n2 before n10.
         self.names = sorted(
             {*filter(None, self.who)},
-            key=lambda name: re.sub(r"\d+", lambda n: n[0].zfill(9), name),
+            key=lambda name: re.sub(r"\d+", lambda digits: digits[0].zfill(9), name),
         )
-        self.peers = {
-            act: path for act in (SEND, RECEIVE) if (path := self.find_process(self.rows[act], act))
-        }
+
+        self.peers: dict[str, str] = {}
+        for act in (SEND, RECEIVE):
+            if path := self.find_process(self.rows[act], act):
+                self.peers[act] = path
         self.peer = self.by_act({act: self.resolved(path, act) for act, path in self.peers.items()})
         log.used.update(self.peers.values())
 
@@ -150,23 +157,27 @@ class Parties:
         It may be one of the `known` ones.
         """
         log = self.log
-        names = set(self.names)
+        processes = set(self.names)
         named = [*log.ranked("to" if act == SEND else "from"), *log.ranked("peer")]
         named += [path for path in known if path not in named]
-        for path in dict.fromkeys([*named, *log.free()]) if rows else ():
+        if not rows:
+            return None
+
+        for path in dict.fromkeys([*named, *log.free()]):
             cells = self.resolved(path, act) if path in named else log.cells(path)
-            given = [k for k in rows if cells[k] is not None]
-            share = sum(
-                cells[k] != self.who[k] and (cells[k] in names or len(names) == 1) for k in given
-            )
-            if path in named and share > SOME * len(given) and len(given) * 4 > len(rows):
+            filled = [k for k in rows if cells[k] is not None]
+            peers = [cells[k] for k in filled if cells[k] != self.who[k]]
+            if len(processes) != 1:  # With one process, the peers are in other logs.
+                peers = [peer for peer in peers if peer in processes]
+
+            is_often_filled = len(filled) * 4 > len(rows)
+            if path in named and is_often_filled and len(peers) > SOME * len(filled):
                 return path
-            if (
-                len(names) > 1
-                and share >= MOST * len(rows)
-                and (len(rows) > 5 or not self.names[0].isdecimal())
-            ):
-                return path
+
+            if len(processes) > 1 and len(peers) >= MOST * len(rows):
+                may_be_chance = len(rows) <= 5 and self.names[0].isdecimal()
+                if not may_be_chance:
+                    return path
         return None
 
 

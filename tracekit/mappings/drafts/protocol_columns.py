@@ -84,22 +84,24 @@ def partitions(log: LogColumns) -> Fields | None:
         return None
 
     names = [{"column": parts[-1], "each": True}]
-    if (
-        len(parts) > 1
-        and len(log.labels(parts[0], rows)) + any("-" in text for text in log.words(parts[1])) > 1
-    ):
-        names.insert(0, {"column": f"{{{parts[0]}}}-{{{parts[1]}}}", "optional": True})
+    if len(parts) > 1:
+        topic, partition = parts
+        topics = len(log.labels(topic, rows))
+        has_dashes = any("-" in text for text in log.words(partition))
+        if topics > 1 or (topics == 1 and has_dashes):
+            names.insert(0, {"column": f"{{{topic}}}-{{{partition}}}", "optional": True})
 
-    lines = log.line("name", MEANING, unless=_refusals(log, rows)) + assignment(
-        "partition.name", names
-    )
+    lines = log.line("name", MEANING, unless=_refusals(log, rows))
+    lines += assignment("partition.name", names)
     lines += log.line("partition.offset", offset)
-    lines += log.line(
-        "partition.record", record := log.take(log.covering(delivered, "member", "value"))
-    )
-    lines += log.line(
-        "partition.group", log.take(log.covering(rows & ~log.meant("partition.append"), "group"))
-    )
+
+    record = log.take(log.covering(delivered, "member", "value"))
+    lines += log.line("partition.record", record)
+
+    consumer_rows = rows & ~log.meant("partition.append")
+    group = log.take(log.covering(consumer_rows, "group"))
+    lines += log.line("partition.group", group)
+
     claims = {
         "partition.order": True,
         "partition.one-record": record,
@@ -131,20 +133,29 @@ def _role(log: LogColumns) -> str | None:
     """
     if flag := next((path for path in log.free() if _roles(log, path) is FLAGS), None):
         return flag
+
     named = [path for path in log.ranked("raft.role") if path != "to" or "from" in log.paths]
     role = log.of_words(ROLES, ("leader", "candidate"), 0.95)
-    if role:
-        role = next(
-            (p for p in named if log.words(p) and all(meaning(w, ROLES) for w in log.words(p))),
-            role,
-        )
-    if role and any(len(words(word)) > 1 for word in log.words(role)) and role not in named:
-        return None  # event names such as leader_elected are read as sentences
-    if role and not is_named(role, "raft.role", "name", "f"):
-        few = len({meaning(word, ROLES) for word in log.words(role)}) == 1
-        if few or max(map(len, log.words(role))) == 1 or role.startswith(("logger", "topic")):
-            return None
+    if not role:
         return role
+
+    # Prefer a column that has both the name and the values of a role.
+    for path in named:
+        values = log.words(path)
+        if values and all(meaning(value, ROLES) for value in values):
+            role = path
+            break
+
+    values = log.words(role)
+    if role not in named and any(len(words(value)) > 1 for value in values):
+        return None  # event names such as leader_elected are read as sentences
+    if is_named(role, "raft.role", "name", "f"):
+        return role
+
+    has_one_role = len({meaning(value, ROLES) for value in values}) == 1
+    has_only_letters = max(map(len, values)) == 1
+    if has_one_role or has_only_letters or role.startswith(("logger", "topic")):
+        return None
     return role
 
 
@@ -152,50 +163,52 @@ def raft(log: LogColumns) -> Fields | None:
     """Maps roles, terms, votes and applied commands."""
     role = log.take(_role(log))
     voting = log.meant("vote")
-    group = log.take(
-        next((path for path in log.ranked("raft.group") if len(log.examples(path)) > 1), None)
-    )
+    groups = (path for path in log.ranked("raft.group") if len(log.examples(path)) > 1)
+    group = log.take(next(groups, None))
     applied = _applied_commands(log, group)
     term = log.take(log.named("raft.term") or (number(log) if role else None))
     vote = log.take(log.named("raft.vote"))
     candidate = None if vote else log.take(log.covering(voting, "candidate", share=0.5))
+
     rows = log.present(role) | log.present(vote) | log.meant("leader", "follower", "candidate")
-    rows |= (log.meant("follows") & log.present(term)) | (voting & log.present(candidate))
+    rows |= log.meant("follows") & log.present(term)
+    rows |= voting & log.present(candidate)
     if not term or not (rows.any() or log.named("raft.commit")):
         return Fields(applied, log.meant("apply"), ("smr.slot-agreement",)) if applied else None
 
-    roles = [
-        source | _without_hearsay(log)
-        for source in ([] if role else _meanings(log, *ROLES_IN_SENTENCES))
-    ]
-    lines = log.translation("raft.role", role, _roles(log, role)) + assignment("raft.role", roles)
+    stated_roles = []
+    if not role:
+        stated_roles = [
+            source | _without_hearsay(log) for source in _meanings(log, *ROLES_IN_SENTENCES)
+        ]
+    lines = log.translation("raft.role", role, _roles(log, role))
+    lines += assignment("raft.role", stated_roles)
     lines += _term_line(log, term, rows, is_state=bool(role or vote))
-    lines += log.line("raft.vote", vote, **spelling_options(log, "raft.vote", vote)) if vote else []
+    if vote:
+        lines += log.line("raft.vote", vote, **spelling_options(log, "raft.vote", vote))
     lines += log.line(
         "raft.vote", candidate, when={MEANING: ["vote"]}, unless=_refusals(log, voting)
     )
-    indexes = {
-        target: log.take(
-            log.covering(log.present(term), target, share=0.5)
-            or log.covering(log.meant("commit"), target)
-        )
-        for target in ("raft.commit", "raft.last_index", "raft.last_term")
-    }
-    lines += [line for target, path in indexes.items() for line in log.line(target, path)]
+
+    indexes = {}
+    for target in ("raft.commit", "raft.last_index", "raft.last_term"):
+        beside_term = log.covering(log.present(term), target, share=0.5)
+        indexes[target] = log.take(beside_term or log.covering(log.meant("commit"), target))
+    for target, path in indexes.items():
+        lines += log.line(target, path)
+
     question = [] if role else _ask_for_victory(log)
     claims = {
-        "raft.election-safety": role or roles or log.meant("follows").any(),
+        "raft.election-safety": role or stated_roles or log.meant("follows").any(),
         "raft.one-vote-per-term": vote or candidate,
         "raft.term-monotonic": not question or log.meant("term", "restart").any(),
         "smr.slot-agreement": applied,
         "raft.commit-index-monotonic": indexes["raft.commit"],
     }
     lines += question + log.line("raft.group", group) + applied
-    return Fields(
-        lines,
-        rows | log.meant("apply") if rows.any() else log.present(term),
-        tuple(filter(claims.get, claims)),
-    )
+
+    events = (rows | log.meant("apply")) if rows.any() else log.present(term)
+    return Fields(lines, events, tuple(name for name in claims if claims[name]))
 
 
 def _term_line(log: LogColumns, term: str, rows: Bool, *, is_state: bool) -> list[str]:
@@ -237,21 +250,21 @@ def _ask_for_victory(log: LogColumns) -> list[str]:
 
 def known_leader(log: LogColumns, exchange: Exchange) -> list[str]:
     """Maps whom a line names as the leader of its term, if that is always one of the processes."""
-    term = next(
-        (path for path in log.paths if path in log.used and is_named(path, "raft.term")), None
-    )
-    from_subject = (
-        {"subject": {MEANING: ["leader"]}}
-        if "subject" in log.free() and exchange.actor[INTERNAL] != "subject"
-        else {}
-    )
-    sources = [
-        exchange.name_source(log.source(log.take(path), when={term: "*"} | when))
-        for path, when in ({"leader": {MEANING: ["follows", "follower"]}} | from_subject).items()
-        if term
-        and path in log.slots
-        and {*filter(None, exchange.resolved(path))} <= {*exchange.names}
-    ]
+    terms = (path for path in log.paths if path in log.used and is_named(path, "raft.term"))
+    term = next(terms, None)
+
+    meanings_by_column = {"leader": ["follows", "follower"]}
+    if "subject" in log.free() and exchange.actor[INTERNAL] != "subject":
+        meanings_by_column["subject"] = ["leader"]
+
+    sources = []
+    for path, meanings in meanings_by_column.items():
+        if not term or path not in log.slots:
+            continue
+        leaders = set(filter(None, exchange.resolved(path)))
+        if leaders.issubset(exchange.names):
+            source = log.source(log.take(path), when={term: "*", MEANING: meanings})
+            sources.append(exchange.name_source(source))
     return log.lines("raft.leader", sources)
 
 

@@ -125,32 +125,44 @@ def leadership(s: Sentence) -> Reading | None:
     held = lock(s) if s.stated("@leadership") else None
     if held and held.meaning != "lock.extend":
         return Reading("leader" if held.meaning == "lock.grant" else "follower", held.verb)
+
     change = _role(s)
     if not change:
         return None
-    opening = first(*(k for k in range(change[1]) if s.at(k).text == "(" and not s.at(k - 1).words))
-    return Reading(
-        *change, {"group": None if opening is None or s.at(opening - 1).variable else opening + 1}
-    )
+    role, verb = change
+
+    parentheses = (k for k in range(verb) if s.at(k).text == "(" and not s.at(k - 1).words)
+    opening = next(parentheses, None)
+    group = None
+    if opening is not None and not s.at(opening - 1).variable:
+        group = opening + 1
+    return Reading(role, verb, {"group": group})
 
 
 def _term(s: Sentence) -> int | None:
     """Finds the highest term in a sentence, since a process adopts any higher term that it hears
     of.
     """
-    labels = [
-        k
-        for k in s.positions("@term")
-        if not (s.at(k).says("@of_entry") or s.at(k - 1).says("@of_entry"))
-    ]
-    places = [k + 2 if s.at(k + 1).text in ("to", "from") else s.value_after(k) for k in labels]
-    if not s.positions("@vote"):
-        places += [k + 2 for k in places if k and re.fullmatch(f"{ARROW}|to", s.at(k + 1).text)]
-    places += [
-        k + 2 for k in s.positions("@role") if s.at(k + 1).text == "in" and k + 3 == len(s.tokens)
-    ]
-    numbers = [k for k in places if k is not None and re.fullmatch(NUMBER, s.at(k).text)]
-    return max(numbers, key=lambda k: int(s.at(k).text), default=s.like(r"(?i)t(?:erm)?\d+"))
+    candidates: list[int | None] = []
+    for label in s.positions("@term"):
+        if s.at(label).says("@of_entry") or s.at(label - 1).says("@of_entry"):
+            continue
+        if s.at(label + 1).text in ("to", "from"):  # "term to 4"
+            candidates.append(label + 2)
+        else:
+            candidates.append(s.value_after(label))
+
+    if not s.positions("@vote"):  # "term 3 -> 4"
+        old_terms = [k for k in candidates if k and re.fullmatch(f"{ARROW}|to", s.at(k + 1).text)]
+        candidates += [k + 2 for k in old_terms]
+
+    for role in s.positions("@role"):  # "leader in 4", at the end of the sentence
+        if s.at(role + 1).text == "in" and role + 3 == len(s.tokens):
+            candidates.append(role + 2)
+
+    numbers = [k for k in candidates if k is not None and re.fullmatch(NUMBER, s.at(k).text)]
+    in_one_token = s.like(r"(?i)t(?:erm)?\d+")
+    return max(numbers, key=lambda k: int(s.at(k).text), default=in_one_token)
 
 
 def _vote(s: Sentence) -> Reading | None:
@@ -419,32 +431,38 @@ def call(s: Sentence) -> Reading | None:
     if verb is None:
         return _reply(s)
     f = next(CALLS[word] for word in reversed(s.at(verb).words) if word in CALLS)
+
     slots = {name: s.labelled(f"@call_{name}") for name in ("request", "expected", "status")}
     slots |= {name: s.labelled(f"@call_{name}", loose=True) for name in ("key", "value")}
-    slots |= {
-        "took": s.like(DURATION),
-        "served_by": first(*(s.value_after(k) for k in s.positions("@server") if k > verb)),
-    }
-    dots = s.like(r"\.")
-    if dots and s.at(dots + 1).text == "." and s.at(dots + 2).text.isdecimal():  # 4..7
-        slots |= {"start": dots - 1, "end": dots + 2}
-    says = [
-        k for k in s.positions("@outcomes") if k not in slots.values() and s.at(k + 1).text != "="
-    ]
-    says = [k for k in says if not s.at(k).says("@levels") or s.at(k).says("@error_levels")]
+    slots["took"] = s.like(DURATION)
+    server_labels = [k for k in s.positions("@server") if k > verb]
+    slots["served_by"] = first(*map(s.value_after, server_labels))
+    dot = s.like(r"\.")
+    if dot and s.at(dot + 1).text == "." and s.at(dot + 2).text.isdecimal():  # 4..7
+        slots |= {"start": dot - 1, "end": dot + 2}
+
+    outcome_words = []
+    for k in s.positions("@outcomes"):
+        is_value_or_label = k in slots.values() or s.at(k + 1).text == "="
+        if is_value_or_label:
+            continue
+        if not s.at(k).says("@levels") or s.at(k).says("@error_levels"):
+            outcome_words.append(k)
 
     # not the label in request_id=7
-    begins = [k for k in s.positions("@call_begins") if s.at(k + 1).text != "="]
-    starts = [*begins, 0] if re.match(r"[-=]*>|→", s.text) else begins
-    _fill_operands(s, verb, f, slots, [*says, *starts])
-    if f == "read" and any_of("@not_found").search(
-        "_".join(token.words[-1] for token in s.tokens if token.words)
-    ):
-        return Reading("read ok", verb, slots | {"value": None})
+    start_signs = [k for k in s.positions("@call_begins") if s.at(k + 1).text != "="]
+    if re.match(r"[-=]*>|→", s.text):
+        start_signs.append(0)
+    _fill_operands(s, verb, f, slots, [*outcome_words, *start_signs])
 
-    outcomes = {OUTCOMES[word] for k in says for word in s.at(k).words if word in OUTCOMES}
-    phase = "invoke" if starts and not s.positions("@returns") else "ok"
-    kind = next((word for word in ("info", "fail", "ok") if word in outcomes), phase)
+    if f == "read":
+        phrase = "_".join(token.words[-1] for token in s.tokens if token.words)
+        if any_of("@not_found").search(phrase):
+            return Reading("read ok", verb, slots | {"value": None})
+
+    outcomes = {OUTCOMES[word] for k in outcome_words for word in s.at(k).words if word in OUTCOMES}
+    default = "invoke" if start_signs and not s.positions("@returns") else "ok"
+    kind = next((word for word in ("info", "fail", "ok") if word in outcomes), default)
     return Reading(f"{f} {kind}", verb, slots)
 
 
@@ -453,27 +471,31 @@ def _fill_operands(
 ) -> None:
     """Takes the words after the verb for the key and the values that have no label."""
     taken += filter(None, slots.values())
-    free = [
-        k
-        for k in range(verb + 1, len(s.tokens))
-        if k not in taken and _is_operand(s, k, verb, slots)
-    ]
-    if (
-        len(free) > 1
-        and s.at(free[0] + 1).text in ("to", "from")
-        and s.at(verb).says("@value_first")
-    ):
-        free[:2] = free[1::-1]
+    after_verb = range(verb + 1, len(s.tokens))
+    free = [k for k in after_verb if k not in taken and _is_operand(s, k, verb, slots)]
 
-    answer = first(s.like(ARROW, verb + 1), *(k for k in s.positions("@returns got") if k > verb))
-    late = [k for k in free if answer is not None and k > answer and f != "cas"]
+    # In "wrote 1 to x", the value comes before the key.
+    has_preposition = len(free) > 1 and s.at(free[0] + 1).text in ("to", "from")
+    if has_preposition and s.at(verb).says("@value_first"):
+        free[0], free[1] = free[1], free[0]
+
+    # In "get(x) -> 1", what follows the arrow is the result.
+    arrow = s.like(ARROW, verb + 1)
+    result_sign = first(arrow, *(k for k in s.positions("@returns got") if k > verb))
+    results = []
+    if result_sign is not None and f != "cas":
+        results = [k for k in free if k > result_sign]
+
     operands = ("key", "expected", "value") if f == "cas" else ("key", "value")
     for name in operands:
-        if name == "value" and f == "read" and late:
-            free = [k for k in free if k in late]
-        is_result = name == "key" and free == late and slots["value"] is None and len(free) < 2
-        if slots[name] is None and free and not is_result:
-            slots[name] = free.pop(0)
+        if name == "value" and f == "read" and results:
+            free = [k for k in free if k in results]
+        if slots[name] is not None or not free:
+            continue
+        only_result_is_left = len(free) == 1 and free == results and slots["value"] is None
+        if name == "key" and only_result_is_left:
+            continue
+        slots[name] = free.pop(0)
 
 
 def _is_operand(s: Sentence, position: int, verb: int, slots: Mapping[str, int | None]) -> bool:
@@ -481,14 +503,20 @@ def _is_operand(s: Sentence, position: int, verb: int, slots: Mapping[str, int |
     label.
     """
     token = s.at(position)
-    labels = [
-        s.at(k).text for k in (position, position - 2) if k > verb + 1 and s.at(k + 1).text == "="
-    ]
-    is_filler = any_of(r"\W+ @no_operand @returns").fullmatch(token.text.lower())
-    if is_filler or any(len(label) > 1 and label in LABELS for label in labels):
+    if any_of(r"\W+ @no_operand @returns").fullmatch(token.text.lower()):
         return False
-    announces = s.value_after(position) in {*slots.values()} - {None, slots["took"]}
-    return not (announces and token.words and len(token.text) > 1)
+
+    # In "label=value", the token may be the label or the value.
+    for k in (position, position - 2):
+        label = s.at(k).text
+        is_assigned = k > verb + 1 and s.at(k + 1).text == "="
+        if is_assigned and len(label) > 1 and label in LABELS:
+            return False
+
+    filled_slots = set(slots.values()) - {None, slots["took"]}
+    introduces_slot = s.value_after(position) in filled_slots
+    is_word = bool(token.words) and len(token.text) > 1
+    return not (introduces_slot and is_word)
 
 
 def statement(s: Sentence) -> Reading | None:

@@ -228,73 +228,80 @@ class Sentence:
         """Finds who acts: the first name before the verb that has no other role in the sentence."""
         taken = {k for name, k in reading.slots.items() if name != "subject"}
         free = [k for k in range(reading.verb) if k not in taken]
-        labelled = replace(self, tokens=self.tokens[: reading.verb]).labelled(
-            "@speaker", loose=True
-        )
-        names = [
-            k
-            for k in free
-            if self.at(k).variable and re.fullmatch(r"[\w.:@-]*\d[\w.-]*", self.at(k).text)
-        ]
-        names = [
-            k
-            for k in names
-            if k < 3 or not (self.at(k - 1).words or self.at(k - 1).text in ("=", ":", "("))
-        ]
-        names = [
-            k for k in names if self.at(k - 1).text != "=" and not self.at(k - 1).says("@term")
-        ]
 
-        # "got 2 votes"
-        names = [
-            k
-            for k in names
-            if not (self.at(k).text.isdecimal() and self.at(k - 1).says("@fillers"))
-        ]
-        return labelled if labelled in free else next(iter(names), None)
+        before_verb = replace(self, tokens=self.tokens[: reading.verb])
+        labelled = before_verb.labelled("@speaker", loose=True)
+        if labelled in free:
+            return labelled
+
+        for position in free:
+            token = self.at(position)
+            previous = self.at(position - 1)
+            if not (token.variable and re.fullmatch(r"[\w.:@-]*\d[\w.-]*", token.text)):
+                continue
+            if previous.text == "=" or previous.says("@term"):
+                continue
+            # Only the first three tokens may follow something that could be their label.
+            if position >= 3 and (previous.words or previous.text in (":", "(")):
+                continue
+            if token.text.isdecimal() and previous.says("@fillers"):  # "got 2 votes"
+                continue
+            return position
+        return None
 
     def template(self, reading: Reading | None, *, whole: bool) -> str:
         """Returns the text with slots for its values.
 
         Unless `whole`, it ends after the last clause that matters.
         """
-        slots = (
-            {}
-            if reading is None
-            else {k: name for name, k in reversed([*reading.slots.items()]) if k is not None}
-        )
+        slot_at: dict[int, str] = {}
+        if reading is not None:
+            for name, k in reading.slots.items():
+                if k is not None:
+                    slot_at.setdefault(k, name)
+
         if whole or reading is None:
-            last = MAX_TOKENS
+            last_clause = MAX_TOKENS
         else:
-            last = self.at(max([reading.verb, *slots])).clause
+            last_clause = self.at(max([reading.verb, *slot_at])).clause
 
         parts: list[str] = []
-        skip = 0
+        next_position = 0
         for position, token in enumerate(self.tokens):
-            if position < skip:
+            if position < next_position:
                 continue
-            if token.clause > last or position == MAX_TOKENS - 1:
+            if token.clause > last_clause or position == MAX_TOKENS - 1:
                 return "".join(parts) + " ..."
-            name = slots.get(position, "")
+            name = slot_at.get(position, "")
+            next_position = self._end_of_slot(position, name)
+
             before = self.at(position - 1).text
-            skip = MAX_TOKENS if re.fullmatch(r"\w+\.\.\.", name) else position + 1
-            while (
-                name.endswith(",...") and self.at(skip).text == "," and self.at(skip + 1).variable
-            ):
-                skip += 2
-            if name and token.text in ("[", "{"):  # the slot takes all that the brackets enclose
-                closing = self.like(r"\]" if token.text == "[" else r"\}", position)
-                skip = (closing or MAX_TOKENS) + 1
-            free = token.words and not whole and reading and position != reading.verb
-            free = free and (before == "=" or token.variable) and not token.says("@telling")
-            masked = (
-                name
-                or free
-                or (token.variable and not token.words)
-                or before + self.at(position + 1).text == "{}"
-            )
-            parts.append(token.gap + (f"{{{name}}}" if masked else token.text))
+            is_in_braces = before + self.at(position + 1).text == "{}"
+            if name or is_in_braces:
+                is_slot = True
+            elif not token.words:
+                is_slot = token.variable
+            elif whole or reading is None or position == reading.verb:
+                is_slot = False
+            else:
+                is_slot = (before == "=" or token.variable) and not token.says("@telling")
+            parts.append(token.gap + (f"{{{name}}}" if is_slot else token.text))
         return "".join(parts)
+
+    def _end_of_slot(self, position: int, name: str) -> int:
+        """Returns the position after the tokens that a slot takes. Without a name, it takes one."""
+        opening = self.at(position).text
+        if name and opening in ("[", "{"):  # the slot takes all that the brackets enclose
+            closing = self.like(r"\]" if opening == "[" else r"\}", position)
+            return (closing or MAX_TOKENS) + 1
+        if re.fullmatch(r"\w+\.\.\.", name):  # the rest of the message
+            return MAX_TOKENS
+
+        end = position + 1
+        if name.endswith(",..."):  # a list of values
+            while self.at(end).text == "," and self.at(end + 1).variable:
+                end += 2
+        return end
 
 
 Reader = Callable[[Sentence], Reading | None]

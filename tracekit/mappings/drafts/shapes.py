@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from tracekit.formats.time_spellings import TIMES
 from tracekit.mappings.drafts.guesses import any_of, is_named, outcome_of, printed_structures
@@ -173,26 +173,23 @@ def _message_patterns(messages: Sequence[str], names: Counter[str]) -> list[str]
 def columns_of(rows: Sequence[Sequence[str]]) -> list[str]:
     """Names the columns of a table without a header, by the form of their cells."""
     columns = [set(cells) - {""} for cells in zip(*rows, strict=True)]
-    names = Counter[str]()
     looks = (*LOOKS, (rf"(?i)(?:[cptw]|{any_of('@caller').pattern})[-_]?\d+", "client"))
-    guessed = [
-        next(
-            (
-                name
-                for look, name in looks
-                if cells and all(re.fullmatch(look, cell) for cell in cells)
-            ),
-            "column",
-        )
-        for cells in columns
-    ]
-    for position, cells in enumerate(columns):
-        if guessed[position] in ("column", "status"):
-            guessed[position] = (
-                "status" if 0 < len(cells) < 6 and all(map(outcome_of, cells)) else "column"
-            )
-    bounds = iter(["start", "end"] if guessed.count("time") == 2 else [])
-    return [_name(next(bounds, name) if name == "time" else name, names) for name in guessed]
+
+    guessed = []
+    for cells in columns:
+        name = _look_of(cells, looks) if cells else ""
+        if name in ("", "status"):
+            holds_outcomes = 0 < len(cells) < 6 and all(map(outcome_of, cells))
+            name = "status" if holds_outcomes else "column"
+        guessed.append(name)
+
+    times = [position for position, name in enumerate(guessed) if name == "time"]
+    if len(times) == 2:
+        guessed[times[0]] = "start"
+        guessed[times[1]] = "end"
+
+    names = Counter[str]()
+    return [_name(name, names) for name in guessed]
 
 
 def _grows(expression: str, lines: Sequence[str]) -> bool:
@@ -240,20 +237,26 @@ def _pairs_pattern(rests: Sequence[str], names: Counter[str]) -> str:
     the pairs.
     """
     for sign in ("=", ":"):
-        starts = [
+        pair_starts = [
             [match.start() for match in KEYED.finditer(rest) if match[2][0] == sign]
             for rest in rests
         ]
-        if rests and sum(len(positions) >= 2 for positions in starts) >= MIN_SHARE * len(rests):
-            before = [
-                rest[: positions[0]].strip() if positions else rest
-                for rest, positions in zip(rests, starts, strict=True)
-            ]
-            alike = len({len(WORD.findall(words)) for words in before}) == 1
-            words = (_words_pattern(before, names) if alike else "") or r"(?<text>(?:[^\s=:]+ +)*)"
-            pairs = f"(?<{PAIRS}>.*)"
-            has_words = any(re.search(r"\w", text) for text in before)
-            return words + pairs if has_words else pairs
+        with_pairs = sum(len(starts) >= 2 for starts in pair_starts)
+        if not rests or with_pairs < MIN_SHARE * len(rests):
+            continue
+
+        prefixes = [
+            rest[: starts[0]].strip() if starts else rest
+            for rest, starts in zip(rests, pair_starts, strict=True)
+        ]
+        word_counts = {len(WORD.findall(prefix)) for prefix in prefixes}
+        words = _words_pattern(prefixes, names) if len(word_counts) == 1 else ""
+        if not words:
+            words = r"(?<text>(?:[^\s=:]+ +)*)"
+
+        pairs = f"(?<{PAIRS}>.*)"
+        has_words = any(re.search(r"\w", prefix) for prefix in prefixes)
+        return words + pairs if has_words else pairs
     return ""
 
 
@@ -299,31 +302,44 @@ def _slot(tokens: Sequence[str], before: str, position: int, names: Counter[str]
     ``id=7`` is named id.
     """
     key = re.match(r"[A-Za-z][\w.-]*=", tokens[0])
-    sign = key[0] if key and all(token.startswith(key[0]) for token in tokens) else ""
-    inner = [token.removeprefix(sign).lstrip(OPENING).rstrip(CLOSING) for token in tokens]
-    look = next(
-        (
-            name
-            for expression, name in LOOKS
-            if all(re.fullmatch(expression, word) for word in inner)
-        ),
-        "",
-    )
-    if not look and names["status"] and all(re.fullmatch(r"\d+\.\d+", word) for word in inner):
-        look = "took"  # as in the logs of web servers
-    name = _name(sign[:-1] or before or look or f"word{position + 1}", names)
-    if any(" " in word for word in inner):
-        return rf"{re.escape(sign)}\[(?<{name}>[^\]]*)\]"
+    label = key[0] if key and all(token.startswith(key[0]) for token in tokens) else ""
+    cores = [token.removeprefix(label).lstrip(OPENING).rstrip(CLOSING) for token in tokens]
 
-    parts = [
-        token.removeprefix(sign).partition(core)
-        for token, core in zip(tokens, inner, strict=True)
-        if core
-    ]
-    around = ({mark for part in parts for mark in part[at]} for at in (0, 2))
-    begin, end = (f"[{re.escape(''.join(sorted(marks)))}]*" if marks else "" for marks in around)
+    look = _look_of(cores, LOOKS)
+    if not look and names["status"] and all(re.fullmatch(r"\d+\.\d+", core) for core in cores):
+        look = "took"  # as in the logs of web servers
+    name = _name(label.removesuffix("=") or before or look or f"word{position + 1}", names)
+    if any(" " in core for core in cores):
+        return rf"{re.escape(label)}\[(?<{name}>[^\]]*)\]"
+
+    opening_marks: set[str] = set()
+    closing_marks: set[str] = set()
+    for token, core in zip(tokens, cores, strict=True):
+        if core:
+            opening, _, closing = token.removeprefix(label).partition(core)
+            opening_marks.update(opening)
+            closing_marks.update(closing)
+
+    begin = _run_of(opening_marks)
+    end = _run_of(closing_marks)
     word = r"\S+?" if end else r"\S+"
-    return f"{re.escape(sign)}{begin}(?<{name}>{word}){end}"
+    return f"{re.escape(label)}{begin}(?<{name}>{word}){end}"
+
+
+def _look_of(values: Collection[str], looks: Iterable[tuple[str, str]]) -> str:
+    """Returns the name that goes with the first expression that matches all values, or ""."""
+    for expression, name in looks:
+        if all(re.fullmatch(expression, value) for value in values):
+            return name
+    return ""
+
+
+def _run_of(marks: set[str]) -> str:
+    """Returns a pattern for any number of these characters."""
+    if not marks:
+        return ""
+    characters = re.escape("".join(sorted(marks)))
+    return f"[{characters}]*"
 
 
 def _name(text: str, names: Counter[str]) -> str:

@@ -256,14 +256,19 @@ class _Snapshots:
         """
         rows = [k for k in self.in_flight if k not in self.lists]
         path = self.number_in(rows, "amount", "balance", "contents")
-        given = dict(zip(rows, self.plain(path, rows), strict=True))
-        sums = sum(
-            given[k] == str(sum(map(int, filter(None, self.plain(self.amount, self.in_flight[k])))))
-            for k in rows
-        )
-        return path, bool(path) and (
-            not self.amount or sum(given[k] == str(len(self.in_flight[k])) for k in rows) > sums
-        )
+
+        matching_sums = 0
+        matching_counts = 0
+        for row, stated in zip(rows, self.plain(path, rows), strict=True):
+            messages = self.in_flight[row]
+            amounts = [int(text) for text in self.plain(self.amount, messages) if text]
+            if stated == str(sum(amounts)):
+                matching_sums += 1
+            if stated == str(len(messages)):
+                matching_counts += 1
+
+        is_count = not self.amount or matching_counts > matching_sums
+        return path, bool(path) and is_count
 
     # The lines of the mapping
 
@@ -437,27 +442,25 @@ class _Snapshots:
         """Without an id, there is one snapshot, unless every channel has several markers."""
         log = self.log
         rows = [*self.arrivals, *self.records, *self.in_flight]
-        sorts = {
-            path: {log.cells(path)[k] or "" for k in self.transfers}
-            for path in (*self.marker, MEANING)
-        }
-        unless = {
-            path: sorted(some)
-            for path, some in sorts.items()
-            if some.isdisjoint(log.cells(path)[k] for k in rows)
-        }
-        path = next(
-            (p for p in log.paths if is_named(p, "snapshot.id") and all(self.plain(p, rows))), None
-        )
-        if path:
-            return log.source(log.take(path), unless=unless or None)
 
-        repeats = min(Counter(self.channel[k] for k in self.arrivals).values()) > 1
-        return (
-            {"constant": 1}
-            | ({"unless": unless} if unless else {})
-            | ({"per": "channel"} if repeats else {})
-        )
+        # Exclude the other messages by the values that only they have.
+        unless: Condition = {}
+        for column in (*self.marker, MEANING):
+            in_transfers = {log.cells(column)[k] or "" for k in self.transfers}
+            if in_transfers.isdisjoint(log.cells(column)[k] for k in rows):
+                unless[column] = sorted(in_transfers)
+
+        for path in log.paths:
+            if is_named(path, "snapshot.id") and all(self.plain(path, rows)):
+                return log.source(log.take(path), unless=unless or None)
+
+        source: Source = {"constant": 1}
+        if unless:
+            source["unless"] = unless
+        markers_by_channel = Counter(self.channel[k] for k in self.arrivals)
+        if min(markers_by_channel.values()) > 1:
+            source["per"] = "channel"
+        return source
 
     def _totals(self, state: str | None, messages: dict[str, Any]) -> dict[str, list[Source]]:
         """Finds the balances of processes, or a stated total that is near the sum of the recorded
