@@ -206,16 +206,17 @@ def _clocks(
 
     clocks = [value if isinstance(value, dict) else {} for value in values]
     names = list(dict.fromkeys(name for clock in clocks for name in clock))
-    code = {name: k for k, name in enumerate(names)}
-    ordered = order_by_clocks(
-        coded([*hosts.labels, ""], np.where(hosts.present, hosts.codes, len(hosts.labels))),
-        Clocks(
-            names,
-            np.repeat(np.arange(len(clocks)), [len(clock) for clock in clocks]),
-            np.array([code[name] for clock in clocks for name in clock], np.int64),
-            np.array([number for clock in clocks for number in clock.values()], np.int64),
-            np.array([not isinstance(value, dict) for value in values]),
-        ),
-        declared,
-    )
+    code_of = {name: k for k, name in enumerate(names)}
+
+    # Rows without a process get the empty name.
+    processes = coded([*hosts.labels, ""], np.where(hosts.present, hosts.codes, len(hosts.labels)))
+
+    # The components of all clocks, one after the other.
+    row_of_entry = np.repeat(np.arange(len(clocks)), [len(clock) for clock in clocks])
+    name_of_entry = np.array([code_of[name] for clock in clocks for name in clock], np.int64)
+    counters = np.array([number for clock in clocks for number in clock.values()], np.int64)
+    lacks_clock = np.array([not isinstance(value, dict) for value in values])
+    entries = Clocks(names, row_of_entry, name_of_entry, counters, lacks_clock)
+
+    ordered = order_by_clocks(processes, entries, declared)
     return ordered.processes, ordered.vclock, ordered.inferred[1:]

@@ -126,18 +126,26 @@ def _collect_messages(events: Events) -> Events:
     absent = Values.absent(len(events.rows))
     rows = np.flatnonzero(columns["name"].among((CHANNEL_STATE, IN_CHANNEL)))
     is_bare = ~(columns.get(LISTED, absent).present | columns.get("snapshot.value", absent).present)
-    is_implied = is_bare & isin(events.rows, events.rows[columns["name"].among((MARKER,))])
-    owned = columns | {OWNER: columns.get(OWNER, absent).or_else(columns.get("process", absent))}
+    marker_lines = events.rows[columns["name"].among((MARKER,))]
+    is_implied = is_bare & isin(events.rows, marker_lines)
+
+    owner = columns.get(OWNER, absent).or_else(columns.get("process", absent))
     sources = [
-        owned.get(target, absent)
-        for target in ("name", "snapshot.item", OWNER, SENDER, "snapshot.id")
+        columns["name"],
+        columns.get("snapshot.item", absent),
+        owner,
+        columns.get(SENDER, absent),
+        columns.get("snapshot.id", absent),
     ]
     cells = list(zip(*(source.take(rows).texts().to_pylist() for source in sources), strict=True))
     stated = {
-        cell[2:]
-        for cell, implied in zip(cells, is_implied[rows], strict=True)
-        if cell[0] != IN_CHANNEL and not implied
+        (process, sender, snapshot)
+        for (name, _, process, sender, snapshot), implied in zip(
+            cells, is_implied[rows], strict=True
+        )
+        if name != IN_CHANNEL and not implied
     }
+
     noted = defaultdict[object, list[str]](list)
     lists: list[list[str] | None] = []
     kept = np.ones(len(absent), np.bool_)
@@ -146,23 +154,22 @@ def _collect_messages(events: Events) -> Events:
         kept[row] = not (is_implied[row] and (process, sender, snapshot) in stated)
         if name == IN_CHANNEL:
             noted[process, sender].append(item or "?")
-        closes = (
-            name == CHANNEL_STATE
-            and kept[row]
-            and is_bare[row]
-            and (takes_notes or is_implied[row])
-        )
-        lists.append(noted.pop((process, sender), []) if closes else None)
+        is_bare_state = name == CHANNEL_STATE and kept[row] and is_bare[row]
+        if is_bare_state and (takes_notes or is_implied[row]):
+            lists.append(noted.pop((process, sender), []))
+        else:
+            lists.append(None)
 
     codes = absent.codes.copy()
     codes[rows] = np.arange(len(rows))
     if any(messages is not None for messages in lists):
         columns[LISTED] = columns.get(LISTED, absent).or_else(Values.of(codes, lists))
-    places = np.flatnonzero(kept)
+
+    kept_rows = np.flatnonzero(kept)
     return replace(
         events,
-        rows=events.rows[places],
-        columns={name: v.take(places) for name, v in columns.items()},
+        rows=events.rows[kept_rows],
+        columns={name: values.take(kept_rows) for name, values in columns.items()},
     )
 
 

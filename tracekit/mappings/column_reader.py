@@ -153,17 +153,19 @@ class ColumnReader:
         A row that lacks one has no value.
         """
         parts = braces(name)
-        if len(parts) == 1 or (
-            name in self.table.columns and self.table.columns[name].present.any()
-        ):
+        if len(parts) == 1:
             return self.table.column(name)
-        return Values.joined(
-            [
-                self.table.column(p).texts() if k % 2 else p
-                for k, p in enumerate(parts)
-                if k % 2 or p
-            ]
-        )
+        if name in self.table.columns and self.table.columns[name].present.any():
+            return self.table.column(name)
+
+        pieces = []
+        for position, part in enumerate(parts):
+            is_column = position % 2 == 1
+            if is_column:
+                pieces.append(self.table.column(part).texts())
+            elif part:
+                pieces.append(part)
+        return Values.joined(pieces)
 
     def transform(
         self,
@@ -369,7 +371,11 @@ def _boolean(value: Any) -> bool:
 def _unpack(value: Any, base: int, bits: tuple[int, int] | None) -> int:
     """Parses a number in a base, and extracts a range of its bits if one is given."""
     number = int(value, base) if isinstance(value, str) else _integer(value)
-    return number if bits is None else (number >> bits[0]) & ((1 << (bits[1] - bits[0] + 1)) - 1)
+    if bits is None:
+        return number
+    lowest, highest = bits
+    mask = (1 << (highest - lowest + 1)) - 1
+    return (number >> lowest) & mask
 
 
 def _list_of(convert: Callable[[Any], Any]) -> Callable[[Any], list[Any]]:

@@ -252,7 +252,10 @@ def _without_copies(rows: Int64, times: Int64, table: LogTable) -> tuple[Int64, 
 
 def _direction(times: Int64) -> int:
     """Returns -1 if a log lists its newest line first, and otherwise 1."""
-    return -1 if len(times) > 1 and times[-1] < times[0] and (np.diff(times) <= 0).all() else 1
+    ends_earlier = len(times) > 1 and times[-1] < times[0]
+    if ends_earlier and (np.diff(times) <= 0).all():
+        return -1
+    return 1
 
 
 def _calls(columns: Mapping[str, Values], table: LogTable, rejects: Rejects) -> Events:

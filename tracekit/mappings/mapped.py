@@ -187,18 +187,19 @@ def _apply(
     ]
     if events and not mapping.selects_rows and not any(event.has_kinds for event in events):
         raise _no_kinds(path, mapping, table)
-    if mapping.operation and (
-        not events or not mapping.operation[0].only or tables[-1]["f"].present.any()
-    ):
-        events.append(
-            only_calls(
-                tables[-1],
+
+    if mapping.operation:
+        call_columns = tables[-1]
+        may_be_absent = events and mapping.operation[0].only
+        if not may_be_absent or call_columns["f"].present.any():
+            call_events = only_calls(
+                call_columns,
                 table,
                 lambda columns, calls: operations_as_events(
                     columns, reader.resolutions, calls, rejects, guesses
                 ),
             )
-        )
+            events.append(call_events)
 
     every = keep_understood(reduce(Events.merge, events), table, mapping, rejects, mapped_columns)
     every = complete_channels(every, mapping)

@@ -200,13 +200,11 @@ def is_open(text: str) -> bool:
     tree = _tree_of(text)
     if not tree:
         return True
-    is_anchored = (
-        tree[0][0] is op.AT
-        and tree[0][1] in _STARTS
-        and tree[-1][0] is op.AT
-        and tree[-1][1] in _ENDS
-    )
-    return not is_anchored or _has_wildcard(tree)
+    first_operator, first_argument = tree[0]
+    last_operator, last_argument = tree[-1]
+    anchors_start = first_operator is op.AT and first_argument in _STARTS
+    anchors_end = last_operator is op.AT and last_argument in _ENDS
+    return not (anchors_start and anchors_end) or _has_wildcard(tree)
 
 
 def compile_second_match(text: str, used: Collection[str], at: str) -> SecondMatch | None:

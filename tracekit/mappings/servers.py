@@ -167,22 +167,26 @@ class Servers:
         # The newest line comes first, as in a search's results.
         if (steps < 0).sum() > 2 * (steps > 0).sum() + 2:
             direction = -1
-        by_time = np.cumsum(authors.goes_back(self.stamps.ns[::direction], authors.SECOND))[
-            ::direction
-        ]
-        self.piece = by_time[self.stamp] + direction * np.searchsorted(
-            list(self.captions), self.table.lines
-        )
+
+        jumps_back = authors.goes_back(self.stamps.ns[::direction], authors.SECOND)
+        piece_of_stamp = np.cumsum(jumps_back)[::direction]
+        captions_above = np.searchsorted(list(self.captions), self.table.lines)
+        self.piece = piece_of_stamp[self.stamp] + direction * captions_above
         self._keep(np.arange(len(self.table))[::direction])
+
+        # Among the lines about elections, a smaller step back already starts a piece.
         meaning = self.table.column(MEANING)
         steady = np.flatnonzero(meaning.present & ~meaning.among((RUNS, BOOT)))
-        back = np.zeros(len(self.table), np.bool_)
-        back[steady[1:]] = authors.goes_back(self.time[steady], DISORDER_NS)[1:] & (
-            np.diff(self.piece[steady]) == 0
-        )
-        self.piece += np.cumsum(back)
+        steps_back = authors.goes_back(self.time[steady], DISORDER_NS)[1:]
+        in_same_piece = np.diff(self.piece[steady]) == 0
+        starts_piece = np.zeros(len(self.table), np.bool_)
+        starts_piece[steady[1:]] = steps_back & in_same_piece
+        self.piece += np.cumsum(starts_piece)
+
+        # Number the pairs of a piece and a process id. The code -1, for no id, needs room too.
         pid = self.table.column("pid").codes
-        self.piece = factorize((self.piece - self.piece.min()) * (int(pid.max()) + 2) + pid)[1]
+        pid_count = int(pid.max()) + 2
+        self.piece = factorize((self.piece - self.piece.min()) * pid_count + pid)[1]
         self._keep(order_by(self.piece))
 
     def _keep_last_signs_of_life(self) -> None:
@@ -197,13 +201,19 @@ class Servers:
         starts = meaning.among((BOOT, START))
         above, below = authors.neighbours(meaning.present & ~runs, self.piece)
         alive = runs & (above >= 0) & ~boots[above]
-        restarts = (below >= 0) & starts[below]
-        for first, last in set(
-            zip(above[alive & restarts].tolist(), below[alive & restarts].tolist(), strict=True)
-        ):
-            alive[first + 1 + np.diff(time[first : last + 1]).argmax() : last] = False
-        alive &= ~restarts | (time[below] - time > BOOT_NS)
-        self._keep((~runs & ~boots) | (alive & ~np.append(alive[1:], False)))
+        precedes_start = (below >= 0) & starts[below]
+
+        # Between an event and a start, the lines after the longest pause count as the new process's.
+        in_gap = alive & precedes_start
+        gaps = set(zip(above[in_gap].tolist(), below[in_gap].tolist(), strict=True))
+        for event, start in gaps:
+            pauses = np.diff(time[event : start + 1])
+            after_longest_pause = event + 1 + pauses.argmax()
+            alive[after_longest_pause:start] = False
+        alive &= ~precedes_start | (time[below] - time > BOOT_NS)
+
+        is_last_sign = alive & ~np.append(alive[1:], False)
+        self._keep((~runs & ~boots) | is_last_sign)
 
     def _reread(self, reading: int) -> Trace:
         return self.guesses.read(
@@ -379,27 +389,28 @@ class Servers:
         server = self.table.columns[SERVER].codes.astype(np.int64)
         if not meaning.among((RESTART,)).any():
             return
+
         order = order_by(server)
         terms = self.table.column("term")
-        term = np.array(
-            [
-                *(
-                    int(text) if text.isdecimal() and len(text) < 19 else -1
-                    for text in terms.labels
-                ),
-                -1,
-            ]
-        )
-        term = term[terms.codes][order]
-        restarts = meaning.among((RESTART,))[order]
-        won = meaning.among((WON,))[order]
-        _, below = authors.neighbours(restarts, server[order])
-        last, last_won = np.full((2, len(order) + 1), -1)
-        np.maximum.at(last, below, term)
-        np.maximum.at(last_won, below[won], term[won])
-        unsaved = order[
-            (below >= 0) & (term == last[below]) & (term > term[below]) & (term > last_won[below])
+        numbers = [
+            int(text) if text.isdecimal() and len(text) < 19 else -1 for text in terms.labels
         ]
+        # A row without a term has the code -1, which selects the extra last entry.
+        term = np.array([*numbers, -1])[terms.codes][order]
+        is_restart = meaning.among((RESTART,))[order]
+        won = meaning.among((WON,))[order]
+        _, next_restart = authors.neighbours(is_restart, server[order])
+
+        # By restart, the highest term that leads up to it. The extra entry takes the rows without one.
+        highest, highest_won = np.full((2, len(order) + 1), -1)
+        np.maximum.at(highest, next_restart, term)
+        np.maximum.at(highest_won, next_restart[won], term[won])
+
+        is_unsaved = (next_restart >= 0) & (term == highest[next_restart])
+        is_unsaved &= term > term[next_restart]
+        is_unsaved &= term > highest_won[next_restart]
+        unsaved = order[is_unsaved]
+
         for row in unsaved.tolist():
             self.ledger.add(int(self.table.lines[row]), UNSAVED, self.table.texts[row].as_py())
         self._keep(~isin(np.arange(len(order)), unsaved))

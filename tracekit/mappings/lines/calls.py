@@ -207,12 +207,12 @@ def _split(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses)
     columns["outcome"] = columns.pop("kind")
     if "time_ns" in columns:
         columns["end"] = columns.pop("time_ns")
+
     given = [columns[name].present for name in ("start", "end", "duration") if name in columns]
-    is_known = (
-        np.full(len(is_read), len(given) >= 2)
-        & given[0]
-        & (given[:2][-1] | columns["outcome"].among(("info",)))
-    )
+    if len(given) >= 2:
+        is_known = given[0] & (given[1] | columns["outcome"].among(("info",)))
+    else:
+        is_known = np.zeros_like(given[0])
     advice = "give every call the same two of {start}, {took} and {time}, which is its end"
     _refuse(events, log, ~is_known, "the start or the end of the call is unknown", advice)
     if {"start", "end"} <= columns.keys():

@@ -73,7 +73,11 @@ def compile_line(line: Line, description: Description) -> Expressions:
     """Compiles the template of a line."""
     parts = list(PART.finditer("..." if line.template == EVERY_LINE else line.template))
     takes_rest = bool(parts[-1]["gap"]) or parts[-1]["many"] == "..."
-    parts = parts[bool(parts[0]["gap"]) : len(parts) - bool(parts[-1]["gap"])]
+    if parts[-1]["gap"]:
+        parts = parts[:-1]
+    if parts and parts[0]["gap"]:
+        parts = parts[1:]
+
     forms = {name: _form_of(name, line, description) for name in line.placeholders}
     untyped = {
         name: VALUE if form in (NUMBER, MEASURE, VECTOR) else form for name, form in forms.items()
@@ -194,11 +198,15 @@ def _fixed_text(parts: list[Part]) -> str:
             is_beside_value = any(other["slot"] is not None for other in neighbors)
             pieces.append(boundary if is_beside_value else f"{BLANK}*")
         elif part["gap"]:
-            pieces.append(r"\b" * _is_word(neighbors[0]) + ".*" + r"\b" * _is_word(neighbors[-1]))
+            left = r"\b" if _is_word(neighbors[0]) else ""
+            right = r"\b" if _is_word(neighbors[-1]) else ""
+            pieces.append(f"{left}.*{right}")
         else:
             pieces.append(r".*\n.*" if part["feed"] else ".*")
+
     ends_in_letter = bool(parts) and _is_word(parts[-1]) and parts[-1][0].isalpha()
-    return "".join(pieces) + ("(?:[^a-z_]|$)" if ends_in_letter else _end(parts, {}))
+    ending = "(?:[^a-z_]|$)" if ends_in_letter else _end(parts, {})
+    return "".join(pieces) + ending
 
 
 def _after_no_letter(parts: list[Part]) -> str:

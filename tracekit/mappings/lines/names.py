@@ -83,20 +83,24 @@ def _may_mean(name: str, process: str) -> bool:
     """Whether two names with the same number fit: ``3`` or ``P3`` and ``process_3``, or ``A`` and
     ``node_a``.
     """
-    own = re.findall(r"[^\W\d_]+|\d+", name.lower())
-    other = re.findall(r"[^\W\d_]+|\d+", process.lower())
-    if not own or not other:
+    name_parts = re.findall(r"[^\W\d_]+|\d+", name.lower())
+    process_parts = re.findall(r"[^\W\d_]+|\d+", process.lower())
+    if not name_parts or not process_parts:
         return False
-    shorter, longer = sorted((own, other), key=len)
+    shorter, longer = sorted((name_parts, process_parts), key=len)
+
     if number_of(name) is None:
-        return shorter == longer[-len(shorter) :] or (len(own) == 1 and own[0] in other)
+        is_suffix = shorter == longer[-len(shorter) :]
+        is_one_of_the_parts = len(name_parts) == 1 and name_parts[0] in process_parts
+        return is_suffix or is_one_of_the_parts
+
     if re.fullmatch(r"-\d+", name):
         return False
     if name.isdecimal() or process.isdecimal():
         return True
-    return len(shorter) == 2 and any(
-        _abbreviates(shorter[0], word) for word in longer if word.isalpha()
-    )
+    if len(shorter) != 2:
+        return False
+    return any(_abbreviates(shorter[0], word) for word in longer if word.isalpha())
 
 
 def _abbreviates(one: str, other: str) -> bool:

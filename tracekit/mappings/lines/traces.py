@@ -109,28 +109,26 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
     if guesses.scope.is_chunked:
         seen.update(memory.get("evidence", ()))
         memory["evidence"] = sorted(seen)
-    fields = [(clause, description.fields_of(line, clause)) for line, clause in description.events]
-    in_flight = [
-        BY_CHANNEL if "peer" in own else BY_PROCESS
-        for clause, own in fields
-        if clause.name == "in-flight"
+
+    in_flight = []
+    for line, clause in description.events:
+        fields = description.fields_of(line, clause)
+        if clause.name == "in-flight":
+            in_flight.append(BY_CHANNEL if "peer" in fields else BY_PROCESS)
+    compared_origins = {
+        _origin_of_process(description, line, clause)
+        for line, clause in description.events
+        if clause.verb.compares
+    }
+    undescribed = [
+        verb for verb in ("committed", "aborted") if not (description.has(verb) or mapping.drafted)
     ]
     facts = {
         "run": number,
         "processes": list(mapping.processes),
         "in_flight": min(in_flight, default=""),
-        "compares": sorted(
-            {
-                _origin_of_process(description, *event)
-                for event in description.events
-                if event[1].verb.compares
-            }
-        ),
-        "undescribed": [
-            verb
-            for verb in ("committed", "aborted")
-            if not (description.has(verb) or mapping.drafted)
-        ],
+        "compares": sorted(compared_origins),
+        "undescribed": undescribed,
         "sections": "process" in description.of_headers,
     }
     run = mapping.run
