@@ -72,9 +72,12 @@ def oracle(rows: list[Row], whole: bool) -> Verdict:
         }
         if len(senders) != 1:
             return Verdict.UNKNOWN
-    if not named or any(r["kind"] == "receive" for r in nameless):
+    if any(r["kind"] == "receive" for r in nameless):
         return Verdict.UNKNOWN
-    return Verdict.HOLDS if any(r["kind"] == "receive" for r in named) else Verdict.NOT_APPLICABLE
+    if any(r["kind"] == "receive" for r in named):
+        return Verdict.HOLDS
+    # Nothing was examined. A missing id is then reported, whether or not other sends have one.
+    return Verdict.UNKNOWN if nameless else Verdict.NOT_APPLICABLE
 
 
 def wrong(rows: list[Row], whole: bool) -> bool:
@@ -136,6 +139,13 @@ def test_a_message_without_an_id_gives_unknown() -> None:
         assert found.verdict is Verdict.UNKNOWN and any(
             why in reason for reason in found.reasons
         ), found.reasons
+
+
+def test_a_send_without_an_id_is_reported_if_nothing_was_received() -> None:
+    sent, _ = message()
+    result = run(built([{**sent, "message": None}, sent]))
+    assert result.verdict is Verdict.UNKNOWN
+    assert result.reasons == ("message is missing at a:0",)
 
 
 def test_a_correct_message() -> None:
