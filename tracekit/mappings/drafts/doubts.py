@@ -375,9 +375,9 @@ class _Trial:
         )
 
         is_overlap = []
-        for (process, time_ns, took_ns), (next_process, next_time_ns, next_took_ns) in pairwise(
-            calls
-        ):
+        for earlier, later in pairwise(calls):
+            process, time_ns, took_ns = earlier
+            next_process, next_time_ns, next_took_ns = later
             if process != next_process or time_ns == next_time_ns:
                 continue
             # The earlier call must fit between two starts, and the later one between two ends.

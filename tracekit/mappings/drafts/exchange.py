@@ -103,12 +103,10 @@ class Exchange(Parties):
         for (value, named_sender, receiver), sender in matched:
             if named_sender not in (sender, None) or sender == receiver:
                 continue
-            if (value, sender, receiver) in distinct_sends or (
-                value,
-                sender,
-                None,
-            ) in distinct_sends:
-                fitting.add((value, sender, receiver))
+            addressed = (value, sender, receiver)
+            unaddressed = (value, sender, None)
+            if addressed in distinct_sends or unaddressed in distinct_sends:
+                fitting.add(addressed)
         return len(fitting) / len(self.rows[RECEIVE]) if len(fitting) > 1 else 0
 
     def name_source(self, source: Source, act: str = RECEIVE) -> Source:
