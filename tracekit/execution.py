@@ -41,8 +41,9 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 
 def transient(function: F) -> F:
-    """Marks a function or class for `Execution.derive` whose result is large, and of use to one
-    family of checks.
+    """Marks a function or class for `Execution.derive` whose result is large.
+
+    The result is of use to only one family of checks.
 
     Subclasses inherit the mark.
     """
@@ -147,9 +148,7 @@ _WATCHER: ContextVar[Callable[[Budget], None] | None] = ContextVar("budget watch
 
 @contextmanager
 def watching_budgets(watch: Callable[[Budget], None]) -> Iterator[None]:
-    """Within the block, calls a function whenever a search has used another second of its
-    budget.
-    """
+    """Within the block, calls a function whenever a search has used another second of budget."""
     token = _WATCHER.set(watch)
     try:
         yield
@@ -159,8 +158,9 @@ def watching_budgets(watch: Callable[[Budget], None]) -> Iterator[None]:
 
 @contextmanager
 def counting_budgets() -> Iterator[list[Budget]]:
-    """Collects the budgets of all searches that start within the block, so that a caller can charge
-    for their steps.
+    """Collects the budgets of all searches that start within the block.
+
+    A caller can then charge for their steps.
     """
     budgets: list[Budget] = []
     token = _COUNTED.set(budgets)
@@ -271,9 +271,7 @@ class Execution:
         return result
 
     def release(self) -> None:
-        """Forgets the `transient` results, so that the next family of checks can use their
-        memory.
-        """
+        """Forgets the `transient` results, so the next family of checks can use their memory."""
         names = [function for function in self._derived if getattr(function, "is_transient", False)]
         views = [
             weakref.ref(self._derived[function]) for function in names if isinstance(function, type)
@@ -304,9 +302,7 @@ class Execution:
         return other
 
     def unusable(self, name: str) -> str:
-        """Why a column cannot be read, because it is missing or has the wrong type; empty if it
-        can.
-        """
+        """Why a column cannot be read (it is missing or has the wrong type); empty if it can."""
         column = self.trace.columns.get(name)
         field = find_field(name)
         if column is None:

@@ -1,5 +1,6 @@
-"""What a protocol that can be simulated offers, and how installed ones are found (entry points
-``tracekit.protocols``).
+"""What a protocol that can be simulated offers, and how installed ones are found.
+
+They are found through the entry points ``tracekit.protocols``.
 
 tracekit never imports an implementation: a package offers a `Protocol`, or a function that returns
 several by name.

@@ -18,8 +18,9 @@ if TYPE_CHECKING:
 
 
 def _record(request: pytest.FixtureRequest) -> Iterator[Recording]:
-    """Records the calls of `recorder.wrap(client)` from all threads, tasks and subprocesses, and
-    checks them.
+    """Records and checks the calls of `recorder.wrap(client)`.
+
+    This covers all threads, tasks and subprocesses.
     """
     __tracebackhide__ = True
     from tracekit.testing.hooks import RecordedTest
@@ -33,8 +34,9 @@ FIXTURES.recorder = pytest.fixture(_record, name="recorder")
 
 
 def __getattr__(name: str) -> Any:
-    """Lets a conftest.py import `recorder` from here. pytest does not look for fixtures in this
-    way.
+    """Lets a conftest.py import `recorder` from here.
+
+    pytest does not look for fixtures in this way.
     """
     if name != "recorder":
         raise AttributeError(name)
@@ -80,8 +82,9 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
 
 
 def pytest_load_initial_conftests(early_config: Any) -> None:
-    """Keeps pytest from rewriting our asserts, which would recompile hundreds of modules in each
-    fresh environment.
+    """Keeps pytest from rewriting our asserts.
+
+    That would recompile hundreds of modules in each fresh environment.
     """
     # There is no public way. If the name changes, the first import is merely slower.
     with suppress(AttributeError):

@@ -1,5 +1,4 @@
-"""Finds checks and exports by scanning their packages, and formats in the table of their
-signatures.
+"""Finds checks and exports by scanning their packages, and formats in the table of signatures.
 
 Other packages add checks and formats through entry points (docs/guides/plugins.md).
 """
@@ -114,8 +113,7 @@ def monitor_checks(options: Options) -> dict[str, Check]:
 
 
 def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
-    """The names of the checks that match a glob such as ``raft.*``, or that belong to a family such
-    as ``raft``.
+    """The names of the checks that match a glob like ``raft.*``, or are in a family like ``raft``.
 
     monitors: more names to choose from.
 

@@ -34,8 +34,9 @@ class Verdict(StrEnum):
 
 @immutable_value
 class WitnessEvent:
-    """One event of a witness: its name, what it did in a few words, its ``file:line``, and that
-    line as logged.
+    """One event of a witness.
+
+    It has the event's name, what it did in a few words, its ``file:line``, and that line as logged.
     """
 
     event: str
@@ -46,8 +47,9 @@ class WitnessEvent:
 
 @immutable_value
 class Edge:
-    """Why one event of a witness precedes another, or is linked to it: ``message 207``,
-    ``same process``.
+    """Why one event of a witness precedes another, or is linked to it.
+
+    Examples are ``message 207`` and ``same process``.
 
     reason: a statement with a `Link` code, or a plain phrase.
     message: the send and the receive, if a single message links the two events.

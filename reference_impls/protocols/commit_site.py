@@ -1,5 +1,4 @@
-"""A site that takes part in atomic commitment: the log, the locks and the messages that 2PC and 3PC
-share.
+"""A site in atomic commitment: the log, the locks and the messages that 2PC and 3PC share.
 
 It follows Bernstein, Hadzilacos & Goodman, "Concurrency Control and Recovery in Database Systems",
 1987, chapter 7, and numbers in comments refer to its sections. A transaction writes some keys, and
@@ -167,8 +166,9 @@ class Site:
         return tuple(key for key in keys if self.owner(key) == site)
 
     def sites(self, keys: Iterable[str]) -> tuple[str, ...]:
-        """The participants of a transaction that starts here: the owners of its keys, and this site
-        as coordinator.
+        """The participants of a transaction that starts here.
+
+        These are the owners of its keys, and this site as the coordinator.
 
         Every process has one vote, including the coordinator (7.3).
         """

@@ -58,8 +58,9 @@ class Cluster:
         return self.simulator.recording
 
     def _add_host(self, name: str, make: Callable[[], Process]) -> None:
-        """Adds a machine whose clock drifts by up to 50 parts per million and is off by up to 2
-        ms.
+        """Adds a machine with an imperfect clock.
+
+        The clock drifts by up to 50 parts per million, and is off by up to 2 ms.
         """
         host = Host(name, make, self.simulator.recording)
         random = self.random(f"{name}/clock")

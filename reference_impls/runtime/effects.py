@@ -71,8 +71,9 @@ class CancelTimer(NamedTuple):
 
 
 class Persist(NamedTuple):
-    """Write to stable storage before the next effect: named cells, and the log from index
-    `log_from` (1-based) on.
+    """Write to stable storage before the next effect.
+
+    This covers named cells, and the log from index `log_from` (1-based) on.
 
     If `log_from` is 0, the log is unchanged.
     """

@@ -25,8 +25,9 @@ from reference_impls.runtime.world import World
 
 @dataclass(frozen=True)
 class Ambush:
-    """Crashes a node right after it records a given event, to provoke interleavings that chance
-    rarely produces.
+    """Crashes a node right after it records a given event.
+
+    This provokes interleavings that chance rarely produces.
 
     Attributes
     ----------
@@ -128,9 +129,7 @@ class Nemesis:
             self.world.later(for_ns, lambda: None if self.stopped else self._end(name, step))
 
     def stop(self) -> None:
-        """Ends all faults: the network heals, slow machines recover and crashed processes
-        restart.
-        """
+        """Ends all faults: heals the network and slow machines, and restarts crashed processes."""
         self.stopped = True
         self.active.clear()
         self.world.network.heal()
@@ -166,9 +165,7 @@ class Nemesis:
             self.world.restart(name)
 
     def block(self, name: str, groups: Sequence[Sequence[str]], one_way: bool = False) -> None:
-        """Blocks messages from each group to the later ones, and also back unless `one_way` is
-        set.
-        """
+        """Blocks messages from each group to the later ones, and back unless `one_way` is set."""
         blocked = self.world.network.blocked
         for index, group in enumerate(groups):
             for other in groups[index + 1 :]:

@@ -59,8 +59,7 @@ class Network:
     def arrivals(
         self, sender: str, receiver: str, now: int, message: object = None
     ) -> Iterable[int]:
-        """The arrival times of a message sent now: usually one, none if it is lost, two if it is
-        duplicated.
+        """The arrival times of a message sent now: usually one, none if lost, two if duplicated.
 
         Only adversarial schedulers look at `message`.
         """
@@ -91,8 +90,9 @@ class Network:
         return chance() < self.receive_omission.get(receiver, 0.0)
 
     def delay(self, now: int) -> int:
-        """Draws from a Pareto distribution with shape 1.5 and minimum 1 ms, which has an unbounded
-        heavy tail.
+        """Draws from a Pareto distribution with shape 1.5 and minimum 1 ms.
+
+        It has an unbounded heavy tail.
         """
         return int(MILLISECOND * (1.0 - self.random.random()) ** (-1 / 1.5))
 

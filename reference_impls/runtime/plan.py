@@ -163,9 +163,7 @@ class Plan:
         return {self.nodes[index]: strategy for index, strategy in by_index.items()}
 
     def random(self, purpose: str) -> Random:
-        """An independent random generator for each purpose, so that an extra draw in one affects no
-        other.
-        """
+        """An independent random generator per purpose, so an extra draw in one affects no other."""
         return Random(f"{self.simulation.seed}/{purpose}")
 
     def make_node(self, index: int, random: Random) -> Process:
@@ -182,9 +180,7 @@ class Plan:
         )
 
     def begin_faults(self, nemesis: Nemesis) -> None:
-        """Records the Byzantine nodes, and starts the other faults if the run has any
-        operations.
-        """
+        """Records the Byzantine nodes, and starts the other faults if the run has operations."""
         for name, strategy in self.byzantine.items():
             nemesis.note("byzantine", **{"fault.process": name, "fault.strategy": strategy})
         if self.simulation.operations:

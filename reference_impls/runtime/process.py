@@ -1,6 +1,4 @@
-"""The interface between a protocol and its runtime, which is either the simulator or a real
-machine.
-"""
+"""The interface between a protocol and its runtime, which is the simulator or a real machine."""
 
 from __future__ import annotations
 

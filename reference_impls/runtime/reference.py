@@ -1,6 +1,4 @@
-"""Turns a protocol's design into what tracekit offers: a description, and a function that runs
-it.
-"""
+"""Turns a protocol's design into what tracekit offers: a description, and a function to run it."""
 
 from __future__ import annotations
 

@@ -1,5 +1,4 @@
-"""Selects the faults of a run: kinds by name, kinds drawn from the seed, or individual faults from
-a file.
+"""Selects a run's faults: kinds by name, kinds drawn from the seed, or single faults from a file.
 
 A file is TOML with one table per fault, as in `SCHEDULE`. Without `for`, a fault lasts until the
 clients are done. A fault's `needs` lists its other keys.

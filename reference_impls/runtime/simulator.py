@@ -1,6 +1,4 @@
-"""A deterministic discrete-event simulator of processes, their network, their clocks and their
-crashes.
-"""
+"""A deterministic discrete-event simulator of processes and their network, clocks and crashes."""
 
 from __future__ import annotations
 
@@ -213,8 +211,9 @@ class Simulator:
     def _defer_until(
         self, time: int, action: Callable[[Any, Any], None], host: Host, what: Any
     ) -> None:
-        """An entry that is deferred again keeps its number, so it stays ahead of later ones at a
-        paused, slow host.
+        """An entry that is deferred again keeps its number.
+
+        It thus stays ahead of later entries at a paused, slow host.
         """
         number = self._entry
         if number not in self._deferred:

@@ -52,9 +52,7 @@ class World(Protocol):
         """Makes every further step of the process take `service_ns`. 0 restores full speed."""
 
     def clock(self, name: str, rate: float | None, by_ns: int) -> None:
-        """Changes the rate of a process's clock, unless `rate` is None, and steps the clock by
-        `by_ns`.
-        """
+        """Changes a process's clock rate, unless `rate` is None, and steps the clock by `by_ns`."""
 
     def note(self, name: str, fields: Mapping[str, Any]) -> None:
         """Records a fault event."""
@@ -76,9 +74,7 @@ class Stage(Protocol):
     nodes: Sequence[str]
 
     def random(self, purpose: str) -> Random:
-        """An independent random generator for each purpose, so that an extra draw in one affects no
-        other.
-        """
+        """An independent random generator per purpose, so an extra draw in one affects no other."""
 
     def start(self, name: str, make: Callable[[], Process], at_risk: bool = False) -> None:
         """Starts a process in addition to the nodes. Faults hit it only if it is `at_risk`."""

@@ -229,9 +229,7 @@ PHASE_LENGTH = 100
 
 
 def _in_phases(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """A client alternates between phases of reading and of writing, while others do the
-    opposite.
-    """
+    """A client alternates between phases of reading and writing, while others do the opposite."""
     key = f"k{random.randint(1, quota.keys)}"
     reads = (quota.number // PHASE_LENGTH + quota.index) % 2
     return ("read", key, None) if reads else ("write", key, quota.new)

@@ -1,5 +1,6 @@
-"""A key-value store as a deterministic state machine, with client sessions that make retries
-harmless.
+"""A key-value store as a deterministic state machine.
+
+It has client sessions, which make retries harmless.
 
 This follows Ongaro & Ousterhout 2014, section 8. The state machine keeps each client's latest
 serial number and result. A repeated request gets the stored result and is not executed again. A
@@ -14,9 +15,7 @@ from typing import NamedTuple
 
 
 class Command(NamedTuple):
-    """A client's request: the client, its serial number, and an operation with its value as
-    JSON.
-    """
+    """A client's request: the client, its serial number, and an operation with its JSON value."""
 
     client: str
     number: int
@@ -48,9 +47,7 @@ class KvStore:
     def state(
         self,
     ) -> tuple[tuple[tuple[str, str], ...], tuple[tuple[str, int, bool, str | None], ...]]:
-        """The whole state, for a snapshot: the values, and each session's client, number and
-        result.
-        """
+        """The whole state for a snapshot: values, and each session's client, number and result."""
         sessions = ((client, number, *result) for client, (number, result) in self.sessions.items())
         return tuple(self.values.items()), tuple(sessions)
 

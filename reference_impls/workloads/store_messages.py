@@ -1,5 +1,6 @@
-"""The messages between the replicated stores and their clients, and a base class for messages
-without fields.
+"""The messages between the replicated stores and their clients.
+
+There is also a base class for messages without fields.
 """
 
 from __future__ import annotations

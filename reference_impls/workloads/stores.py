@@ -1,5 +1,6 @@
-"""What the replicated stores share: their clients, final reads at all servers, and every fault
-except disk loss.
+"""What the replicated stores share.
+
+That is their clients, final reads at all servers, and every fault except disk loss.
 """
 
 from __future__ import annotations

@@ -136,8 +136,9 @@ class TransactionWorkload:
             )
 
     def completed(self, operations: int) -> None:
-        """Never called: these transactions are not history operations, and their reads and writes
-        are not recorded.
+        """Never called, because these transactions are not history operations.
+
+        Their reads and writes are not recorded.
         """
 
     def ended(self, name: str) -> None:

@@ -1,5 +1,6 @@
-"""Decides which violation comes first, which ones follow from it, and which broken assumption bears
-on each.
+"""Decides which violation comes first and which ones follow from it.
+
+It also decides which broken assumption bears on each.
 
 A violation is a consequence of another only if the protocol links them (`tracekit.analysis.links`)
 and the other came first. Otherwise it is at most later. A run in parts has no happens-before order.
@@ -46,8 +47,9 @@ MAX_SORTED = 200
 def assign_blame(
     results: Sequence[CheckResult], execution: Execution, declared: Sequence[str]
 ) -> list[CheckResult]:
-    """Fills in `position`, `consequence_of`, `later_than` and `broken_assumption`, and sorts each
-    check's violations.
+    """Sorts each check's violations, and fills in the fields that assign blame.
+
+    These are `position`, `consequence_of`, `later_than` and `broken_assumption`.
 
     declared: the broken assumptions that the recorder knew of.
     """
@@ -69,9 +71,7 @@ def assign_blame(
 
 
 def causes_first(checks: Iterable[CheckResult]) -> list[CheckResult]:
-    """Sorts checks for presentation: the violated ones in causal order, and then the others as they
-    are.
-    """
+    """Sorts checks for display: the violated ones in causal order, then the rest as they are."""
     return sorted(
         checks,
         key=lambda check: (0, check.position) if check.verdict is Verdict.VIOLATED else (1, 0),
@@ -79,8 +79,9 @@ def causes_first(checks: Iterable[CheckResult]) -> list[CheckResult]:
 
 
 def in_causal_order(violations: Iterable[Violation]) -> list[Violation]:
-    """Sorts the violations that a followed run has shown at once, as far as their witnesses order
-    their checks.
+    """Sorts the violations that a followed run has shown at the same time.
+
+    They are sorted only as far as their witnesses order their checks.
     """
     by_check: dict[str, list[Violation]] = {}
     for violation in violations:
@@ -98,14 +99,13 @@ class _Witnesses:
 
     @property
     def has_only_clocks(self) -> bool:
-        """Whether the run is known to record no messages, so that only times can order different
-        processes.
-        """
+        """Whether the run is known to record no messages, so only times can order processes."""
         return False
 
     def culprits_precede(self, violations: Sequence[Violation]) -> Bool:
-        """Shape (n, n): whether the culprit of one violation happens before that of another, or one
-        of its rivals.
+        """Shape (n, n): whether one violation's culprit happens before another's.
+
+        It also counts if it happens before one of that culprit's rivals.
         """
         precedes = np.zeros((len(violations), len(violations)), np.bool_)
         culprits = [_split(violation.culprit or "") for violation in violations]
@@ -126,8 +126,9 @@ class _Witnesses:
         return [result.position for result in results]
 
     def leads_to(self, violations: Sequence[Violation]) -> Bool:
-        """Shape (n, n): whether the culprit of one violation is, or happens before, an event of
-        another's witness.
+        """Shape (n, n): whether one violation's culprit leads to another's witness.
+
+        It does if it is an event of that witness, or happens before one.
         """
         return np.array(
             [[self._leads_to(first, second) for second in violations] for first in violations],
@@ -176,8 +177,9 @@ class _Recording(_Witnesses):
         )
 
     def times(self, results: Sequence[CheckResult]) -> list[int]:
-        """When each check was first violated, which takes all the rivals; equal for all if no clock
-        says.
+        """When each check was first violated, which requires all the rivals to have happened.
+
+        The times are all equal if no clock gives them.
         """
         suspects = [_suspects(result.violations[0]) for result in results]
         rows = self._rows(event for events in suspects for event in events)
@@ -194,8 +196,9 @@ class _Recording(_Witnesses):
     def _precede_any(
         self, violations: Sequence[Violation], groups: Sequence[Sequence[str]]
     ) -> Bool:
-        """Shape (violations, groups): whether each culprit happens before some event of each
-        group.
+        """Shape (violations, groups): whether each culprit happens before a group's event.
+
+        Any one event of the group is enough.
         """
         precedes = np.zeros((len(violations), len(groups)), np.bool_)
         culprits = self._rows(violation.culprit for violation in violations)
@@ -252,9 +255,7 @@ def _in_order(precedes: Bool, keys: Sequence[Any]) -> list[int]:
 
 
 def _with_causes(results: Sequence[CheckResult], order: _Witnesses) -> list[CheckResult]:
-    """Sorts violated checks, causes first, and says which one each follows from or is later
-    than.
-    """
+    """Sorts violated checks, causes first, and notes which each follows from or is later than."""
     if len(results) < 2:
         return list(results)
     firsts = [result.violations[0] for result in results]
@@ -288,8 +289,9 @@ def _with_causes(results: Sequence[CheckResult], order: _Witnesses) -> list[Chec
 
 
 def _put_losses_first(results: Sequence[CheckResult], times: Sequence[int]) -> list[int]:
-    """Only the end of a run proves that writes were lost, but that matters more than anything else
-    that clients saw.
+    """Puts lost writes first, although only the end of a run proves them.
+
+    They matter more than anything else that clients saw.
     """
     timed = list(zip(results, times, strict=True))
     earliest = min((time for result, time in timed if is_of_clients(result.check)), default=0)
@@ -313,9 +315,7 @@ def _for_pairs(
 
 
 def _link(cause: CheckResult, effect: CheckResult) -> Link:
-    """Like `link`, but two rules of one family that break at the same event describe one
-    mistake.
-    """
+    """Like `link`, but two rules of one family broken at the same event count as one mistake."""
     if cause is effect:
         return Link.NONE
     is_same_event = cause.violations[0].culprit == effect.violations[0].culprit

@@ -1,5 +1,6 @@
-"""Tries runs joined that follow each other in time, unless each passes from the empty initial
-state.
+"""Tries joining runs that follow each other in time.
+
+It leaves them apart if each passes from the empty initial state.
 
 Checked alone, the second file of a log would take a stale read for its initial value::
 
@@ -46,9 +47,7 @@ EPOCHS = ("raft.term", "smr.index", "lock.token")
 
 
 def series_of_runs(runs: Mapping[Trace, Sequence[str]], config: Config) -> list[list[Member]]:
-    """Returns the series among the runs of which the user has not said whether they belong
-    together.
-    """
+    """Returns the series of runs that the user has declared neither joined nor separate."""
     starts = Counter(paths[0] for paths in runs.values() if paths)
     undecided = {
         paths[0]: run
@@ -68,16 +67,12 @@ def series_of_runs(runs: Mapping[Trace, Sequence[str]], config: Config) -> list[
 
 
 def _is_part(member: Member) -> bool:
-    """Spark deals the rows of a table out to its parts in any order, so their times need not follow
-    each other.
-    """
+    """Spark spreads a table's rows over its parts in any order, so their times may interleave."""
     return bool(re.match(r"part-\d{5}", Path(member.path).name))
 
 
 def _are_near(before: Member, after: Member) -> bool:
-    """A long pause separates two files only if they are also in unrelated folders, as nightly tests
-    are.
-    """
+    """A long pause separates two files only if their folders are unrelated, as in nightly tests."""
     if not has_long_pause([before.times, after.times]):
         return True
     return before.folder.is_relative_to(after.folder)
@@ -99,9 +94,7 @@ class Continuations:
     check_joined: Callable[[Sequence[str]], RunResult | None]
 
     def settle(self, series: Sequence[Member]) -> None:
-        """Tries a series joined, and if that fails, each stretch from one independent run to the
-        next.
-        """
+        """Tries a series joined, or else each stretch from one independent run to the next."""
         inheriting = {after for before, after in pairwise(series) if self._inherits(before, after)}
         inheriting |= set(filter(_is_part, series))
         failing = set(filter(self._fails, series[1:]))
@@ -134,9 +127,7 @@ class Continuations:
             self._revise(stretch, dependent, joined)
 
     def _result_to_revise(self, member: Member) -> RunResult | None:
-        """Returns None for an error, and for a run that is UNKNOWN because it has been tried joined
-        already.
-        """
+        """Returns None for an error, or for a run that is UNKNOWN after being tried joined."""
         result = self.checked[member.path][1]
         if isinstance(result, TracekitError):
             return None

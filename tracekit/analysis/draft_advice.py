@@ -28,8 +28,9 @@ VERBS = {
 
 
 def with_line_advice(result: CheckResult, execution: Execution) -> CheckResult:
-    """If a check is UNKNOWN because of a sentence that the draft did not understand, its first step
-    is a ``--line``.
+    """Makes a ``--line`` the first step for a check that the draft left UNKNOWN.
+
+    This applies if the cause is a sentence that the draft did not understand.
     """
     trace = execution.trace
     has_guessed_lines = any(account.templates for account in trace.accounts)
@@ -90,8 +91,9 @@ def _mask_processes(line: str, trace: Trace) -> str:
 
 
 def _process_setting(template: str, trace: Trace) -> str:
-    """Returns the setting with which the guessed lines complete a name such as ``Node 1``, if the
-    template needs it.
+    """Returns the setting with which the guessed lines complete a name such as ``Node 1``.
+
+    It does so only if the template needs it.
     """
     for use in joint_uses(trace.accounts):
         setting = re.search(r' process="?([^"{}]*)\{process\}\S*', use.line)

@@ -38,8 +38,9 @@ def is_excused(name: str, result: CheckResult, execution: Execution) -> bool:
 
 
 def may_lack_evidence(name: str, result: CheckResult, run: Run) -> bool:
-    """Whether the run says so, or the check lacks something that any log may leave out unless it
-    claims the check.
+    """Whether the run says that it may lack evidence, or the check lacks something optional.
+
+    Optional means that any log may leave it out unless it claims the check.
     """
     is_optional = any(facts_of(reason).get("optional") for reason in result.reasons)
     return run.may_not_decide(name) or (is_optional and not run.is_claimed(name))
@@ -66,9 +67,7 @@ def is_excusable(reason: str) -> bool:
 
 
 def make_inexcusable(reason: str) -> str:
-    """Marks a reason that reads like a lack of evidence, but may come from the way in which the run
-    was analyzed.
-    """
+    """Marks a reason that reads like a lack of evidence but may stem from the analysis itself."""
     if not isinstance(reason, Statement) or not is_excusable(reason):
         return reason
     return Statement(reason.code, reason, **{**reason.facts, "excusable": False})

@@ -204,8 +204,9 @@ def is_of_clients(check: str) -> bool:
 
 
 def rank(check: str) -> tuple[int, int]:
-    """Orders checks from a protocol's rules to its guarantees, and then to what clients see,
-    weakest model first.
+    """Orders checks from a protocol's rules to its guarantees, and then to what clients see.
+
+    The weakest model comes first.
     """
     if is_of_clients(check):
         strength = LEVELS.index(check) if check in LEVELS else len(ladder.implied(check))

@@ -1,5 +1,6 @@
-"""What the user and the run ask for: which checks apply, which of them decide, and which must
-examine something.
+"""What the user and the run ask for.
+
+That is which checks apply, which of them decide, and which must examine something.
 """
 
 from __future__ import annotations
@@ -126,9 +127,7 @@ class Request:
         return labelled
 
     def guesses(self, name: str, execution: Execution) -> tuple[Guess, ...]:
-        """What requiring a check rests on: an isolation level that nobody has named is a
-        default.
-        """
+        """What requiring a check rests on: an isolation level that nobody named is a default."""
         unnamed = not self.asked and not execution.trace.run.is_claimed(name)
         return (default_level(name),) if unnamed and name.startswith("isolation.") else ()
 
@@ -189,9 +188,7 @@ def require_examined(
 def _withdraw_excuses(
     request: Request, results: Sequence[CheckResult], execution: Execution
 ) -> Sequence[CheckResult]:
-    """Lets an excused check decide after all, if weighing has given it a reason that is not
-    excused.
-    """
+    """Lets an excused check decide after all, if weighing gave it a reason that is not excused."""
     run = execution.trace.run
     unknown = [
         result for result in results if result.verdict is Verdict.UNKNOWN and not result.required
@@ -232,8 +229,9 @@ def _any_holds(results: Sequence[CheckResult]) -> bool:
 def _undeclared(
     request: Request, ran: Mapping[str, CheckResult], execution: Execution
 ) -> Iterator[CheckResult]:
-    """The UNKNOWN for each name, glob or claim whose checks all lack something, such as the bound
-    that they verify.
+    """The UNKNOWN for each name, glob or claim whose checks all lack something.
+
+    An example is the bound that they verify.
     """
     claims = execution.trace.run.claims or ()
     wishes = request.patterns.values() or [

@@ -141,8 +141,9 @@ def _read(files: Files, format: str) -> Trace | None:
 
 
 def _keeps_suspects(unsaved: Trace, saved: Trace) -> bool:
-    """Whether the lines that were not understood still block the same checks, even those that
-    nobody has asked for.
+    """Whether the lines that were not understood still block the same checks.
+
+    This includes checks that nobody has asked for.
     """
 
     def suspected(run: Trace) -> set[str]:

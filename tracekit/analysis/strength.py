@@ -1,5 +1,4 @@
-"""How much a pass is worth: how many of a protocol's rules it confirms, and what the clients got
-done.
+"""How much a pass is worth: how many of a protocol's rules it confirms, and what clients got done.
 
 These numbers never change a verdict. `tracekit.report.headline` words them.
 """
@@ -29,8 +28,9 @@ alternatives."""
 
 @immutable_value
 class RuleCount:
-    """How many of a protocol's rules are required, examined something and hold, out of all that
-    tracekit has.
+    """How many of a protocol's rules are required, examined something and hold.
+
+    The count is out of all the rules that tracekit has for the protocol.
     """
 
     family: str
@@ -70,8 +70,10 @@ def count_rules(results: Iterable[CheckResult]) -> tuple[RuleCount, ...]:
 
 
 def count_operations(execution: Execution, results: Sequence[CheckResult]) -> OperationCount | None:
-    """Returns None if there are none, or if the execution is only an excerpt or the sample of a
-    large run. O(n).
+    """Counts the operations, in O(n).
+
+    Returns None if there are none, or if the execution is only an excerpt or the sample of a large
+    run.
     """
     trace = execution.trace
     if trace.outline is not None or execution.excerpt is not None or not client_rows(trace).any():

@@ -291,8 +291,9 @@ def _shows_losses(execution: Execution) -> bool:
 
 
 def guesses_of_run(execution: Execution) -> list[Guess]:
-    """The guesses that all checks rest on: those of the readers, and that near misses of known
-    names mean nothing.
+    """The guesses that all checks rest on.
+
+    These are the readers' guesses, and the guess that near misses of known names mean nothing.
     """
     misspelled = execution.derive(_misspellings)
     return [

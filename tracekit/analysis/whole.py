@@ -88,9 +88,7 @@ def analyze(
 
 
 def unchecked(trace: Trace) -> RunResult:
-    """The result of a run that was left out because of Ctrl-C. It is unknown, so that nothing takes
-    it for a pass.
-    """
+    """The result of a run left out because of Ctrl-C: unknown, so it is never taken for a pass."""
     why = Statement(Why.INTERRUPTED, "interrupted before this run was checked")
     return RunResult(
         _summarize(trace, ""),

@@ -32,9 +32,7 @@ class Result(RunResult):
             raise CheckFailed(f"{headline(self)}\n\n{self}", self)
 
     def to_pandas(self) -> pd.DataFrame:
-        """A row for each check, by name: verdict, required, violations, examined, summary,
-        seconds.
-        """
+        """A row per check, by name: verdict, required, violations, examined, summary, seconds."""
         from tracekit.report.notebook import data_frame
 
         return data_frame(self)

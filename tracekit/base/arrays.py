@@ -127,8 +127,9 @@ def inverse_permutation(order: NDArray[np.integer[Any]]) -> Int64:
 
 
 def order_by(*keys: ArrayLike) -> NDArray[np.int64]:
-    """The positions in the order of the first key, then of the second, and so on; equal ones stay
-    in order. O(n log n).
+    """The positions sorted by the first key, then by the second, and so on. O(n log n).
+
+    Equal ones stay in order.
 
     NumPy sorts values with vector instructions, several times faster than it finds their order. So
     the keys and the position are packed into one integer, where they fit.

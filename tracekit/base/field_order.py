@@ -11,8 +11,9 @@ T = TypeVar("T")
 
 
 def rejects_old_order(**old_types: type) -> Callable[[type[T]], type[T]]:
-    """Makes a dataclass raise TypeError for positional arguments in the old order, instead of
-    shifting them silently.
+    """Makes a dataclass raise TypeError for positional arguments in the old order.
+
+    They would otherwise be shifted silently.
 
     old_types: by field, a type that only the field which used to have its position can have.
     """

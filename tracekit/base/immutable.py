@@ -16,8 +16,9 @@ T = TypeVar("T")
 
 @dataclass_transform(frozen_default=True, eq_default=False, field_specifiers=(field,))
 def immutable(cls: type[T]) -> type[T]:
-    """As ``@dataclass(frozen=True, eq=False)``, without ``__post_init__``: an object equals only
-    itself.
+    """Like ``@dataclass(frozen=True, eq=False)``, but without ``__post_init__``.
+
+    An object equals only itself.
     """
     # `dataclass` would make one up from the signature, which is slow.
     cls.__doc__ = cls.__doc__ or cls.__name__
@@ -86,8 +87,7 @@ def _with_equality(cls: type[T]) -> type[T]:
 
 
 def amend(value: T, /, **changes: Any) -> T:
-    """As `dataclasses.replace`, but many times faster, because it copies the fields instead of
-    calling ``__init__``.
+    """Like `dataclasses.replace`, but many times faster: it copies the fields without ``__init__``.
 
     It suits only classes without ``__post_init__``, descriptors or cached properties.
     """

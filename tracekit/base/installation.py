@@ -1,5 +1,4 @@
-"""Identifies an installation of tracekit by its sources, because many commits share one version
-number.
+"""Identifies a tracekit installation by its sources, since many commits share a version number.
 
 These functions are sent to Dask workers as code, and a worker may have any tracekit or none. They
 must therefore use only the standard library.
@@ -39,8 +38,9 @@ def digest_sources(folder: Path, excluded: Collection[str] = ()) -> str:
 
 
 def describe_installation() -> str:
-    """Describes the tracekit that this process imports, such as
-    ``tracekit 0.2.0 (sources 5d41402abc4b2a76)``.
+    """Describes the tracekit that this process imports.
+
+    An example is ``tracekit 0.2.0 (sources 5d41402abc4b2a76)``.
     """
     try:
         package = importlib.import_module("tracekit")

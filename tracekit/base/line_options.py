@@ -1,5 +1,6 @@
-"""The values of ``--line`` as one value of ``--from``, so that they go wherever the name of a
-mapping goes.
+"""Packs the values of ``--line`` into one value of ``--from``.
+
+They can then go wherever the name of a mapping goes.
 """
 
 from __future__ import annotations

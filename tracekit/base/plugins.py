@@ -62,9 +62,7 @@ def named(name: str, offer: Any, kind: type[T]) -> dict[str, T]:
 
 
 def describe_failure(error: BaseException) -> str:
-    """Describes an exception, with the innermost line that is outside tracekit and the standard
-    library.
-    """
+    """Describes an exception, with the innermost line outside tracekit and the standard library."""
     import traceback
 
     lines = [f"{type(error).__name__}: {error}".removesuffix(": ")]

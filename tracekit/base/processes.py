@@ -64,9 +64,7 @@ class Child(subprocess.Popen[bytes]):
             return []
 
     def sockets(self) -> list[Any]:
-        """Returns the family's TCP sockets as psutil describes them, as far as the system reveals
-        them.
-        """
+        """Returns the family's TCP sockets in psutil's form, as far as the system reveals them."""
         sockets = []
         for process in self.family():
             with suppress(psutil.Error):
@@ -88,8 +86,9 @@ class Child(subprocess.Popen[bytes]):
         _signal_each(self.family(), signal.SIGCONT)
 
     def stop(self) -> None:
-        """Sends `kill_signal` if the process is running, waits for its exit, and kills whatever it
-        left behind.
+        """Sends `kill_signal` if the process is running, and waits for its exit.
+
+        It then kills whatever the process left behind.
         """
         family = self.family()
         if self.poll() is None:

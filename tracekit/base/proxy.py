@@ -1,5 +1,6 @@
-"""The core of a proxy that injects network faults: it listens on loopback, and holds deliveries
-until they are due.
+"""The core of a proxy that injects network faults.
+
+It listens on loopback, and holds deliveries until they are due.
 
 A subclass decides what a delivery is. ``simulate`` forwards whole messages, which it may drop or
 duplicate. ``record`` forwards the bytes of unknown protocols, which it can only delay.

@@ -1,6 +1,4 @@
-"""Builds the commands that tracekit suggests, so that a name from a log or a file system stays one
-word.
-"""
+"""Builds the commands that tracekit suggests, keeping each name from a log or a path one word."""
 
 from __future__ import annotations
 
@@ -17,8 +15,9 @@ UNQUOTABLE_ON_WINDOWS = '"$%!`“”„'
 
 
 def command(*words: object) -> str:
-    """Returns a tracekit command that is safe to print and to paste:
-    ``command("show", path, "--around", event)``.
+    """Returns a tracekit command that is safe to print and to paste.
+
+    A typical call is ``command("show", path, "--around", event)``.
     """
     return quoted("tracekit", *words)
 

@@ -41,8 +41,9 @@ def are_spelled_alike(one: str, other: str) -> bool:
 
 
 def is_near_miss(wanted: str, found: str) -> bool:
-    """Whether two words differ only in case, punctuation, an ending, or one letter. 200 and 201 are
-    unrelated.
+    """Whether two words differ only in case, punctuation, an ending, or one letter.
+
+    200 and 201 are unrelated.
     """
     short, long = sorted((_letters(wanted), _letters(found)), key=len)
     if short == long:
@@ -69,8 +70,9 @@ def _are_one_slip_apart(short: str, long: str) -> bool:
 
 
 def letters_of(name: str) -> str:
-    """Returns a name without what people and spreadsheets change, so that ``Start Ms`` equals
-    ``start_ms``.
+    """Returns a name without what people and spreadsheets change.
+
+    For example, ``Start Ms`` then equals ``start_ms``.
     """
     return re.sub(r"[\W_]+", "", name).casefold()
 

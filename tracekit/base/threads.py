@@ -26,8 +26,9 @@ _spared = ContextVar("spared", default=0)
 
 
 def require_memory(size: int) -> None:
-    """Raises MemoryError unless this much can be allocated, before a call that could not recover
-    from that.
+    """Raises MemoryError unless this much can be allocated.
+
+    Use it before a call that could not recover from a failed allocation.
     """
     try:
         mmap.mmap(-1, size, access=mmap.ACCESS_COPY).close()
@@ -96,9 +97,7 @@ def parallel_map(function: Callable[[T], R], items: Sequence[T]) -> list[R]:
 
 
 def parallel_stream(function: Callable[[T], R], items: Iterator[T]) -> Iterator[R]:
-    """Yields the results of `parallel_map` in order, and takes only as many items ahead as there
-    are processors.
-    """
+    """Yields the results of `parallel_map` in order, taking only one item per processor ahead."""
     first = list(islice(items, 2))
     if len(first) < 2 or processors() < 2:
         yield from map(function, chain(first, items))
@@ -132,8 +131,9 @@ def sparing_one_processor() -> Iterator[None]:
 
 
 def use_one_processor() -> None:
-    """From now on, this thread's parallel work starts no threads, because other processes keep the
-    processors busy.
+    """From now on, this thread's parallel work starts no threads.
+
+    The reason is that other processes keep the processors busy.
     """
     _spared.set(os.cpu_count() or 1)
 

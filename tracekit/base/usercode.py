@@ -1,5 +1,6 @@
-"""Loads a user's Python file, named as ``file.py`` or ``file.py:NAME``: a model, monitors, or a
-client.
+"""Loads a user's Python file, named as ``file.py`` or ``file.py:NAME``.
+
+The file holds a model, monitors, or a client.
 """
 
 from __future__ import annotations
@@ -65,8 +66,9 @@ def _run(path: Path, source: bytes) -> Mapping[str, Any]:
 
 
 def _expose_siblings(folder: Path) -> None:
-    """Lets imports find the files in a folder: after installed packages, but before those next to
-    earlier files.
+    """Lets imports find the files in a folder.
+
+    They come after installed packages, but before the files next to earlier ones.
     """
     if str(folder) in sys.path and folder not in _folders:
         return

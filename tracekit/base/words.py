@@ -32,8 +32,9 @@ def both(names: Sequence[str]) -> str:
 
 
 def with_subjects(text: str, processes: Container[str]) -> str:
-    """Puts "Process" before a process's number that starts a sentence: ``Process 5``,
-    ``Processes 1 and 2``.
+    """Puts "Process" before a process's number that starts a sentence.
+
+    Examples are ``Process 5`` and ``Processes 1 and 2``.
     """
 
     def subject(found: re.Match[str]) -> str:
@@ -100,8 +101,9 @@ def parse_size(text: str) -> int:
 
 
 def clock_reading(ns: int) -> str:
-    """What a clock shows, with every digit, since two readings may differ in the last: ``20 ms``,
-    ``1.2310004 s``.
+    """What a clock shows, such as ``20 ms`` or ``1.2310004 s``.
+
+    Every digit is kept, since two readings may differ in the last.
     """
     unit, digits = next(
         ((u, d) for u, d in (("s", 9), ("ms", 6), ("µs", 3)) if abs(ns) >= 10**d), ("ns", 0)
@@ -140,9 +142,7 @@ def shorten(text: str, width: int = SHOWN) -> str:
 
 
 def as_int(text: str | None) -> int | None:
-    """The integer that canonical JSON text spells, or None if it is not one or does not fit in 64
-    bits.
-    """
+    """The integer that canonical JSON text spells; None if it is not one or exceeds 64 bits."""
     if (
         text is None
         or len(text) > 20
@@ -155,8 +155,9 @@ def as_int(text: str | None) -> int | None:
 
 
 def clean(text: str, lines: bool = False) -> str:
-    """Makes text from a trace safe for a terminal, by escaping control and format characters such
-    as bidi marks.
+    """Makes text from a trace safe for a terminal.
+
+    It escapes control and format characters, such as bidi marks.
 
     lines: keep line feeds. Otherwise they are escaped too, so that a name cannot fake a line of
         output.

@@ -97,9 +97,7 @@ class Broadcasts(Timeline):
 
     @cached_property
     def unrecorded(self) -> Statement | None:
-        """Why a message may have been broadcast without a record of it; None if it cannot have
-        been.
-        """
+        """Why a message may have been broadcast without a record; None if it cannot have been."""
         if (self.broadcast.message < 0).any():
             return Statement(
                 Why.FIELD_MISSING, "some broadcasts do not name their message (broadcast.message)"

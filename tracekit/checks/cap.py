@@ -130,9 +130,7 @@ class Partitions(Timeline):
 
     @cached_property
     def response(self) -> Int64:
-        """Shape (m,): the last message that the client received during each operation; -1 if
-        none.
-        """
+        """Shape (m,): the last message that the client received in each operation; -1 if none."""
         received = np.flatnonzero(self.kind(Kind.RECEIVE))
         last = np.append(received, -1)[np.searchsorted(received, self.ended) - 1]
         return np.where((last > self.invoked) & (last < self.ended), last, -1)
@@ -144,9 +142,7 @@ class Partitions(Timeline):
 
     @cached_property
     def responded_at(self) -> Int64:
-        """Shape (m,): when the response was sent, or else when the operation ended; -1 if it never
-        did.
-        """
+        """Shape (m,): when the response was sent, or else when the operation ended; -1 if never."""
         sent = np.where(
             self.response >= 0, self.execution.messages.send_of[self.rows[self.response]], -1
         )
@@ -156,9 +152,7 @@ class Partitions(Timeline):
 
     @cached_property
     def arrived(self) -> Int64:
-        """Shape (n,): when the message sent at each position arrived, or when it was sent if that
-        is unknown.
-        """
+        """Shape (n,): when the message sent at each position arrived, or if unknown, was sent."""
         arrived = self.time.copy()
         send_of = self.execution.messages.send_of[self.rows]
         received = np.flatnonzero(send_of >= 0)
@@ -168,8 +162,9 @@ class Partitions(Timeline):
 
     @cached_property
     def requests(self) -> Requests:
-        """The requests during partitions: messages that arrived, or operations if their client
-        records no messages.
+        """The requests during partitions.
+
+        These are the messages that arrived, or the operations if their client records no messages.
         """
         operations = self.execution.operations
         order = np.argsort(self.invoked)
@@ -232,8 +227,9 @@ class Partitions(Timeline):
 
     @cached_property
     def unanswered(self) -> tuple[Bool, Bool]:
-        """Shape (requests,): which requests their side did not answer during the partition, and
-        which are still open.
+        """Shape (requests,): which requests their side did not answer during the partition.
+
+        It also returns which requests are still open.
 
         An open request was waiting when the partition ended, but not for long enough to mean
         anything.
@@ -385,8 +381,9 @@ def _describe_split(
 
 
 def _remark(p: Partitions, without: Requests, waiting: int, behind: Requests | None) -> str:
-    """Summarizes the result: ``during 2 partitions, 31 of 90 requests got no response (first:
-    c1:45)``.
+    """Summarizes the result.
+
+    An example is ``during 2 partitions, 31 of 90 requests got no response (first: c1:45)``.
     """
     asked = len(p.requests)
     first = f" (first: {p.event(p.in_file_order(without).at[0])})" if len(without) else ""

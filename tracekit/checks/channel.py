@@ -256,8 +256,7 @@ def _forbid_change(c: Channels, rows: Int64, name: str, column: AnyColumn) -> Fi
 
 
 def _another_copy(c: Channels, rows: Int64, column: AnyColumn) -> Bool:
-    """Whether the message was sent several times and some copy had, or may have had, the received
-    value.
+    """Whether the message was sent repeatedly and a copy had, or may have had, the received value.
 
     List columns are not compared across copies.
     """
@@ -299,9 +298,7 @@ def perfect_links(c: Channels) -> Iterator[Finding]:
 
 
 def _without_ids(c: Channels) -> Finding:
-    """Without message ids, checks what channels that are declared FIFO and reliable cannot have
-    done.
-    """
+    """Checks what channels declared FIFO and reliable cannot have done, without message ids."""
     messages = c.messages
     rules = []
     if messages.origin is Origin.MATCHED:

@@ -77,8 +77,9 @@ def causal_order(c: Channels) -> Finding:
 
 
 def _first_receipts(c: Channels, order: HappensBefore) -> tuple[Int64, Int64]:
-    """The rows of each message's first receipt at each process, and those of the receives that
-    cannot be judged.
+    """The rows of each message's first receipt at each process.
+
+    It also returns the rows of the receives that cannot be judged.
     """
     send_of = c.messages.send_of
     receives = np.flatnonzero(c.trace.is_kind(Kind.RECEIVE))

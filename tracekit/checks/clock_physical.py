@@ -68,8 +68,9 @@ class Times(RowView):
         return f"{super().text(row)}, at {clock_reading(int(self.time[row]))} by its clock"
 
     def latest(self) -> tuple[Int64, Int64]:
-        """By position in program order, the process's largest reading so far and its row; -1 if
-        there is none.
+        """The process's largest reading so far and its row; -1 if there is none.
+
+        The results are indexed by position in program order.
         """
         rows = self.execution.program_order.rows
         starts = self.execution.program_order.starts
@@ -220,9 +221,7 @@ def _measure(times: Times) -> tuple[dict[str, Any], str]:
 
 
 def _describe_nonlinear(readings: Readings, pairs: list[Pair]) -> str:
-    """Describes the first pair of clocks that do not run at constant rates; empty if there is
-    none.
-    """
+    """Describes the first pair of clocks that do not run at constant rates; empty if none."""
     if not pairs:
         return ""
     bounds = _bounds(readings, pairs[0])

@@ -46,8 +46,9 @@ class Consensus(Timeline):
     """The proposals and decisions of a run."""
 
     def values_at(self, name: str) -> Values:
-        """The events with this name that have a value, and an instance if any event does, in file
-        order.
+        """The events with this name that have a value, in file order.
+
+        They must also have an instance if any event does.
         """
         instance = self.numbers("consensus.instance")
         value = self.values("consensus.value")
@@ -89,9 +90,7 @@ class Consensus(Timeline):
 
     @cached_property
     def unrecorded(self) -> Statement | None:
-        """Why a value may have been proposed without a record of it; None if it cannot have
-        been.
-        """
+        """Why a value may have been proposed without a record; None if it cannot have been."""
         begins = np.flatnonzero(self.named("consensus.begin"))
         if len(unique(self.process[begins])) < (self.trace.run.n or np.inf):
             return Statement(
@@ -205,8 +204,10 @@ def flp(c: Consensus) -> Finding:
 
 
 def _remarks(c: Consensus, first: Values, open_: Values, crashed: int) -> list[str]:
-    """Phrases such as ``20 decisions, after 1.8 rounds on average, 5 at most`` or
-    ``undecided after 40 rounds``.
+    """Phrases about the decisions and their rounds.
+
+    Examples are ``20 decisions, after 1.8 rounds on average, 5 at most`` and ``undecided after 40
+    rounds``.
     """
     phrases = []
     if 0 < len(first) <= MAX_LISTED:

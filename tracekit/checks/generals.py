@@ -58,9 +58,7 @@ class Generals(Timeline):
 
     @cached_property
     def doubt(self) -> Statement | None:
-        """Why orders that name no battle may belong to different ones; None if nothing suggests
-        that.
-        """
+        """Why orders that name no battle may be for different ones; None if nothing suggests it."""
         again = len(self.given) > 1 or len(unique(self.process[self.obeyed.at])) < len(self.obeyed)
         unnamed = again and not self.present("generals.battle").any()
         if not unnamed:

@@ -138,9 +138,7 @@ class Partitions(Timeline):
 
     @cached_property
     def follows(self) -> Bool:
-        """Whether each delivery after the first belongs to the same assignment as the previous
-        one.
-        """
+        """Whether each delivery after the first is in the same assignment as the previous one."""
         same: Bool = np.diff(self.delivered.codes("consumer", "group", "partition", "since")) == 0
         return same
 
@@ -323,8 +321,7 @@ def _describe_lost_record(p: Partitions, at: int, before: int, after: int) -> Vi
 
 
 def _overtaken(p: Partitions, backward: Int64) -> Bool:
-    """Which backward steps fetch a record that the consumer had skipped and that its group receives
-    only there.
+    """Which backward steps fetch a record that the consumer skipped and its group gets only there.
 
     No rebalance explains that, because a group resumes after what it has received.
     """

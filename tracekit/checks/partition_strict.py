@@ -24,9 +24,7 @@ MISSED = Statement(
 
 
 def _claimed(name: str) -> Callable[[Execution], bool]:
-    """A glob is not enough, because many correct systems deliver a record twice or sample a
-    partition.
-    """
+    """A glob is not enough: many correct systems deliver a record twice or sample a partition."""
     return lambda execution: name in (execution.trace.run.claims or ())
 
 
@@ -47,9 +45,7 @@ def contiguous(p: Partitions) -> Finding:
 
 
 def _gaps(p: Partitions) -> Finding:
-    """The deliveries that are not of the next known record after the previous one, or after a
-    seek.
-    """
+    """The deliveries that are not of the next known record after the previous one or a seek."""
     got = p.delivered
     known = (p.appended + p.delivered).first("partition", "offset")
 

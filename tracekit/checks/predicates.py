@@ -1,6 +1,4 @@
-"""Checks the global predicates that the user supplies with ``--never EXPR`` and
-``--inevitable EXPR``.
-"""
+"""Checks the user's global predicates, given as ``--never EXPR`` and ``--inevitable EXPR``."""
 
 from __future__ import annotations
 
@@ -90,8 +88,9 @@ def _missing_message(execution: Execution, detection: Detection) -> str:
 
 
 def _missing_event(execution: Execution, text: str) -> str:
-    """Why an unrecorded event may have satisfied the expression, or an unmatched message may have
-    forced it.
+    """Why an unrecorded event may have satisfied the expression.
+
+    The reason may also be that an unmatched message may have forced it.
     """
     if missing := gap_or_open_end(execution):
         return missing
@@ -150,9 +149,7 @@ def _describe_avoidable(execution: Execution, text: str) -> Violation:
 
 
 def _describe_possible(execution: Execution, text: str, detection: Detection) -> Violation:
-    """Describes the cut by the last event and the state of each process that the expression
-    reads.
-    """
+    """Describes the cut by the last event and state of each process that the expression reads."""
     assert detection.cut is not None, "a possible state has its cut"
     trace = execution.trace
     order = execution.happens_before

@@ -1,5 +1,4 @@
-"""Replicated state machines: replicas that apply the same commands in the same order have the same
-states.
+"""Replicated state machines: applying the same commands in the same order gives the same states.
 
 A replica is one machine at one process. See Schneider 1990, "Implementing fault-tolerant services
 using the state machine approach", and for exactly-once execution Lampson 1996, "How to build a
@@ -115,9 +114,7 @@ class Machines(Timeline):
 
     @property
     def _events(self) -> _MachineEvents:
-        """The events about machines, and the stops of their processes, repeated for each
-        machine.
-        """
+        """The events about machines, and their processes' stops, repeated for each machine."""
         stops = self._restart | self._crash
         relevant = (self.numbers("smr.index") >= 0) | (self.values("smr.command") >= 0)
         relevant |= stops & isin(self.process, self.process[relevant])
@@ -143,8 +140,9 @@ class Machines(Timeline):
 
     @cached_property
     def index_before(self) -> Int64:
-        """The index of the state before each step; -1 at the first, and after a restart that does
-        not state it.
+        """The index of the state before each step.
+
+        It is -1 at the first step, and after a restart that does not state it.
         """
         steps = self.steps
         same = np.append(False, steps.replica[1:] == steps.replica[:-1])[: len(steps)]
@@ -443,8 +441,9 @@ def _describe_repeat(machines: Machines, first: int, second: int) -> Violation:
 
 
 def _executed_again(machines: Machines, executed: Bool) -> Int64:
-    """For each step, the earlier step whose request it repeats while the state still contains it;
-    -1 if none.
+    """For each step, the earlier step whose request it repeats; -1 if there is none.
+
+    The state must still contain that request.
     """
     steps = machines.steps
     applied = machines.applied

@@ -54,8 +54,9 @@ class Faults(Timeline):
 
     @property
     def most_down(self) -> int | None:
-        """The most processes that were down at once; None if the events of different processes have
-        no order.
+        """The most processes that were down at once.
+
+        The result is None if the events of different processes have no order.
         """
         if not len(self.time_rank):
             return None

@@ -231,8 +231,9 @@ def eventually(d: Delays) -> Iterator[Finding]:
 
 
 def fit(d: Delays) -> dict[str, Any]:
-    """Measures the largest delay, the largest in the second half of the run, and since when none
-    was larger.
+    """Measures the largest delay, overall and in the second half of the run.
+
+    It also finds the time since which no delay was larger.
     """
     sent = d.arrivals.sent
     delay = d.arrivals.delay
@@ -309,8 +310,9 @@ def hints(d: Delays) -> list[str]:
 
 
 def _unexplained(d: Delays, sends: Int64) -> Int64:
-    """The undelivered messages that no recorded fault explains: a drop, or an outage before they
-    could have arrived.
+    """The undelivered messages that no recorded fault explains.
+
+    Such a fault is a drop, or an outage before they could have arrived.
     """
     trace = d.trace
     ids = d.trace.get("message")
@@ -349,8 +351,9 @@ def _unexplained(d: Delays, sends: Int64) -> Int64:
 
 
 def _equivocations(d: Delays) -> Iterator[str]:
-    """Describes events that reuse a message id or a sequence number of their process with different
-    contents.
+    """Describes events that reuse an identifier with different contents.
+
+    The identifier is a message id, or a sequence number of their process.
     """
     trace = d.trace
     identity = d.messages.identity

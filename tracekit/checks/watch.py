@@ -123,16 +123,12 @@ class Watches(Timeline):
 
     @cached_property
     def changes(self) -> Changes:
-        """Every known change once, by revision: acknowledged writes, and what any watch
-        reported.
-        """
+        """Every known change once, by revision: acknowledged writes, and what watches reported."""
         return (self.written + self.events).first("revision", "key")
 
     @cached_property
     def with_creations(self) -> tuple[WatchSteps, WatchSteps]:
-        """The events of the watches whose keys are recorded, and the creation of each event's
-        watch.
-        """
+        """The events of watches whose keys are recorded, and the creation of each one's watch."""
         steps = self.watches.facts
         created = steps[~steps.event & ~steps.progress & (steps.key >= 0)]
         event, creation = self.events.join(created, "watch")
@@ -148,8 +144,9 @@ class Watches(Timeline):
         return self.flags("watch.prefix")
 
     def due(self, watch: WatchSteps) -> Changes | None:
-        """The known changes that a watch must have reported by its last step; None if its keys are
-        not recorded.
+        """The known changes that a watch must have reported by its last step.
+
+        The result is None if its keys are not recorded.
         """
         if watch.event[0] or watch.progress[0] or watch.key[0] < 0:
             return None
@@ -163,9 +160,7 @@ class Watches(Timeline):
     def picture(
         self, positions: Sequence[int], facts: Mapping[str, Any]
     ) -> Mapping[str, Any] | None:
-        """What each client saw around a missed revision, or else what the watch reported, in
-        order.
-        """
+        """What each client saw around a missed revision, or else the watch's reports in order."""
         if "missed" not in facts:
             return self._picture_reports(positions)
         table = PictureTable(self, positions)

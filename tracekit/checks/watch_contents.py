@@ -1,6 +1,4 @@
-"""What the events of a watch say about a change: its type, its value, and the key's previous
-state.
-"""
+"""What a watch's events say about a change: its type, its value, and the key's previous state."""
 
 from __future__ import annotations
 
@@ -80,8 +78,9 @@ class Contents(Watches):
         return Versions(changes.at, changes.key, changes.revision, self.value_left[changes.at])
 
     def unconfirmed(self, events: Versions) -> Bool:
-        """Which events report a value for a recorded key that no write without a known revision
-        could have left.
+        """Which events report a value for a recorded key that no unnumbered write explains.
+
+        An unnumbered write is one without a known revision.
         """
         key = self.values("key", partial(bisect_left, self.keys))
         calls = np.flatnonzero(
@@ -195,8 +194,9 @@ def _has_previous(execution: Execution) -> bool:
 
 
 def _previous_changes(w: Contents) -> tuple[Versions, Bool]:
-    """For each event, the last known change of its key, and whether no other change can have come
-    in between.
+    """For each event, the last known change of its key.
+
+    It also returns whether no other change can have come in between.
 
     If none is known, the key counts as deleted in the empty store, and `at` is -1.
     """

@@ -1,5 +1,4 @@
-"""Zab: an epoch has one leader, a zxid names one transaction, and all servers replay the same
-history.
+"""Zab: an epoch has one leader, a zxid names one transaction, and all servers replay one history.
 
 Junqueira, Reed & Serafini 2011, "Zab: High-performance broadcast for primary-backup systems". A log
 on disk does not say what was committed, so these rules are those that also hold for proposals.
@@ -48,9 +47,7 @@ class Transactions(Facts):
 
 @immutable
 class Links(Facts):
-    """Neighbors in a log: `zxid` at position `at` directly follows `previous` at position
-    `before`.
-    """
+    """Neighbors in a log: `zxid` at position `at` directly follows `previous` at `before`."""
 
     zxid: Int64
     before: Int64
@@ -69,9 +66,7 @@ class Zab(Timeline):
 
     @cached_property
     def links(self) -> Links:
-        """Only the first copy of a transaction counts, because a server that reconnects may get
-        proposals again.
-        """
+        """Only a transaction's first copy counts: a reconnecting server may get proposals again."""
         log = self.logged.first("server", "zxid").by("at")
         return Links(log.at[1:], log.zxid[1:], log.at[:-1], log.zxid[:-1])[np.diff(log.server) == 0]
 

@@ -1,6 +1,4 @@
-"""Output in any encoding: text for people is approximated, and output for programs is always
-UTF-8.
-"""
+"""Output in any encoding: text for people is approximated, and output for programs is UTF-8."""
 
 from __future__ import annotations
 
@@ -20,9 +18,7 @@ def _approximate(error: UnicodeError) -> tuple[str, int]:
 
 
 def escape_unencodable() -> None:
-    """From now on, a character that the encoding of the output lacks becomes a lookalike or an
-    escape sequence.
-    """
+    """Makes characters that the output's encoding lacks become lookalikes or escape sequences."""
     codecs.register_error("tracekit", _approximate)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper) and (

@@ -1,6 +1,4 @@
-"""tracekit analyze --follow: opens the logs and the state, handles signals, and prints what is
-found.
-"""
+"""tracekit analyze --follow: opens the logs and the state, handles signals, and prints findings."""
 
 from __future__ import annotations
 
@@ -85,8 +83,10 @@ def log_names(arguments: Sequence[str], others: Mapping[str, object]) -> list[st
 
 
 def _refuse_rotated(names: Iterable[str]) -> None:
-    """The next rotation would move the lines of one followed file into another, so they would be
-    read twice.
+    """Refuses to follow a live file together with its rotated files.
+
+    The next rotation would move the lines of one followed file into another, so they would be read
+    twice.
     """
     for log in filter(has_live_file, named_alike({name: Path(name) for name in names})):
         *older, live = log.files
@@ -208,9 +208,7 @@ def _some(names: Sequence[str]) -> str:
 
 
 def _known_to(baseline: Baseline | None, names: Sequence[str]) -> Callable[[Violation], bool]:
-    """Returns whether the baseline accepts a violation together with the earlier ones of its
-    check.
-    """
+    """Returns whether the baseline accepts a violation along with its check's earlier ones."""
     totals: dict[str, int] = {}
 
     def is_known(violation: Violation) -> bool:

@@ -1,6 +1,4 @@
-"""Help for commands with many options: ``--help`` lists them under headings, and ``-h`` fits on one
-screen.
-"""
+"""Help for commands with many options: ``--help`` groups them, and ``-h`` fits on one screen."""
 
 from __future__ import annotations
 
@@ -72,8 +70,9 @@ class GroupedCommand(click.Command):
             _write_options(formatter, heading, records)
 
     def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Writes the examples and exit codes. click would indent them, as if they belonged to the
-        last heading.
+        """Writes the examples and exit codes.
+
+        click would indent them, as if they belonged to the last heading.
         """
         if self.epilog:
             formatter.write_paragraph()

@@ -1,5 +1,6 @@
-"""The one way to standard output and standard error. tests/cli/test_output.py checks that nothing
-else prints.
+"""The one way to standard output and standard error.
+
+tests/cli/test_output.py checks that nothing else prints.
 """
 
 from __future__ import annotations
@@ -12,9 +13,7 @@ from tracekit.base.ci_commands import defuse, defuse_json, defuse_toml, defuse_x
 
 
 def _defuse_styled(text: str) -> str:
-    """A log gets the text without its colors, and removing them could join the halves of a
-    command.
-    """
+    """A log gets the text without its colors, whose removal could join the halves of a command."""
     text = defuse(text)
     plain = click.unstyle(text)
     return text if defuse(plain) == plain else defuse(plain)
@@ -31,8 +30,9 @@ ESCAPES: Mapping[str, Callable[[str], str]] = {
 
 
 def emit(text: str = "", *, format: str = "text", err: bool = False, end: str = "\n") -> None:
-    """Prints text so that a CI host finds no command in it, and a parser of its format finds the
-    same values.
+    """Prints text so that a CI host finds no command in it.
+
+    A parser of its format still finds the same values.
 
     err: print to standard error.
     """

@@ -193,8 +193,9 @@ class _Bar:
 
 
 class _Lines:
-    """Estimates the time left from the current stage alone, since other stages say nothing about
-    its speed.
+    """Estimates the time left from the current stage alone.
+
+    Other stages say nothing about its speed.
     """
 
     def __init__(self) -> None:
@@ -252,8 +253,9 @@ def check_progress(
 
 @contextmanager
 def interruptible() -> Iterator[Callable[[], bool]]:
-    """Makes a request to terminate act like Ctrl-C, so that scratch files are removed and a verdict
-    is printed.
+    """Makes a request to terminate act like Ctrl-C.
+
+    Scratch files are then removed, and a verdict is printed.
 
     Yields a function that says whether either has come, since a check that is interrupted still
     returns a result.
@@ -273,8 +275,9 @@ def interruptible() -> Iterator[Callable[[], bool]]:
 
 
 def stopwatch() -> Callable[[], float]:
-    """Returns a function that gives the seconds since now, plus those that `main` found the start
-    of Python to take.
+    """Returns a function that gives the seconds since now, plus Python's start-up time.
+
+    `main` measures that start-up time.
     """
     started = time.perf_counter() - (click.get_current_context().obj or 0.0)
     return lambda: time.perf_counter() - started
@@ -321,8 +324,9 @@ class _NoPandas:
 
 
 def avoid_pandas_import() -> None:
-    """Stops Arrow from importing pandas when it builds its first array, which takes as long as a
-    small analysis.
+    """Stops Arrow from importing pandas when it builds its first array.
+
+    That import takes as long as a small analysis.
 
     No array here has a pandas type. pandas can still be imported later.
     """

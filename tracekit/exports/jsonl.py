@@ -81,8 +81,9 @@ def _type(name: str, column: AnyColumn) -> str | dict[str, str]:
 
 
 def _is_json(column: Column) -> bool:
-    """Whether the strings can be embedded directly: all are canonical JSON, and not all are
-    integers.
+    """Whether the strings can be embedded directly.
+
+    They can if all are canonical JSON, and not all are integers.
     """
     if column.texts is None or not len(column.texts):
         return False

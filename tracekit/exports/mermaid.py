@@ -1,6 +1,4 @@
-"""Writes a window of a run as a Mermaid sequence diagram, which GitHub and GitLab render in
-Markdown.
-"""
+"""Writes a window of a run as a Mermaid sequence diagram, for Markdown on GitHub and GitLab."""
 
 from __future__ import annotations
 

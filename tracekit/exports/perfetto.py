@@ -1,5 +1,6 @@
-"""Writes trace events for ui.perfetto.dev and chrome://tracing, with a track per process and an
-arrow per message.
+"""Writes trace events for ui.perfetto.dev and chrome://tracing.
+
+There is a track per process and an arrow per message.
 
 Arrows attach only to slices, so each event becomes a slice of one nanosecond. Spans and operations
 can overlap arbitrarily, so they become asynchronous slices.

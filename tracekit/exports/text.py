@@ -130,9 +130,7 @@ def write_lines(file: BinaryIO, lines: pa.Array) -> None:
 
 
 def write_json_lines(file: BinaryIO, lines: pa.Array) -> None:
-    """Does what `write_lines` does, escaping the characters that control a terminal or reverse
-    text.
-    """
+    """Like `write_lines`, but escapes the characters that control a terminal or reverse text."""
     if matching(lines, r"[\x7f-\x9f\p{Cf}\p{Zl}\p{Zp}]").any():
         lines = pa.array(map(clean_json, lines.to_pylist()), pa.string())
     write_lines(file, lines)

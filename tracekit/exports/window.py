@@ -1,5 +1,6 @@
-"""What the exports for viewers share: a set of events in causal order, with their messages, labels
-and times.
+"""What the exports for viewers share.
+
+That is a set of events in causal order, with their messages, labels and times.
 """
 
 from __future__ import annotations

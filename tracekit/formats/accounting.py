@@ -192,9 +192,7 @@ class Ledger(Rejects):
         return numbers
 
     def in_lines(self, firsts: Int64, lasts: Int64, between: str) -> Int64:
-        """Does what `in_ranges` does for records that share no line, given the first and the last
-        line of each.
-        """
+        """Like `in_ranges` for records that share no line, given each one's first and last line."""
         self.use(firsts)
         is_long = lasts > firsts
         if is_long.any():
@@ -229,8 +227,9 @@ class Ledger(Rejects):
             self.skipped.append(_Skipped(lines, reason, text, field))
 
     def use(self, lines: Numbers) -> None:
-        """Records lines that were understood although no event names them: headers, or the rest of
-        a long record.
+        """Records lines that were understood although no event names them.
+
+        These are headers, or the rest of a long record.
         """
         self._mark(lines, USED)
 
@@ -247,8 +246,9 @@ class Ledger(Rejects):
         self._mark(lines, PASSED_OVER)
 
     def unexplained(self, expression: str, unless: str = "") -> Int64:
-        """Returns the lines, so far neither used nor ignored, in which RE2 finds one expression and
-        not the other.
+        """Returns the lines in which RE2 finds one expression and not the other.
+
+        Only lines that are so far neither used nor ignored count.
         """
         places = np.flatnonzero(self.status == UNEXPLAINED)
         if not len(places):
@@ -261,8 +261,9 @@ class Ledger(Rejects):
         return lines
 
     def doubt(self, lines: Numbers) -> None:
-        """Says that lines which were skipped as unreadable may be other output, so that their
-        shapes must decide.
+        """Says that lines which were skipped as unreadable may be other output.
+
+        Their shapes must then decide.
         """
         self.doubtful.append(lines)
 
@@ -291,8 +292,9 @@ class Ledger(Rejects):
     # The account
 
     def close(self, trace: Trace, clues: Clues = NO_CLUES, *, rows: Numbers | None = None) -> Trace:
-        """Adds the account and what was skipped to the reader's trace, whose column `line` shows
-        what was used.
+        """Adds the account and what was skipped to the reader's trace.
+
+        The trace's column `line` shows what was used.
 
         rows: instead of that column, the line of each row from which the trace was assembled.
         """

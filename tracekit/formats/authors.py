@@ -1,5 +1,6 @@
-"""Which server wrote each line of a file, when only some lines say so and several logs may have
-been pasted together.
+"""Finds which server wrote each line of a file, when only some lines say so.
+
+Several logs may have been pasted together in the file.
 
 The file is cut into *pieces*, each from one log. Within a piece, a line without a name goes to the
 server that is named around it. Between two names, the longest pause decides.
@@ -80,8 +81,9 @@ def captions_in(lines: pa.Array) -> dict[int, str]:
 
 
 def goes_back(time: Int64, by: int) -> Bool:
-    """Where the time is earlier than on the line above, by more than the disorder among a server's
-    threads.
+    """Where the time is earlier than on the line above.
+
+    It must be earlier by more than the disorder among a server's threads.
     """
     step = np.diff(time, prepend=time[:1])
     back: Bool = (step < -by) & (step > -NEW_YEAR) & (time != 0)
@@ -89,8 +91,9 @@ def goes_back(time: Int64, by: int) -> Bool:
 
 
 def cut_at_repeats(rows: Int64, key: Int64, time: Int64) -> Int64:
-    """Marks with 1 the longest pause between any two of some rows that have the same key, as no
-    single log has.
+    """Marks with 1 the longest pause between any two of some rows that have the same key.
+
+    No single log has two such rows.
     """
     cuts = np.zeros(len(time), np.int64)
     order = order_by(key)
@@ -116,8 +119,9 @@ def in_time_order(server: Int64, piece: Int64, time: Int64) -> Int64:
 
 
 def neighbours(known: Bool, piece: Int64) -> tuple[Int64, Int64]:
-    """For each row, the nearest known row of its piece at or above it, and at or below it; -1 if
-    there is none.
+    """For each row, the nearest known rows of its piece at or above it and at or below it.
+
+    Each is -1 if there is none.
     """
     rows = np.arange(len(known))
     last = len(known) - 1
@@ -188,8 +192,9 @@ def find_authors(name: Int64, piece: Int64, time: Int64) -> Authors:
 
 
 def _is_crowded(name: Int64, piece: Int64, time: Int64, first: Int64) -> Bool:
-    """The rows in logs that were merged by time, except those just before which one server alone
-    gave its name.
+    """The rows in logs that were merged by time.
+
+    A row is left out if one server alone gave its name just before it.
 
     A piece is merged if a name comes back after another, or if two names follow each other within a
     second.
@@ -227,9 +232,7 @@ def guess_pieces() -> Guess:
 
 
 def guess_restarts(place: str, reread: Callable[[int], Trace]) -> Guess:
-    """The guess that a log without names is from one server, although it starts again at
-    `place`.
-    """
+    """The guess that a log without names is from one server, though it restarts at `place`."""
     evidence = f"a process starts at {place}, and no line says which server it is"
     advice = "put the log of each start in a separate file"
     other = Alternative(

@@ -38,9 +38,7 @@ def by_slices(function: Callable[[pa.Array], R], texts: pa.Array) -> list[R]:
 
 
 def extract_groups(texts: pa.Array, expression: str) -> pa.StructArray:
-    """Returns what `pyarrow.compute.extract_regex` does: the groups of each string's first match,
-    or null.
-    """
+    """Like `pyarrow.compute.extract_regex`: the groups of each string's first match, or null."""
     by_re2 = partial(pc.extract_regex, pattern=expression)
     is_plain = isinstance(texts, pa.Array) and texts.type in (pa.string(), pa.large_string())
     if not is_plain or texts.nbytes < KERNEL_FROM:
@@ -76,8 +74,9 @@ def _extract(
 
 
 def values_of_key(pairs: pa.Array, key: str) -> pa.Array:
-    """Returns the value after ``key=`` or ``key:`` anywhere in each string: quoted, a list, an
-    object, or one word.
+    """Returns the value after ``key=`` or ``key:`` anywhere in each string.
+
+    The value is quoted, a list, an object, or one word.
 
     A number may also follow the bare key, as in ``took 5ms``. The value is empty if the key is
     missing.

@@ -1,5 +1,4 @@
-"""Raft traces of CCF, the Confidential Consortium Framework: JSON Lines tagged `raft_trace` or
-`tla`.
+"""Raft traces of CCF (Confidential Consortium Framework): JSON Lines tagged `raft_trace` or `tla`.
 
 The reader relies on these facts from CCF's source (microsoft/CCF, ``src/consensus/aft/raft.h``):
 
@@ -193,9 +192,7 @@ def _replay(events: list[Event], path: str) -> Trace:
 
 
 def _combine(files: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]:
-    """Replays the nodes' files together, because a vote is sent in one file and logged only in
-    another.
-    """
+    """Replays the nodes' files together, since a vote is sent in one and logged only in another."""
     fragments = [trace.fragment for trace in files if trace.fragment]
     nodes = [node for fragment in fragments for node in fragment.covers]
     if len(set(nodes)) < len(nodes):  # `join` says what is wrong with that
@@ -243,8 +240,9 @@ def _events(data: bytes, rejects: Rejects) -> Iterator[Event]:
 
 
 def _is_from_driver(raw: Any) -> bool:
-    """Whether a line is a command of the test driver, or a line of its ledger without the node's
-    state.
+    """Whether a line comes from the test driver.
+
+    That is a command of the driver, or a line of its ledger without the node's state.
     """
     if "msg" not in raw:
         return "cmd" in raw
@@ -334,8 +332,9 @@ def _message(packet: Any, sender: str, receiver: str) -> Message | None:
 
 
 def _with_votes(events: list[Event]) -> Iterator[Event]:
-    """Adds a send for each vote that only its receiver logged, as soon as the voter has the request
-    and its term.
+    """Adds a send for each vote that only its receiver logged.
+
+    The send comes as soon as the voter has the request and its term.
     """
     votes = [
         (event.message, event.node)

@@ -68,9 +68,7 @@ class ChunkScope:
         return total
 
     def count_on(self, name: str, lines: Int64, groups: NDArray[Any], numbers: Int64) -> Int64:
-        """Turns numbers that count each group's lines in the text into those that count them in the
-        log.
-        """
+        """Turns numbers that count each group's lines in the text into counts in the whole log."""
         earlier = np.array(self.memory.get("counters", {}).get(name, ()), np.int64)
         distinct, group = np.unique(groups, return_inverse=True)
         left_out = np.zeros(len(distinct), np.int64)

@@ -114,17 +114,13 @@ class Expansion:
 
 
 def _count_short_lines(block: bytes) -> int:
-    """Returns the number of lines in a block if they are nearly empty on average, and otherwise
-    0.
-    """
+    """Returns the number of lines in a block if they are nearly empty on average, or else 0."""
     lines = block.count(b"\n") or block.count(b"\r")
     return lines if lines * SHORT_LINE > len(block) else 0
 
 
 def limit_expansion(size: int, compressed: int, at: str) -> None:
-    """Raises TracekitError TK117 if contents are too large for the compressed file or archive that
-    holds them.
-    """
+    """Raises TracekitError TK117 if contents are too large for their compressed file or archive."""
     if size > (limit := max(SMALL, MAX_RATIO * compressed)):
         raise TracekitError(
             "TK117",
@@ -137,9 +133,7 @@ def limit_expansion(size: int, compressed: int, at: str) -> None:
 
 
 def limit_in_memory(size: int, at: str) -> None:
-    """Raises TracekitError TK114 if contents that are unpacked in memory would take more than half
-    of it.
-    """
+    """Raises TracekitError TK114 if contents unpacked in memory would take more than half of it."""
     if size > ALWAYS_FITS and size > (limit := installed() // 2):
         error = too_large(at, f"more than {limit / 1e6:,.0f} MB of contents")
         error.want = "at most half of the memory"

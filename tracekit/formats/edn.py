@@ -1,5 +1,6 @@
-"""Parses EDN (extensible data notation, github.com/edn-format/edn) into Python values and canonical
-JSON.
+"""Parses EDN into Python values and canonical JSON.
+
+EDN is the extensible data notation (github.com/edn-format/edn).
 
 This parser is complete but slow. It handles what the bulk scanner cannot, and input written by
 hand. Jepsen writes with Clojure's printer, so it also reads ``#object[...]``, ``#:namespace{...}``,

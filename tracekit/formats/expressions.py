@@ -47,8 +47,9 @@ class Expression:
 
     @property
     def local(self) -> bool:
-        """Whether a match clearly depends on only a few lines, because nothing that matches a line
-        feed is repeated.
+        """Whether a match clearly depends on only a few lines.
+
+        It does if nothing that matches a line feed is repeated.
         """
         # flags, anchors, character codes
         if re.search(r"\(\?[^P:]|\\[AzQxpP0-9]", self.text.removeprefix("(?m)")):

@@ -66,9 +66,7 @@ def _skip_unstored(file: IO[bytes]) -> int:
 
 
 def _read_zeros(blocks: Iterator[bytes]) -> tuple[int, bytes]:
-    """Returns the number of leading zeros, and what was read after them, which is enough for
-    `_is_hole`.
-    """
+    """Returns the number of leading zeros, and enough of what follows them for `_is_hole`."""
     zeros = 0
     following = b""
     for block in blocks:

@@ -255,9 +255,7 @@ class JsonColumn:
         return _unquoted(self._as_texts())
 
     def key(self) -> Column:
-        """Returns the values as keys: integers or plain strings if all have that type, and JSON
-        otherwise.
-        """
+        """Returns the values as keys: integers or plain strings if all are, and otherwise JSON."""
         column = self.column()
         if column.texts is None or not all(
             text.startswith('"') for text in column.texts.to_pylist()

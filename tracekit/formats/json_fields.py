@@ -24,8 +24,9 @@ def typed(value: object, kind: type[T]) -> T:
 
 
 def natural(value: object) -> int:
-    """Returns an integer in [0, 2^62), so that the sum of two fits an int64. Raises ValueError for
-    anything else.
+    """Returns an integer in [0, 2^62), so that the sum of two fits an int64.
+
+    Raises ValueError for anything else.
     """
     if type(value) is not int or not 0 <= value < 1 << 62:
         raise ValueError(value)

@@ -1,5 +1,6 @@
-"""Groups the lines that a reader did not understand into shapes, and decides what each shape could
-have recorded.
+"""Groups the lines that a reader did not understand into shapes.
+
+It then decides what each shape could have recorded.
 
 A line may matter if it looks like a damaged or unusual form of a line that was used, or if it has
 the words of an event (the ``signs`` in ``words.toml``). Stack traces, banners and chatter have
@@ -358,8 +359,9 @@ def _any_of(words: str) -> re.Pattern[str]:
 
 
 def _expand(words: str) -> list[str]:
-    """Splits a list of words, in which ``@calls`` stands for a whole table and ``@kinds.send`` for
-    one of its lines.
+    """Splits a list of words, and expands references to tables.
+
+    ``@calls`` stands for a whole table, and ``@kinds.send`` for one of its lines.
     """
     expanded: list[str] = []
     for word in words.split():

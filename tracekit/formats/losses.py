@@ -1,6 +1,4 @@
-"""Recognizes the lines in which journald says that messages are missing, with or without their
-wrapper.
-"""
+"""Recognizes journald's notices of missing messages, with or without their wrapper."""
 
 from __future__ import annotations
 

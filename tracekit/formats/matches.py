@@ -1,6 +1,4 @@
-"""Finds all matches of a regular expression in a whole file, and returns their positions as
-arrays.
-"""
+"""Finds all matches of a regular expression in a file, and returns their positions as arrays."""
 
 from __future__ import annotations
 
@@ -159,9 +157,7 @@ def _search_by_kernel(expression: Expression, data: bytes, begin: int, end: int)
 
 
 def _search(expression: Expression, data: bytes, begin: int, end: int) -> Matches:
-    """Has RE2 rewrite each match as its groups between marker bytes, which avoids a Python loop
-    over matches.
-    """
+    """Has RE2 rewrite each match as its groups between marker bytes, to avoid a Python loop."""
     import pyarrow.compute as pc  # Built-in patterns do without it.
 
     parts = len(expression.groups) + 1
@@ -185,8 +181,9 @@ def _search(expression: Expression, data: bytes, begin: int, end: int) -> Matche
 
 
 def find_all(pattern: re.Pattern[bytes], data: bytes, begin: int, end: int) -> Int64:
-    """Returns the ranges of each match of a built-in pattern and of its groups, shape (n, groups +
-    1, 2).
+    """Returns the ranges of each match of a built-in pattern and of its groups.
+
+    The result has shape (n, groups + 1, 2).
     """
     batches = []
     batch = []

@@ -1,6 +1,4 @@
-"""Finds the lines that name a key, a transaction or another thing of a run, or that show a logical
-clock.
-"""
+"""Finds the lines that show a logical clock, or name a run's key, transaction or other object."""
 
 from __future__ import annotations
 
@@ -48,8 +46,9 @@ CLOCKS = {
 
 
 def names_some_lock(text: str) -> bool:
-    """Whether a word for a lock is followed by a name, as in ``lock watchdog``, and not by a verb
-    or a small word.
+    """Whether a word for a lock is followed by a name, as in ``lock watchdog``.
+
+    A verb or a small word is not a name.
     """
     following = re.findall(r"\b(?:lock|lease|mutex) ([a-z][\w-]*)", text.lower())
     return any(not _NO_NAME.fullmatch(word) for word in following)

@@ -1,5 +1,4 @@
-"""Parses the numbers that count or measure something, however a program or a spreadsheet has
-written them.
+"""Parses numbers that count or measure something, however a program or a spreadsheet wrote them.
 
 ``1250``, ``"1250"``, ``1250.0``, ``1.25E+03``, ``1,250`` and ``1 250`` are all the same number.
 Recorded values are not parsed here, because their spelling matters (`tracekit.base.exact_json`).
@@ -31,8 +30,9 @@ FORMULA_ERROR = r"^(?:#[A-Z/0]+[!?]|#{3,}|Err:\d+)$"
 
 
 class Notation(NamedTuple):
-    """The thousands separator, if there is one apart from `_GAPS`, and whether a comma starts the
-    fraction.
+    """The thousands separator, and whether a comma starts the fraction.
+
+    The separator is given only if there is one apart from `_GAPS`.
     """
 
     separator: str
@@ -137,8 +137,9 @@ def _grouped(notation: Notation) -> str:
 
 
 def are_rounded_together(distinct: pa.Array, rows: int) -> bool:
-    """Whether long numbers were saved as a spreadsheet shows them, such as ``1.7727E+12``, and some
-    became equal.
+    """Whether long numbers were saved as a spreadsheet shows them, and some became equal.
+
+    An example is ``1.7727E+12``.
     """
     shortened = r"^\d(?:\.\d{1,6})?[eE]\+(?:09|1\d)$"
     return 0 < len(distinct) < rows and all(

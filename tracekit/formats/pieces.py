@@ -1,5 +1,6 @@
-"""Reads a text file in pieces of whole lines, so that a reader can parse them side by side and need
-not keep them.
+"""Reads a text file in pieces of whole lines.
+
+A reader can then parse the pieces in parallel, and need not keep them.
 
 The size of a piece does not depend on the machine, because piece boundaries affect the order of the
 examples of skipped input, and the type of some undeclared fields. Kernels that parse a piece accept

@@ -43,9 +43,7 @@ class Program(NamedTuple):
 
     @property
     def counts_characters(self) -> bool:
-        """Whether it counts characters that may take several bytes, and therefore fits only
-        ASCII.
-        """
+        """Whether it counts characters that may take several bytes, and so fits only ASCII."""
         _, which, least, most = self.instructions[self.instructions[:, 0] == RUN].T
         return bool((self.sets[which, 128] & ((least > 1) | (most < UNBOUNDED))).any())
 

@@ -1,5 +1,6 @@
-"""Unwraps times that go back because of how they are written: at midnight, at New Year, or when
-summer time ends.
+"""Unwraps times that go back because of how they are written.
+
+This happens at midnight, at New Year, or when summer time ends.
 
 The functions take the times of one log in line order, and return what to add to each. They cost one
 pass over a log whose times never go back.
@@ -41,9 +42,7 @@ Codes = NDArray[np.integer]
 
 
 def period_of(unit: str) -> int:
-    """Returns after how many ns the times in a ``strptime`` format repeat, or 0 if they never
-    do.
-    """
+    """Returns after how many ns the times in a ``strptime`` format repeat, or 0 if never."""
     fields = set(re.findall(r"%(.)", unit))
     if not fields or fields & set("YyGcx"):
         return 0
@@ -67,8 +66,9 @@ def is_twelve_hour_clock(times: Int64) -> bool:
 
 
 def turns_between(earlier: Int64, later: Int64, period: int) -> Int64:
-    """Returns how often a repeating clock started again between two readings: 1, 0, or -1 if they
-    are swapped.
+    """Returns how often a repeating clock started again between two readings.
+
+    The result is 1, 0, or -1 if they are swapped.
     """
     step = later - earlier
     return (step <= -period // 2).astype(np.int64) - (step > period - period // 24)
@@ -120,9 +120,7 @@ def is_in_leap_year(time: int) -> bool:
 
 
 def to_leap_year(times: Int64) -> Int64:
-    """Returns what to add to dates without a year, so that there is room for February 29 among
-    them.
-    """
+    """Returns what to add to dates without a year, to make room for February 29 among them."""
     january, march, end = (
         (datetime(1900, 1, 1) - datetime(1970, 1, 1)).days + days for days in (0, 59, 3 * 365)
     )
@@ -145,8 +143,9 @@ def date_of(time: int) -> datetime:
 
 
 def repeated_hour(times: Int64, *, has_year: bool) -> int | None:
-    """Returns the start of the hour that local times go through twice, if they do so on a night
-    when clocks go back.
+    """Returns the start of the hour that local times go through twice.
+
+    They must do so on a night when clocks go back.
     """
     for row in np.flatnonzero(np.diff(times) < -HOUR // 2)[:MAX_STEPS].tolist():
         if _may_end_summer_time(times, row, has_year=has_year) and not _repeats_earlier_times(
@@ -172,9 +171,7 @@ def without_summer_time(times: Int64, process: Codes) -> Int64:
 
 
 def _repeats_earlier_times(times: Int64, row: int) -> bool:
-    """Whether the step after a row leads back to where the log began, as it does in concatenated
-    logs.
-    """
+    """Whether the step after a row leads back to where the log began, as in concatenated logs."""
     after = times[row + 1]
     distance_from_start = abs(after - times[0])
     pause_if_clock_changed = after + HOUR - times[row]
@@ -263,9 +260,7 @@ def possible_steps_back(first: Int64, last: Int64, process: Codes, *, local: boo
 
 
 def _is_clock_change(times: Int64, row: int) -> bool:
-    """Whether the long step back after a row is more likely a clock's than the start of another
-    log.
-    """
+    """Whether the long step back after a row is more likely a clock change than another log."""
     before = times[row]
     after = times[row + 1]
     earliest_so_far = times[: row + 1].min()
@@ -290,8 +285,9 @@ class Restart(NamedTuple):
 
 
 def restarts(first: Int64, last: Int64, process: Codes, *, has_end: bool) -> list[Restart]:
-    """Returns where a new process appears, and times that count from a program's start fall back to
-    near their start.
+    """Returns where a new process appears and the times fall back to near their start.
+
+    This is for times that count from a program's start.
 
     first, last: as for `steps_back`.
     has_end: whether the last row is that of the whole log.
@@ -331,8 +327,9 @@ def restarts(first: Int64, last: Int64, process: Codes, *, has_end: bool) -> lis
 
 
 def _starts_over(times: Int64, is_known: Bool, begin: int, row: int) -> bool:
-    """Whether the times of the rows from `begin` on lose two thirds of their gain at a row, for all
-    processes.
+    """Whether the times lose two thirds of their gain at a row, for all processes.
+
+    Only the rows from `begin` on count.
 
     is_known: for each row from there on, whether its process has appeared before.
     """
@@ -344,9 +341,7 @@ def _starts_over(times: Int64, is_known: Bool, begin: int, row: int) -> bool:
 
 
 def in_line_order(first: Int64, last: Int64, process: Codes, steps: Int64) -> Int64:
-    """Returns what to add to the times so that each of the `steps_back` follows the lines before
-    it.
-    """
+    """Returns what to add to the times so that each of the `steps_back` follows earlier lines."""
     goes_back = np.diff(first, prepend=first[0]) < 0
     log_starts = np.setdiff1d(np.flatnonzero(_seams(process) & goes_back), steps)
     bounds = np.array([0, *log_starts, len(first)])
@@ -367,9 +362,7 @@ def in_line_order(first: Int64, last: Int64, process: Codes, steps: Int64) -> In
 
 
 def _seams(process: Codes) -> Bool:
-    """Returns the rows, except the first, before which every process that has appeared has its last
-    line.
-    """
+    """Returns the rows, except the first, before which every process so far has its last line."""
     rows = np.arange(len(process))
     last = np.zeros(int(process.max()) + 2, np.int64)
     last[process] = rows

@@ -87,8 +87,9 @@ Stretch = tuple[int, int, str, Matches]
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the first line is an expression with the three groups, or a built-in expression finds
-    an event.
+    """Whether the first line is an expression with the three groups.
+
+    It is also enough that a built-in expression finds an event.
     """
     text = with_line_feeds(head.decode("utf-8", "replace").encode())
     if _HEADER.match(text):
@@ -167,9 +168,7 @@ def _ledger(
 
 
 def _search(path: Path, data: bytes) -> tuple[Expression, list[Stretch], tuple[str, ...]]:
-    """Returns the expression, each execution's range, label and matches, and what had to be
-    inferred.
-    """
+    """Returns the expression, each execution's range, label and matches, and what was inferred."""
     expression, delimiter, start, inferred = _header(path, data)
     stretches = [
         (begin, end, label, find_marked(expression, data, begin, end, str(path)))
@@ -180,9 +179,7 @@ def _search(path: Path, data: bytes) -> tuple[Expression, list[Stretch], tuple[s
 
 
 def _header(path: Path, data: bytes) -> tuple[Expression, Expression | None, int, tuple[str, ...]]:
-    """Returns the expression, the delimiter, the offset at which the log starts, and what had to be
-    inferred.
-    """
+    """Returns the expression, the delimiter, the log's start offset, and what was inferred."""
     lines = io.BytesIO(data)
     first, second = (lines.readline().decode().strip() for _ in range(2))
     start = lines.tell()
@@ -229,8 +226,9 @@ def _best_expression(text: bytes) -> tuple[str, int]:
 
 
 def _count_explained(matches: Matches, text: bytes) -> int:
-    """Counts the lines of plausible events: the clock has the host, the text has no clock, and the
-    line ends there.
+    """Counts the lines of plausible events.
+
+    In these, the clock has the host, the text has no clock, and the line ends there.
     """
     lines = 0
     for match, (begin, end) in enumerate(matches.spans.tolist()):
@@ -262,9 +260,7 @@ def _has_entry(clock: bytes, host: bytes) -> bool:
 def _executions(
     data: bytes, delimiter: Expression | None, start: int, at: str
 ) -> list[tuple[int, int, str]]:
-    """Returns the byte ranges between delimiters, each with the label of the delimiter before
-    it.
-    """
+    """Returns the byte ranges between delimiters, each with the preceding delimiter's label."""
     if delimiter is None:
         return [(start, len(data), "")]
     matches = find_marked(delimiter, data, start, len(data), at)
@@ -329,8 +325,9 @@ def _trace(
 def _validate_events(
     hosts: Column, clocks: Clocks, lines: Int64, text: Callable[[int], str], rejects: Rejects
 ) -> Bool:
-    """Returns which events have a host and a clock that contains it, and records the others as
-    skipped.
+    """Returns which events have a host and a clock that contains it, and skips the others.
+
+    The others are recorded as skipped.
     """
     assert hosts.texts is not None, "hosts are text"
     code = {name: k for k, name in enumerate(clocks.names)}

@@ -61,8 +61,9 @@ def _has_required_cells(head: bytes) -> bool:
 
 
 def _has_vector_clock(head: bytes) -> bool:
-    """Whether ShiViz's group `clock` occurs, or an object with a number that a space separates from
-    other text.
+    """Whether ShiViz's group `clock` occurs, or something that looks like a vector clock.
+
+    That is an object with a number, which a space separates from other text.
     """
     if b"<clock>" in head:
         return True

@@ -108,8 +108,7 @@ def read_binary(path: Path) -> bytes:
 
 
 def head_of(path: Path) -> bytes:
-    """Returns the first `HEAD` decompressed bytes of a file, or its whole first line if that is
-    longer.
+    """Returns a file's first `HEAD` decompressed bytes, or its whole first line if that is longer.
 
     Raises TracekitError like `read_bytes`.
     """
@@ -350,9 +349,7 @@ class Clues:
 
 
 def is_prose(row: str, delimiter: str, columns: int) -> bool:
-    """Whether a line of a table may be a title or other output, since it has words and far too few
-    cells.
-    """
+    """Whether a table's line has words and far too few cells, like a title or other output."""
     cells = row.split(delimiter)
     if len(cells) == 1:
         return True
@@ -434,9 +431,7 @@ class Rejects:
 
 @contextmanager
 def collector_paused() -> Iterator[None]:
-    """Pauses the garbage collector, which would keep scanning millions of parsed rows without
-    freeing any.
-    """
+    """Pauses the garbage collector, which would keep scanning millions of parsed rows in vain."""
     was_on = gc.isenabled()
     gc.disable()
     try:

@@ -131,16 +131,12 @@ def has_words(texts: pa.Array) -> bool:
 
 
 def without_exponent(text: str) -> str:
-    """Writes a number such as ``8.1e-05`` with all its digits, and returns any other string
-    unchanged.
-    """
+    """Writes a number such as ``8.1e-05`` with all its digits, and leaves other strings alone."""
     return _WITH_EXPONENT.sub(lambda number: format(Decimal(number[0]), "f"), text)
 
 
 def resolution(values: Values, unit: str) -> int:
-    """Returns the precision of a column in ns, judged by the longest fraction among its first
-    thousand values.
-    """
+    """Returns a column's precision in ns, from the longest fraction in its first 1,000 values."""
     are_integers = isinstance(values.distinct, pa.Int64Array)
     sample_size = 1 if are_integers else 1000
     texts = Values(values.codes, values.distinct[:sample_size]).labels
@@ -162,8 +158,9 @@ def resolution(values: Values, unit: str) -> int:
 
 
 def zones_of(values: Values, unit: str) -> set[int | None]:
-    """Returns the UTC offsets that a column's times name, in ns, with None if some are local times
-    without one.
+    """Returns the UTC offsets that a column's times name, in ns.
+
+    The result includes None if some are local times without an offset.
 
     Numbers have neither. Only a few values of each length are looked at.
     """
@@ -251,8 +248,9 @@ def iso_column(texts: pa.StringArray) -> pa.Array:
 
 
 def _by_layout(texts: pa.StringArray) -> Iterator[tuple[re.Match[bytes], Int64 | slice, Bytes]]:
-    """Yields each valid layout's match, the rows that have it, and their digits, shape (rows,
-    length).
+    """Yields each valid layout's match, the rows that have it, and their digits.
+
+    The digits have shape (rows, length).
     """
     offsets = np.frombuffer(texts.buffers()[1], np.int32)[texts.offset :][: len(texts) + 1]
     characters = np.frombuffer(texts.buffers()[2] or b"", np.uint8)[offsets[0] : offsets[-1]]

@@ -62,8 +62,7 @@ class Values:
 
     @classmethod
     def of_bulk(cls, texts: pa.Array | pa.ChunkedArray) -> Values:
-        """Does what `of_texts` does for a column whose codes are never compared, such as times or
-        messages.
+        """Like `of_texts`, for a column whose codes are never compared, such as times or messages.
 
         If its strings are mostly distinct, equal ones may get different codes.
         """
@@ -202,8 +201,9 @@ class Values:
         return Values.of(self.codes, list(map(change, self.items)))
 
     def only(self, rows: Bool) -> Values:
-        """Keeps the values of the given rows, makes the others absent, and drops distinct values
-        that become unused.
+        """Keeps the values of the given rows, and makes the others absent.
+
+        It drops the distinct values that become unused.
         """
         if rows.all():
             return self

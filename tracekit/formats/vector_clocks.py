@@ -64,8 +64,9 @@ class Clocks:
 
 
 def read_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | None = None) -> Clocks:
-    """Parses the clocks in the given byte ranges: JSON objects of integers, maybe with escaped
-    quotes. O(bytes).
+    """Parses the clocks in the given byte ranges. O(bytes).
+
+    They are JSON objects of integers, which may have escaped quotes.
 
     kernel: kernels/json_clocks.py, interpreted or compiled. By default, the amount of work decides.
     """
@@ -76,8 +77,9 @@ def read_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | None =
 def read_usual_clocks(
     data: bytes | memoryview, spans: Int64, kernel: Kernels | None = None
 ) -> Clocks:
-    """Like `read_clocks`, but a clock is also bad if it has a negative or huge number, or an escape
-    in a name.
+    """Like `read_clocks`, but stricter.
+
+    A clock is also bad if it has a negative or huge number, or an escape in a name.
     """
     length = int((spans[:, 1] - spans[:, 0]).sum())
     kernel = kernel or kernels("json_clocks", length // BYTES_PER_STEP)
@@ -152,8 +154,9 @@ _ENTRY = re.compile(
 
 
 def parse_clock(value: Any) -> list[int] | dict[str, int]:
-    """Parses a list or an object of counts, also as printed: ``(1, 0)``, ``1|0``, ``{P1: 1}``,
-    ``map[a:1 b:0]``.
+    """Parses a list or an object of counts, also in the forms that programs print.
+
+    Examples are ``(1, 0)``, ``1|0``, ``{P1: 1}`` and ``map[a:1 b:0]``.
 
     A missing member counts as 0. Raises ValueError or TypeError for anything else.
     """
@@ -200,8 +203,9 @@ class Ordered:
 
 
 def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()) -> Ordered:
-    """Derives the processes and the clock column, and orders each process's events by its own
-    component.
+    """Derives the processes and the clock column.
+
+    It orders each process's events by its own component.
 
     A host that appears only in clocks becomes a process without events. A host named `nemesis` is
     renamed. Events with equal own components stay in file order. A missing component counts as 0,

@@ -1,5 +1,6 @@
-"""One canonical string for each JSON value, however a recorder wrote it: ``1.10`` equals ``1.1``,
-and 1 equals 1.0.
+"""One canonical string for each JSON value, however a recorder wrote it.
+
+For example, ``1.10`` equals ``1.1``, and 1 equals 1.0.
 """
 
 from __future__ import annotations
@@ -169,8 +170,9 @@ _ENCODER = json.JSONEncoder(
 
 
 def plain(value: Any) -> Any:
-    """Converts a Python value to one that JSON can hold: bytes to strings, sets to sorted lists,
-    dataclasses to dicts.
+    """Converts a Python value to one that JSON can hold.
+
+    Bytes become strings, sets become sorted lists, and dataclasses become dicts.
 
     Raises TypeError for other objects, because equal ones need not have the same `repr`.
     """

@@ -1,5 +1,6 @@
-"""An empty column records no more than a missing one, so it is removed before any check can take it
-for evidence.
+"""Removes empty columns before any check can mistake them for evidence.
+
+An empty column records no more than a missing one.
 """
 
 from __future__ import annotations

@@ -26,8 +26,9 @@ USUAL_NAMES = {
 
 
 def own_name(name: str) -> str:
-    """Returns our name for a model or level such as ``snapshot-isolation`` or ``READ COMMITTED``,
-    if it has another.
+    """Returns our name for a model or level, if it has another.
+
+    Examples of other names are ``snapshot-isolation`` and ``READ COMMITTED``.
     """
     plain = re.sub(r"[\s_]+", "-", name.strip().lstrip(":").lower())
     plain = re.sub(

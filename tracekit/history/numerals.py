@@ -188,9 +188,7 @@ class Spellings:
         self.notes: dict[str, Statement] = {}
 
     def keep_apart(self) -> Column:
-        """Returns the column with a string in place of each numeral that differs from its canonical
-        spelling.
-        """
+        """Returns the column with a string for each numeral that is not spelled canonically."""
         column = self.uses.value
         if not len(self._rivals):
             return column
@@ -210,8 +208,9 @@ class Spellings:
 
     @cached_property
     def _rivals(self) -> pa.Table:
-        """Each `numeral` whose `number` has another spelling too, with the `code` of a value that
-        contains it.
+        """Each `numeral` whose `number` has another spelling too.
+
+        Each comes with the `code` of a value that contains it.
         """
         codes = unique(self.codes[self.uses.value.present].astype(np.int64))
         texts = self.texts.take(codes)
@@ -249,9 +248,7 @@ class Spellings:
 
     @cached_property
     def _written_twice(self) -> set[tuple[int, float]]:
-        """Each key and number for which two spellings are written at the same position within a
-        value.
-        """
+        """Each key and number that is written in two spellings at the same position in a value."""
         written_codes = pa.array(self.codes[self._is_written].astype(np.int64))
         written = self._rivals.filter(pc.is_in(self._rivals["code"], written_codes))
         candidates = _with_several_spellings(written)["number"].unique().to_pylist()
@@ -349,8 +346,9 @@ def _numerals_in(
 
 
 def _exact(number: float, spelling: str) -> float | str:
-    """Returns the float if the spelling only prints it with more digits, as ``%.17g`` does, or else
-    all its digits.
+    """Returns the float if the spelling only prints it with more digits, as ``%.17g`` does.
+
+    Otherwise it returns all the digits of the spelling.
     """
     if re.search(r"[eE][-+]?\d{5}", spelling):
         return spelling

@@ -154,8 +154,9 @@ class Operations:
 
     @cached_property
     def keys(self) -> tuple[Int64, list[str | int | None]]:
-        """Shape (m,): a dense number for each operation's key; and each number's key, or None for a
-        missing key.
+        """Shape (m,): a dense number for each operation's key.
+
+        It also returns each number's key, or None for a missing key.
         """
         return _keys(self.key, len(self))
 
@@ -182,8 +183,9 @@ def operations_of(
     order: Callable[[], HappensBefore] | None = None,
     skew_ns: int = 0,
 ) -> Operations:
-    """Pairs invocations with completions, by process and `op` if that is recorded, else by program
-    order. O(n log n).
+    """Pairs invocations with completions. O(n log n).
+
+    They are paired by process and `op` if that is recorded, or else by program order.
 
     In program order, a completion belongs to the invocation right before it. A process that invokes
     again while an operation is open has given up on that one (see `tracekit.history.timeouts`). But
@@ -366,8 +368,9 @@ def _same_call(
 def _follow_lost_completions(
     trace: Trace, ordered: Int64, first: Bool, again: Bool, answers: Bool, after_gap: Bool
 ) -> Bool:
-    """Which of the invocations `again` follow a call whose completion is missing, and so do not
-    overlap it.
+    """Which invocations in `again` follow a call whose completion is missing.
+
+    They therefore do not overlap that call.
 
     That takes a process that never completes two calls in a row, and a gap in `seq` before the
     invocation or a completion after it that fits only this invocation.
@@ -391,9 +394,7 @@ def _follow_lost_completions(
 def _answers_earlier_call(
     trace: Trace, ordered: Int64, first: Bool, again: Bool, after_gap: Bool
 ) -> Bool:
-    """The completions that follow another one, or that repeat the value of the call before the
-    latest.
-    """
+    """The completions that follow another one, or repeat the second-to-last call's value."""
     completes = trace.kind[ordered] != Kind.INVOKE
     follows_completion = np.append(False, completes[:-1]) & ~first & ~after_gap
     repeats_earlier = _same_call(trace, ordered, 2, ("value",)) & ~_same_call(
@@ -406,7 +407,9 @@ def _answers_earlier_call(
 
 
 def _find_doubtful(first: Bool, with_op: Bool, again: Bool, duplicate: Bool) -> Bool:
-    """The doubtful rows: an op with two invocations or completions, or, without op, all from an
+    """Finds the doubtful rows.
+
+    These are the rows of an op with two invocations or completions or, without op, all rows from an
     overlap on.
     """
     if not (again | duplicate).any():
@@ -528,8 +531,9 @@ def overlapping(trace: Trace, operations: Operations) -> Bool:
 
 
 def out_of_turn(trace: Trace, operations: Operations, slack: int) -> Bool:
-    """Shape (m,): operations that began more than `slack` before an earlier one of their client
-    ended, by the clock.
+    """Shape (m,): operations that began too early for their client, by the clock.
+
+    They began more than `slack` before an earlier operation of their client ended.
 
     Only clients that never have two operations open in program order count, so the clock
     contradicts that order. A slack of -1 also finds operations that the clock leaves unordered.

@@ -1,5 +1,6 @@
-"""Restates the calls of a Jepsen workload as the transactions that its clients ran, for
-`tracekit.checks.isolation`.
+"""Restates the calls of a Jepsen workload as the transactions that its clients ran.
+
+The result is for `tracekit.checks.isolation`.
 """
 
 from __future__ import annotations
@@ -182,9 +183,7 @@ def _fits_monotonic(call: Call) -> bool:
 
 
 def _monotonic(trace: Trace, calls: list[Call], initial: int | None) -> Trace:
-    """Each key is a register, which shows the order of its increments, or a counter if a result is
-    missing.
-    """
+    """Each key is a register, which orders its increments, or a counter if a result is missing."""
     blind = {
         str(call.argument)
         for call in calls
@@ -222,9 +221,7 @@ def _monotonic(trace: Trace, calls: list[Call], initial: int | None) -> Trace:
 
 
 def _unexplained(calls: list[Call], initial: int) -> dict[str, Iterator[int]]:
-    """For each key, in ascending order, the values that it must have had but that no increment
-    returned.
-    """
+    """For each key, the values that it must have had but no increment returned, ascending."""
     highest: dict[str, int] = {}
     answered = defaultdict[str, set[int]](set)
     for call in calls:

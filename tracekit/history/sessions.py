@@ -42,8 +42,7 @@ MEMORIES = frozenset({"register", "cas-register", "kv"})
 
 @immutable
 class Sessions:
-    """The reads that completed and the writes that may have happened, sorted by session and program
-    order.
+    """The completed reads and the writes that may have happened, by session and program order.
 
     An index into these arrays is called an *entry*.
 

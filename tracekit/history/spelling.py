@@ -1,6 +1,4 @@
-"""Gives calls and values one spelling, since logs write ``GET`` and ``get``, or ``1.0`` and
-``1``.
-"""
+"""Gives calls and values one spelling, as logs write ``GET`` and ``get``, or ``1.0`` and ``1``."""
 
 from __future__ import annotations
 
@@ -63,9 +61,7 @@ def fold_call_names(trace: Trace, model: str | Model | None) -> Trace:
 
 
 def recorded_spellings(recorded: Trace, folded: Trace) -> dict[str, str]:
-    """For each name that `fold_call_names` changed, the name in the recording, unless it has
-    several.
-    """
+    """The recorded spelling of each name that `fold_call_names` changed, unless it has several."""
     f = recorded.get("f")
     if folded is recorded or f is None or f.texts is None:
         return {}

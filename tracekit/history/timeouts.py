@@ -1,5 +1,4 @@
-"""Clients that give up on a call without a line and go on, in histories that do not number their
-calls.
+"""Clients that give up on a call without logging it, in histories that do not number their calls.
 
 Such a call is taken as unanswered, and a response as that of the latest call. The rows also allow
 another matching::
@@ -28,8 +27,9 @@ from tracekit.trace.trace import Trace
 
 
 def with_any_matching(trace: Trace, operations: Operations, by_real_time: bool) -> Operations:
-    """The history without the constraints that hold only if each response belongs to the latest
-    call. O(m log m).
+    """The history without the constraints that rest on how responses are matched. O(m log m).
+
+    These hold only if each response belongs to the latest call.
 
     by_real_time: whether the caller orders operations only by their times. A late response to an
         identical call then just starts earlier. Every other response that is in doubt is
@@ -97,8 +97,9 @@ class _Calls:
         self.request = factorize(combine_codes(self.target, *unnamed))[1]
 
     def abandoned_and_next_answered(self) -> tuple[Int64, Int64]:
-        """The unnumbered calls without a response, and for each the next call of its client that
-        has one.
+        """The unnumbered calls without a response, and each one's next answered call.
+
+        That is the next call of the same client that has a response.
         """
         operations = self.operations
         op = self.trace.get("op")
@@ -116,8 +117,7 @@ class _Calls:
         return abandoned[same_client], answered[same_client]
 
     def has_waited(self, abandoned: Int64, answered: Int64) -> Bool:
-        """Whether the client seems to have timed out on each call, rather than to keep several
-        calls open.
+        """Whether the client seems to have timed out on each call, rather than kept several open.
 
         It has if it waited at least as long as the next response took. Without timestamps, it has
         if it completed a call before, since a pipeline is filled at the start. A part of a run may
@@ -140,9 +140,7 @@ class _Calls:
         return self.follows(np.flatnonzero(self.is_answered), operations.process)[abandoned]
 
     def may_answer_earlier_calls(self, pending: Int64) -> Bool:
-        """The operations whose response also fits one of these calls, or a call that was left over
-        since.
-        """
+        """The operations whose response also fits one of these calls, or one left over since."""
         fits = self.follows(pending, self.request) | (
             self.follows(pending, self.target) & ~self.echoes
         )

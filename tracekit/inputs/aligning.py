@@ -87,8 +87,9 @@ def _on_one_calendar(logs: Sequence[Trace]) -> list[Trace]:
 
 
 def _with_largest_error(logs: Sequence[Trace]) -> Sequence[Trace]:
-    """Gives all logs the bound of the one whose computed times are least exact, since a run has
-    only one bound.
+    """Gives all logs the bound of the one whose computed times are least exact.
+
+    A run has only one bound.
     """
     errors = [_fact(log, "error_ns") or 0 for log in logs]
     largest = max(errors, default=0)
@@ -148,9 +149,7 @@ def _in_winter_time(log: Trace, hour: int) -> Trace:
 def _move_near(
     log: Trace, times: tuple[int, int], period: int, anchor: Trace, anchor_times: tuple[int, int]
 ) -> Trace:
-    """Moves a log as near to another as its period allows, and offers the other shifts that would
-    fit.
-    """
+    """Moves a log as near to another as its period allows, and offers other shifts that fit."""
     shift = _nearest_shift(times, period, anchor_times)
     if shift:
         log = in_every_reading(partial(_shifted, ns=shift), log)

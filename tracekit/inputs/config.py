@@ -1,5 +1,6 @@
-"""``tracekit.toml``, or ``[tool.tracekit]`` in ``pyproject.toml``: settings for a project, and by
-path.
+"""Settings for a project, and by path.
+
+They come from ``tracekit.toml``, or from ``[tool.tracekit]`` in ``pyproject.toml``.
 """
 
 from __future__ import annotations
@@ -52,9 +53,7 @@ BOUNDS = (
 
 @immutable
 class Section:
-    """Settings for the files that `paths` match: as fields of `Settings`, and as the user wrote
-    them.
-    """
+    """Settings for the files that `paths` match, as fields of `Settings` and as written."""
 
     paths: tuple[str, ...]
     values: Mapping[str, Any]
@@ -93,8 +92,9 @@ class Config:
         return (Statement(Assumed.SETTINGS, f"{self.path} sets {', '.join(used)}"),) if used else ()
 
     def unused(self, files: Sequence[str]) -> list[str]:
-        """A note for each setting without effect, such as an override whose path matches no file,
-        given or not.
+        """A note for each setting without effect.
+
+        An example is an override whose path matches no file, whether given or not.
         """
         root = self.path.parent
         patterns = (pattern for section in self.sections[1:] for pattern in section.paths)
@@ -112,8 +112,9 @@ class Config:
         return notes
 
     def join_section(self, file: str) -> Section | None:
-        """The section that says whether this file is joined with others, unless the command line
-        does.
+        """The section that says whether this file is joined with others.
+
+        It does not apply if the command line says that.
         """
         deciding = [section for section in self._matching([file]) if "join" in section.values]
         return deciding[-1] if deciding and "join" not in self.given else None

@@ -1,6 +1,4 @@
-"""Opens archives as folders and pipes as files, and names the binary files that tracekit cannot
-read.
-"""
+"""Opens archives as folders and pipes as files, and names the binary files tracekit cannot read."""
 
 from __future__ import annotations
 
@@ -280,9 +278,7 @@ def _unzip(archive: zipfile.ZipFile, member: zipfile.ZipInfo, path: Path) -> byt
 
 
 def refuse_container(path: Path, head: bytes) -> None:
-    """Raises TracekitError TK201 if a file that has been `opened` and decompressed is still a
-    container.
-    """
+    """Raises TracekitError TK201 if an `opened` and decompressed file is still a container."""
     # it is never skipped
     if re.match(TAR, head) or (re.match(ZIP, head) and not _is_office(path, head)):
         raise TracekitError(
@@ -298,9 +294,7 @@ def refuse_container(path: Path, head: bytes) -> None:
 
 
 def refuse_known_binary(path: Path, head: bytes) -> None:
-    """Raises TracekitError TK201 that names the kind of file and what to do, if it is one of
-    `BINARIES`.
-    """
+    """Raises TracekitError TK201 if a file is one of `BINARIES`, naming its kind and what to do."""
     refuse_container(path, head)
     known = next((entry[1:] for entry in BINARIES if re.match(entry[0], head)), None)
     known = SPREADSHEET if _is_office(path, head) else known

@@ -1,6 +1,4 @@
-"""Finishes the reading of logs that ``--line`` or [lines] describes, once all files have been
-read.
-"""
+"""Finishes reading the logs that ``--line`` or [lines] describes, once all files have been read."""
 
 from __future__ import annotations
 

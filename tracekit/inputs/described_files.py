@@ -65,8 +65,9 @@ def _stems(files: Collection[Path]) -> dict[Path, str]:
 
 
 def rename_by_content(names: Mapping[str, str], with_events: Collection[Path]) -> dict[str, str]:
-    """Names files by their folders if only one kind of file has events, as in ``n1/dump.txt`` and
-    ``n1/meta.txt``.
+    """Names files by their folders if only one kind of file has events.
+
+    An example is ``n1/dump.txt`` next to ``n1/meta.txt``.
     """
     files = list(map(Path, names))
     kinds = {pattern_of(without_extensions(file)) for file in with_events}
@@ -82,8 +83,9 @@ def rename_by_content(names: Mapping[str, str], with_events: Collection[Path]) -
 def group_described(
     logs: Origins, group: Callable[[Origins], list[Origins]], *, join: bool
 ) -> list[Origins]:
-    """Returns the logs of each run. group: does that for logs with events that follow equally many
-    `new-run` lines.
+    """Returns the logs of each run.
+
+    `group` does that for logs with events that follow equally many `new-run` lines.
 
     A file without events in a run still belongs to it, since it is a process and may have lines
     that nearly match.
@@ -112,8 +114,9 @@ def group_described(
 
 
 def _split_by_folder(chosen: Origins, logs: Origins) -> list[Origins]:
-    """Folders that each have the same series of files are runs, even if other files have the events
-    in each.
+    """Folders that each have the same series of files are runs.
+
+    This holds even if different files have the events in each.
     """
     stems = defaultdict(set)
     for path in (Path(files[0]) for files in logs.values() if files):
@@ -165,8 +168,9 @@ def _are_named_like_runs(runs: Sequence[Origins]) -> bool:
 
 
 def _may_be_folders_of_servers(files: Collection[Path], processes: set[str]) -> bool:
-    """If only paths name the processes, ``run1/n2.log`` and ``n1/part2.log`` differ in nothing but
-    their words.
+    """Whether the folders may be those of servers, if only paths name the processes.
+
+    In that case, ``run1/n2.log`` and ``n1/part2.log`` differ in nothing but their words.
     """
     if not processes <= set(_stems(files).values()):
         return False

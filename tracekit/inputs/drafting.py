@@ -26,9 +26,7 @@ UNWRAP = "unwrap = true    # first remove what Docker, syslog or a similar tool 
 
 
 class Drafted(str):
-    """The format `INFER`, with the mappings that have been drafted already from all the logs of a
-    run.
-    """
+    """The format `INFER`, with the mappings already drafted from all the logs of a run."""
 
     drafts: Mapping[Path, Draft]
 
@@ -39,8 +37,9 @@ class Drafted(str):
 
 
 def logs_in(file: Path) -> list[Path]:
-    """Returns the logs in a file that no reader knows: a table as JSON Lines, or each source's
-    lines unwrapped.
+    """Returns the logs in a file that no reader knows.
+
+    These are a table as JSON Lines, or each source's lines unwrapped.
     """
     head = head_of(file)
     if head.startswith(MAGIC):
@@ -91,8 +90,9 @@ def draft_of(
 
 
 def without_servers(logs: Sequence[Path]) -> Sequence[Path]:
-    """Leaves out the servers' logs if the others are a history, unless they can have a draft of
-    their own.
+    """Leaves out the servers' logs if the others are a history.
+
+    It keeps them if they can have a draft of their own.
     """
     if len(logs) < 2:
         return logs

@@ -29,9 +29,7 @@ TIMESTAMP = rf"[._-]?(?:\d{{10,}}|{DATE})"
 def choose_renamings(
     logs: Mapping[Path, Trace], formats: Sequence[str], *, join: bool
 ) -> dict[Path, str]:
-    """Returns the format with which to read each file again so that it gets one of the
-    `distinct_names`.
-    """
+    """Returns the format with which to reread each file to give it one of the `distinct_names`."""
     given = {}
     for format in filter(is_mapping, formats):
         mapping = mapping_in(format)

@@ -123,9 +123,7 @@ def is_mapped(log: Trace) -> bool:
 
 
 def split_by_folder(files: Mapping[Trace, str], depth: int = 0) -> Iterator[list[Trace]]:
-    """Keeps folders apart if they record the same process, because they then hold different
-    runs.
-    """
+    """Keeps folders apart if they record the same process, as they then hold different runs."""
     folders: dict[tuple[str, ...], dict[Trace, str]] = defaultdict(dict)
     for log, file in files.items():
         folders[Path(file).absolute().parent.parts[depth : depth + 1]][log] = file
@@ -162,8 +160,9 @@ def _mentioned_processes(log: Trace) -> frozenset[str]:
 
 
 def _are_contemporary(*logs: Trace) -> bool:
-    """Whether the logs declare the same claims and model, and none ends long before another
-    begins.
+    """Whether the logs declare the same claims and model, and are close in time.
+
+    No log may end long before another begins.
     """
     if all(UNLINKED in log.run.other for log in logs):  # Their few events may well be hours apart.
         return True
@@ -216,8 +215,9 @@ def _threads(log: Trace) -> set[str]:
 
 
 def seem_one_run(logs: Sequence[Trace]) -> bool:
-    """Whether logs that nothing connects may still be one run: they record the same things of
-    different processes.
+    """Whether logs that nothing connects may still be one run.
+
+    They may if they record the same things about different processes.
     """
     recorded = [_recorded_processes(log) for log in logs]
     if len(logs) < 2:

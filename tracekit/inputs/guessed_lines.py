@@ -1,6 +1,4 @@
-"""Says a draft of prose as ``--line`` options, but only if they read the same files to the same
-events.
-"""
+"""Restates a draft of prose as ``--line`` options, if they give the same events from the files."""
 
 from __future__ import annotations
 
@@ -111,9 +109,7 @@ def _contents(trace: Trace) -> dict[str, pa.Array]:
 
 
 def _in_one_spelling(trace: Trace) -> dict[str, pa.Array]:
-    """Returns a trace's columns without the differences between drafts and lines that mean
-    nothing.
-    """
+    """Returns a trace's columns without the meaningless differences between drafts and lines."""
     columns = {name: _decode(column.to_arrow()) for name, column in trace.columns.items()}
     if "name" in columns:
         is_implied = pc.is_in(columns["name"], pa.array(["", *implied_names()]))

@@ -175,8 +175,9 @@ def find_notices(fields: Fields) -> Bool:
 
 
 def locate_drops(fields: Fields, numbers: Int64, is_notice: Bool) -> Iterator[tuple[Loss, Int64]]:
-    """Yields the loss of each notice, with the first and the last line of each writer that may have
-    suffered it.
+    """Yields the loss of each notice, with the lines of each writer that may have suffered it.
+
+    The lines are given by the first and the last one.
 
     A notice comes only when its unit may write again. The loss began right after that unit's
     previous line.

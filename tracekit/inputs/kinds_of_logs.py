@@ -1,5 +1,6 @@
-"""Drafts each kind of log by itself, so that adding the servers' logs does not change how the
-clients' are read.
+"""Drafts each kind of log by itself.
+
+Adding the servers' logs thus does not change how the clients' logs are read.
 """
 
 from __future__ import annotations
@@ -64,8 +65,9 @@ class Kinds:
         return drafts
 
     def _by_words(self, logs: Sequence[Path], ignored: Sequence[str]) -> dict[Path, Draft]:
-        """Tries one draft for all logs, and takes out each group that a draft of its own reads
-        better.
+        """Tries one draft for all logs, and takes out each group that reads better on its own.
+
+        Such a group gets a draft of its own.
         """
         joint = self._try(logs, ignored)
         groups = self._groups(logs) if len(logs) > 1 and (joint is None or joint.topic) else []

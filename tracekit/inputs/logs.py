@@ -152,9 +152,7 @@ class Logs:
     def _read_like_the_others(
         self, files: Mapping[Paths, Path], outcomes: Mapping[Paths, Outcome]
     ) -> dict[Paths, Outcome]:
-        """An excerpt of one server's log may lack the lines by which the other servers' logs were
-        recognized.
-        """
+        """An excerpt of a server's log may lack the lines that identified the other logs."""
         unknown = [
             p
             for p, one in outcomes.items()
@@ -307,9 +305,7 @@ class Logs:
     def _find_by_name(
         self, files: Mapping[str, Path], outcomes: Mapping[Paths, Outcome]
     ) -> dict[Paths, Rotated]:
-        """Finds the files that are named like a rotated log, or whose lines name the same
-        server.
-        """
+        """Finds the files named like a rotated log, or whose lines name the same server."""
         from tracekit.inputs.rotation import confirmed, continued, named_alike
 
         rotated = {}

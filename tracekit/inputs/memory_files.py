@@ -1,5 +1,4 @@
-"""Files that exist only in memory: the members of an archive, a pipe's contents, a log without its
-wrapper.
+"""Files that exist only in memory: archive members, a pipe's contents, a log without its wrapper.
 
 Readers get them as paths, so each reader serves every container without knowing it. A file that was
 put together from other files' lines has an `Origin`, by which the events point at the lines that
@@ -147,9 +146,7 @@ def _absolute(path: Path) -> str:
 
 
 def with_origin(trace: Trace, file: Path) -> Trace:
-    """Makes the events and accounts of a trace that was read from a file point at the original
-    lines.
-    """
+    """Makes the events and accounts of a trace read from a file point at the original lines."""
     origin = file.origin if isinstance(file, MemoryPath) else None
     if origin is None or not len(origin.lines):
         return trace

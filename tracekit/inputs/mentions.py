@@ -1,5 +1,6 @@
-"""Recognizes a write in free text, such as ``applied key=cart:1 value=208`` or the command
-``write k2 16``.
+"""Recognizes a write in free text.
+
+Examples are ``applied key=cart:1 value=208`` and the command ``write k2 16``.
 """
 
 from __future__ import annotations
@@ -57,9 +58,7 @@ def names_key(text: str, key: str) -> bool:
 
 
 def names_write(text: str, key: str | None, value: str) -> bool:
-    """Whether a text names a key together with a value, which has a label or stands next to the
-    key.
-    """
+    """Whether a string names a key with a value that has a label or is next to the key."""
     written = f"{re.escape(value)}{_END}{_REPLACED}"
     has_label = labelled(VALUE_LABELS, written).search(text) is not None
     if key is None or not names_key(text, key):

@@ -75,8 +75,9 @@ def find_files(arguments: Sequence[str]) -> Files:
 
 
 def _expand(argument: str, errors: dict[str, TracekitError]) -> Iterator[tuple[str, Path, bool]]:
-    """Yields the files that an argument means, each with its name and whether it does not merely
-    lie in a folder.
+    """Yields the files that an argument means.
+
+    Each comes with its name, and whether it was meant itself rather than merely lying in a folder.
 
     errors: receives the archives that cannot be opened.
 

@@ -1,5 +1,6 @@
-"""``--from reader.py:events``: the user's function takes a path, and yields a dictionary for each
-event.
+"""Reads a log with the user's function, given as ``--from reader.py:events``.
+
+The function takes a path, and yields a dictionary for each event.
 """
 
 from __future__ import annotations
@@ -98,9 +99,7 @@ def _load(reader: str) -> Callable[[Path], Any]:
 
 
 def _call(function: Callable[[Path], Any], reader: str, file: Path) -> list[Any]:
-    """Returns copies of what the function yields, since it may change and yield one dictionary
-    again and again.
-    """
+    """Returns copies of what the function yields, since it may keep reusing one dictionary."""
     with _on_disk(file) as path:
         try:
             result = function(path)

@@ -83,9 +83,7 @@ def mapping_in(format: str) -> MappingFile:
 
 
 class Choice(NamedTuple):
-    """What reads a log: a format's name, a mapping with the name of its file, or a mapping with its
-    drafted text.
-    """
+    """What reads a log: a format's name, or a mapping with its file name or its drafted text."""
 
     name: str = ""
     mapping: MappingFile | None = None

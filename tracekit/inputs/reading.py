@@ -1,6 +1,4 @@
-"""Reads the executions in one file: unwraps it, recognizes its format, and maps it if it has
-none.
-"""
+"""Reads a file's executions: unwraps it, recognizes its format, and maps it if it has none."""
 
 from __future__ import annotations
 

@@ -119,9 +119,7 @@ def late_start(path: Path) -> TracekitError | None:
 
 
 def _scattered_in(path: Path, limit: int = MAX_SET_UP) -> list[Format]:
-    """Returns the scattered formats that recognize the first piece of the file that any of them
-    does.
-    """
+    """Returns the scattered formats that recognize the first piece that any of them does."""
     scattered = [f for f in formats().values() if f.scattered]
     phrases = "|".join(
         "".join(rf"\x{byte:02x}" for byte in p.encode()) for f in scattered for p in f.phrases
@@ -147,9 +145,7 @@ def _scattered_in(path: Path, limit: int = MAX_SET_UP) -> list[Format]:
 
 
 def own_reader(path: Path, head: bytes) -> Format | None:
-    """Does what `recognise` does, but not for plain tables and JSON Lines, which a draft may read
-    better.
-    """
+    """Like `recognise`, but not for plain tables and JSON Lines, which a draft may read better."""
     known = recognise(path, head)
     if known is None or known.fallback or known.name in GENERIC:
         return None

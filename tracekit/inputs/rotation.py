@@ -206,18 +206,14 @@ def _parse(file: Path) -> _Name:
 
 
 def _parse_all(files: Mapping[str, Path]) -> dict[str, _Name]:
-    """Beside ``10.0.0.1.log.1``, the file ``10.0.0.1.log`` is the live one, although it has a
-    number.
-    """
+    """Next to ``10.0.0.1.log.1``, the file ``10.0.0.1.log`` is the live one despite its number."""
     names = {path: _parse(file) for path, file in files.items()}
     live = {name.live for name in names.values()}
     return {path: _Name(file) if file in live else names[path] for path, file in files.items()}
 
 
 def named_alike(files: Mapping[str, Path]) -> Iterator[Rotated]:
-    """Yields the sets of files whose names are those of a rotated log, in the order that the names
-    suggest.
-    """
+    """Yields the sets of files named like a rotated log, in the order that the names suggest."""
     sets: dict[Path, dict[str, _Name]] = defaultdict(dict)
     for path, name in _parse_all(files).items():
         sets[name.live][path] = name
@@ -243,8 +239,7 @@ def has_live_file(candidate: Rotated) -> bool:
 
 
 def confirmed(candidate: Rotated, logs: Mapping[str, Trace], join: bool) -> Rotated | None:
-    """Returns the files in the order of their events if they continue each other, and otherwise
-    None.
+    """Returns the files in the order of their events if they continue each other, or else None.
 
     logs: the files that could be read by themselves.
     join: whether the user says that they are one run.
@@ -295,8 +290,9 @@ def confirmed(candidate: Rotated, logs: Mapping[str, Trace], join: bool) -> Rota
 
 
 def continued(files: Mapping[str, Path], logs: Mapping[str, Trace]) -> Iterator[Rotated]:
-    """The files in which one server of a well-known system goes on, as after
-    ``kubectl logs --previous``.
+    """The files in which one server of a well-known system goes on.
+
+    Such files result from ``kubectl logs --previous``, for example.
     """
     from tracekit.mappings.shipped import FORMATS
 

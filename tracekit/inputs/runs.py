@@ -121,8 +121,9 @@ def read_runs(
 
 
 def _with_files(run: Trace, own: Sequence[str], skipped: Mapping[str, str], files: Files) -> Trace:
-    """Tells a run its files, and each skipped file in or below their folders, since that may belong
-    to it.
+    """Tells a run its files, and each skipped file in or below their folders.
+
+    Such a skipped file may belong to the run.
     """
     if not own:
         return run
@@ -256,9 +257,7 @@ def _read_with_function(formats: Sequence[str], files: Mapping[str, Path], join:
 def _server_logs(
     failed: Mapping[str, TracekitError], files: Files, logs: Origins
 ) -> dict[str, str]:
-    """Of the files that nothing could read, those that are the logs of a history's servers, with
-    the reason to skip.
-    """
+    """The unreadable files that are the logs of a history's servers, with the reason to skip."""
     from tracekit.inputs.server_logs import SKIPPED, is_server_log
 
     misfits = [

@@ -121,8 +121,9 @@ def members_of(logs: Mapping[str, Trace]) -> list[Member]:
 
 
 def _with_plain_clients(log: Trace) -> Trace:
-    """Removes the file's name, which a draft puts before each client if several files have the same
-    clients.
+    """Removes the file's name from before each client.
+
+    A draft puts it there if several files have the same clients.
     """
     if "f" not in log or all(account.reader != DRAFTED for account in log.accounts):
         return log
@@ -194,17 +195,13 @@ def follow_each_other(ranges: Sequence[Range]) -> bool:
 
 
 def has_long_pause(ranges: Sequence[Range]) -> bool:
-    """Whether two neighbors are over an hour apart, and much further than any of the files is
-    long.
-    """
+    """Whether two neighbors are over an hour apart, and much further than any file is long."""
     longest = max((end - start for start, end in ranges), default=0)
     return any(start - end > max(HOUR, 10 * longest) for (_, end), (start, _) in pairwise(ranges))
 
 
 def keeps_order(before: Member, after: Member) -> bool:
-    """Whether each process's events are in the order of their times if one file is appended to the
-    other.
-    """
+    """Whether each process's events stay in time order if one file is appended to the other."""
     if before.times[1] <= after.times[0]:
         return True
     earlier = _logging_times(before.log)
@@ -226,8 +223,9 @@ def _logging_times(log: Trace) -> dict[str, Range]:
 
 
 def counters_of(log: Trace) -> dict[str, Range]:
-    """Returns the range of a recorded `index` under `ALL`, or else that of each process's vector
-    clock or `seq`.
+    """Returns the range of a recorded `index` under `ALL`.
+
+    Without one, it returns the range of each process's vector clock or `seq`.
     """
     index = None if has_line_order(log) else log.get("index")
     if index is not None and index.present.any():
@@ -260,9 +258,7 @@ def _ranges_by_process(
 
 
 def is_one_log(before: Member, after: Member) -> bool:
-    """Whether neighbors in a series cannot be two runs, because a counter or a call goes on from
-    one to the other.
-    """
+    """Whether neighbors in a series cannot be two runs, because a counter or a call spans both."""
     steps = [
         first - before.counters[name][1]
         for name, (first, _) in after.counters.items()

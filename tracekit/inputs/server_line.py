@@ -1,5 +1,6 @@
-"""Reads one line of a server's log without a mapping: who wrote it, what it says was done, and to
-which message.
+"""Reads one line of a server's log without a mapping.
+
+It finds who wrote the line, what it says was done, and to which message.
 """
 
 from __future__ import annotations
@@ -46,9 +47,7 @@ class Stage(Enum):
 
 
 def split_header(line: str) -> tuple[list[str], str]:
-    """Splits a line into the names in its header, such as the logger's or the container's, and its
-    message.
-    """
+    """Splits a line into its header's names, such as a logger or a container, and its message."""
     names = []
     position = 0
     while (part := _HEADER.match(line, position)) and part.end() > position:
@@ -103,8 +102,9 @@ def _verbs() -> dict[Stage, re.Pattern[str]]:
 
 
 def same_server(name: str, known: Collection[str]) -> str | None:
-    """The known server that a name stands for: ``store-replica-2`` and ``Replica2`` for
-    ``replica-2``.
+    """The known server that a name stands for.
+
+    For example, ``store-replica-2`` and ``Replica2`` stand for ``replica-2``.
     """
     words = split_words(name)
     alike = [other for other in known if (own := split_words(other)) and words[-len(own) :] == own]

@@ -1,5 +1,4 @@
-"""Recognizes the servers' own logs beside the clients' history, when nothing can read them as
-events.
+"""Recognizes the servers' own logs next to the clients' history, if nothing reads them as events.
 
 Such a log is skipped instead of failing the command, and `tracekit.analysis.causes` searches it for
 the cause of a violation. Skipping a call could hide a violation or invent one, so one line that
@@ -34,15 +33,15 @@ REPLICATION = rb"(?i)replicat|\bappl(?:y|ies|ied|ying)\b"
 
 
 def has_server_name(path: Path) -> bool:
-    """Whether a file is named after a server's role, as ``primary.log`` and ``replica-2/out.log``
-    are.
+    """Whether a file is named after a server's role.
+
+    Examples are ``primary.log`` and ``replica-2/out.log``.
     """
     return not set(word_list("server_files")).isdisjoint(split_words(name_of_file(path)))
 
 
 def of_clients(logs: Sequence[Path]) -> list[Path]:
-    """Leaves out the logs that are named like servers, if they are only about replication and
-    others remain.
+    """Leaves out the logs named like servers, if they are only about replication and others remain.
 
     One mapping for both sorts would take what servers apply for calls, or the servers for clients.
     """
@@ -57,8 +56,9 @@ def of_clients(logs: Sequence[Path]) -> list[Path]:
 
 
 def is_server_log(path: Path, logs: Collection[Trace]) -> bool:
-    """Whether a file is named like a history's server, and no line of it looks like an event other
-    than a message.
+    """Whether a file is named like a history's server, and has no events other than messages.
+
+    No line of it may look like any other event.
     """
     histories = [log for log in logs if "f" in log and "key" in log]
     is_known = any(same_server(name_of_file(path), servers_of(log)) for log in histories)
@@ -78,8 +78,9 @@ def is_server_log(path: Path, logs: Collection[Trace]) -> bool:
 
 
 def written_like(known: Sequence[Path], files: Collection[Path]) -> list[Path]:
-    """Returns the files of which at least half the lines are in the known logs too, apart from
-    numbers and hosts.
+    """Returns the files of which at least half the lines are in the known logs too.
+
+    Numbers and hosts are ignored in the comparison.
     """
     usual = {line for log in known[:MAX_COMPARED] for line in _wordings(log)}
     wordings = {file: _wordings(file) for file in files}

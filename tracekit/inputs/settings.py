@@ -79,9 +79,7 @@ class Settings:
 
     @property
     def subjects(self) -> set[str]:
-        """What a draft should look for: the families of the named checks, or else what the model is
-        about.
-        """
+        """What a draft should look for: the named checks' families, or else the model's subject."""
         if self.check:
             return {pattern.partition(".")[0] for pattern in self.check}
         if not self.model:

@@ -1,6 +1,4 @@
-"""Sets up workers for reading or checking many small runs, within the memory that the command may
-use.
-"""
+"""Sets up workers to read or check many small runs, within the memory that the command may use."""
 
 from __future__ import annotations
 

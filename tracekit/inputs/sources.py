@@ -192,8 +192,9 @@ def _score(outcome: list[Trace] | TracekitError) -> tuple[int, int]:
 
 
 def _best(readings: Sequence[Callable[[], list[Trace]]]) -> list[Trace]:
-    """Returns the first of the readings with the most events and the fewest skipped rows, or raises
-    its error.
+    """Returns the first of the readings with the most events and the fewest skipped rows.
+
+    If that reading failed, it raises its error.
     """
     best = max(try_each(readings), key=_score)
     if isinstance(best, TracekitError):
@@ -332,9 +333,7 @@ def _in_line_order(trace: Trace) -> Trace:
 
 
 def _with_added_times(trace: Trace, unwrapped: Unwrapped, source: str) -> Trace:
-    """Gives events without times those of the wrapper, by which the sources' events can be
-    compared.
-    """
+    """Gives events without times those of the wrapper, so that sources can be compared."""
     trace = _with_line_times(trace, unwrapped, [source])
     if time_range(trace) or not len(trace):
         return trace

@@ -1,5 +1,6 @@
-"""Tables as other programs store them: Parquet in many files, and Parquet or data frames with
-columns of their own.
+"""Tables as other programs store them.
+
+These are Parquet in many files, and Parquet or data frames with columns of their own.
 
 The files of a folder become one table. `own_columns` reads a table that is not a trace.
 """
@@ -195,8 +196,9 @@ def as_one_file(path: Path, folder: Path, parts: Sequence[Path]) -> MemoryPath:
 
 
 def partition_columns(parts: Sequence[Path], folder: Path) -> dict[str, pa.Array]:
-    """Returns the columns that folders such as ``date=2026-01-31`` stand for, with a value for each
-    part.
+    """Returns the columns that folders such as ``date=2026-01-31`` stand for.
+
+    Each column has a value for each part.
     """
     partitions = [_partitions(part, folder) for part in parts]
     keys = dict.fromkeys(key for some in partitions for key in some)

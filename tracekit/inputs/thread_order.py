@@ -40,8 +40,9 @@ def _in_vector_order(trace: Trace) -> Trace:
 
 
 def _has_right_vectors(trace: Trace) -> bool:
-    """A doubt about which events tick counts as wrong, since sorting may have put a wrong vector
-    next to its equal.
+    """A doubt about which events tick counts as wrong.
+
+    Sorting may have put a wrong vector next to its equal.
     """
     from tracekit.checks.clock.vector import VectorClocks, vector
 

@@ -1,6 +1,4 @@
-"""Shows the way from logs that nothing can read to their lines: as ``--line`` options, or as a
-``[lines]`` table.
-"""
+"""Shows how to describe logs that nothing can read, with ``--line`` or a ``[lines]`` table."""
 
 from __future__ import annotations
 

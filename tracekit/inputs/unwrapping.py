@@ -1,5 +1,6 @@
-"""Removes the wrappers from a file's lines, and splits it into the logs of the containers or hosts
-that they name.
+"""Removes the wrappers from a file's lines.
+
+It also splits the file into the logs of the containers or hosts that the wrappers name.
 
 A line without the wrapper, such as a frame of a stack trace, belongs to the source above it.
 """
@@ -119,9 +120,7 @@ class Unwrapped:
             )
 
     def _remove(self, wrapper: Wrapper, lines: Lines) -> Lines:
-        """Removes one wrapper, joins the lines that it has cut, and notes those that it has
-        lost.
-        """
+        """Removes one wrapper, joins the lines that it cut, and notes those that it lost."""
         if wrapper in (JOURNAL_EXPORT, JOURNAL_VERBOSE):
             rows, fields, damage = journal.read_fields(lines.numbers, lines.texts)
             self._losses += [(loss, None) for loss in damage]
@@ -256,8 +255,7 @@ def _with_fields(lines: Lines, fields: Fields) -> Lines:
 
 
 def _name_programs(fields: Fields) -> pa.Array:
-    """Names each line's writer by its host, with the program and the pid only where they are
-    needed.
+    """Names each line's writer by its host, adding the program and the pid only where needed.
 
     A new pid is a restart of the same program, unless the lines of two pids alternate.
     """

@@ -159,9 +159,7 @@ def _read_operations(columns: Mapping[str, Values]) -> Trace:
 
 
 def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> Trace:
-    """Reads a table as it would be read from a Parquet file: with a mapping, or else with a
-    draft.
-    """
+    """Reads a table as if from a Parquet file: with a mapping, or else with a draft."""
     import pyarrow.parquet as pq
 
     table = pa.table({name: _as_array(values) for name, values in columns.items()})
@@ -221,8 +219,9 @@ def _from_pandas(series: Any) -> Values:
 
 
 def _as_field(name: str, values: Values) -> pa.Array:
-    """A column of events in the type that the schema gives it. pandas turns integers with gaps into
-    floats.
+    """A column of events in the type that the schema gives it.
+
+    This is needed because pandas turns integers with gaps into floats.
     """
     field = find_field(name)
     wanted = field.type if field else None

@@ -1,6 +1,4 @@
-"""The lines of a log while its wrappers come off, and the joining of long lines that a wrapper has
-cut into pieces.
-"""
+"""A log's lines while its wrappers come off, and the joining of long lines that a wrapper cut."""
 
 from __future__ import annotations
 
@@ -69,9 +67,7 @@ def concatenate(*parts: pa.Array | str) -> pa.Array:
 
 
 def prefix_fields(start: str, texts: pa.Array) -> Fields:
-    """Returns the groups of an expression for the start of a line, and the rest of the line as
-    `text`.
-    """
+    """Returns the groups of an expression for a line's start, and the line's rest as `text`."""
     fields = {"text": pc.replace_substring_regex(texts, start, "", max_replacements=1)}
     if names := list(re.compile(start).groupindex):
         captures = extract_groups(texts, start)

@@ -100,8 +100,9 @@ def _are_padded_names(names: set[str], matches: Sequence[re.Match[str]]) -> bool
 
 
 def _are_actions(names: set[str]) -> bool:
-    """Whether one of some names is a word for a call or for a kind of event, such as ``put`` or
-    ``recv``.
+    """Whether one of some names is a word for a call or for a kind of event.
+
+    Examples are ``put`` and ``recv``.
     """
     from tracekit.formats.words import WORDS
 
@@ -128,8 +129,9 @@ def _is_syslog(matches: Sequence[re.Match[str]]) -> bool:
 
 
 def _is_added_time(matches: Sequence[re.Match[str]]) -> bool:
-    """Tells the times of ``--timestamps`` from a log's own, and from the start of a call whose end
-    follows.
+    """Whether a time was added by ``--timestamps``.
+
+    It could also be a log's own time, or the start of a call whose end follows.
     """
     layout = re.sub(r"\d", r"\\d", re.escape(matches[0]["time"]))
     if _mostly(rf"^{layout} [^\s\[]", matches) and not _mostly(

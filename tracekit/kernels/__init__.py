@@ -1,5 +1,6 @@
-"""The loops over events: plain functions on arrays that run interpreted on small traces and
-compiled on large ones.
+"""The loops over events, as plain functions on arrays.
+
+They run interpreted on small traces, and compiled on large ones.
 
 A kernel file imports numpy, array type aliases, the decorator from `tracekit.kernels.engine` and,
 by a relative import, other kernels. Kernels take integers and few arrays, write results into arrays

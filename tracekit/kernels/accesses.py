@@ -46,8 +46,9 @@ def skip_blanks(text: bytes, at: int) -> int:
 def parse_lines(
     text: bytes, brackets: bool, marks_out: NDArray[np.uint8], numbers_out: NDArray[np.int64]
 ) -> tuple[int, bool]:
-    """Parses lines such as ``r(1,2,3,4)``, or without `brackets` such as ``r 1 2``, ``---`` and
-    ``===``. O(n).
+    """Parses lines such as ``r(1,2,3,4)``. O(n).
+
+    Without `brackets`, the lines look like ``r 1 2``, ``---`` and ``===``.
 
     text: it ends with a newline.
     marks_out: shape (lines,): the first character of each line that is not blank.

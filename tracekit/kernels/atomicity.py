@@ -1,5 +1,6 @@
-"""k-atomicity for k = 1 or 2: whether some order consistent with real time gives every read one of
-the last k writes.
+"""Decides k-atomicity for k = 1 or 2.
+
+It holds if some order consistent with real time gives every read one of the last k writes.
 
 This is the limited backtracking of Golab, Hurwitz and Li, On the k-atomicity-verification problem,
 ICDCS 2013. The order is built from its end, in epochs. An epoch starts with a write that did not

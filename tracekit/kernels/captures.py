@@ -1,5 +1,4 @@
-"""Cuts parts out of the strings of an Arrow array: the groups of a regular expression, or the value
-of a key.
+"""Cuts parts out of an Arrow array's strings: a regular expression's groups, or a key's value.
 
 String i is ``text[offsets[i]:offsets[i + 1]]``. A span is a start and a stop in `text`.
 """

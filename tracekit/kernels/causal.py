@@ -198,9 +198,7 @@ def conflicts(
 
 @kernel
 def link(new_edges: Array, heads: Array, edges: Array, start: int) -> None:
-    """Adds edges (from, to, ...) to the lists of incoming edges, using `edges` from index
-    `start`.
-    """
+    """Adds edges (from, to, ...) to the incoming edge lists, using `edges` from index `start`."""
     for i in range(len(new_edges)):
         edges[start + i, 0] = new_edges[i, 0]
         edges[start + i, 1] = heads[new_edges[i, 1]]
@@ -219,8 +217,7 @@ def followers(
     last: int,
     count: int,
 ) -> int:
-    """Finds the edges from the reads first..last-1 of one chain that a single order for all clients
-    forces.
+    """Finds the edges from one chain's reads first..last-1 that one order for all clients forces.
 
     A read of w precedes every write of the key that follows w, and a read of the initial value
     precedes them all. Only each chain's first such write is used, and edges that the clocks imply

@@ -157,8 +157,9 @@ def conflicts(
     verbatim: int,
     pairs_out: Array,
 ) -> int:
-    """For each read, finds each chain's last write of its key that precedes the reader but not the
-    node that was read.
+    """For each read, finds each chain's last write of its key that precedes the reader.
+
+    That write must not precede the node that was read.
 
     key_groups, groups, members: the writes of the chains that have a column; see
         `tracekit.kernels.causal`.

@@ -1,5 +1,4 @@
-"""Decides whether one chain's reads fit into one sequence of writes, by building that sequence from
-its end.
+"""Decides whether one chain's reads fit into one sequence of writes, by building it from its end.
 
 `nodes`, `heads`, `edges` and `reader` are as in `tracekit.kernels.causal`.
 """
@@ -30,8 +29,9 @@ def peel(
     reader: int,
     forced_out: Array,
 ) -> int:
-    """Removes nodes that have no successor left, and those of the chain first..last-1 only if no
-    other can. O(n + e).
+    """Removes nodes that have no successor left. O(n + e).
+
+    It removes those of the chain first..last-1 only if no other node can be removed.
 
     So when one of the chain's reads goes, exactly its past is left. All writes of its key in that
     past precede the one that it returned, so they are held back until that one has gone. Only a

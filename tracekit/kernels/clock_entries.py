@@ -1,6 +1,4 @@
-"""Turns the entries of vector clocks, each a component with its value, into one list for each
-clock.
-"""
+"""Turns the entries of vector clocks, each a component and its value, into a list per clock."""
 
 from __future__ import annotations
 

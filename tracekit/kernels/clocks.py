@@ -113,8 +113,7 @@ def ticks(
     tick: int,
     counts_out: Int64,
 ) -> int:
-    """Counts the events that kept and that advanced their process's clock, in shape (3, 2) by
-    `class_of`.
+    """Counts the events that kept and that advanced their clock, in shape (3, 2) by `class_of`.
 
     An advance does not count if it spans a gap or a restart, or belongs to a receive that had to
     pass its send or whose send is unknown. Nor does one that is larger than others, since
@@ -187,8 +186,9 @@ def lamport_errors(
 
 @kernel
 def own_error(here: int, earlier: int, brought: int, bits: int, highest: int) -> int:
-    """The error in an event's own component, given the previous one, the send's, and the largest so
-    far.
+    """The error in an event's own component.
+
+    It is judged from the previous one, the send's, and the largest so far.
     """
     missed = bits // MISSED
     if brought - highest > missed:

@@ -95,8 +95,9 @@ def find_inserts(
 def find_sightings(
     element: Int32, inserting: Bool, removing: Bool, start: Int32, end: Int32, out: Int32
 ) -> None:
-    """For each element, finds the removal that ends first, and the sightings that end first and
-    that start last.
+    """Finds each element's earliest-ending removal and its extreme sightings.
+
+    These are the sighting that ends first and the one that starts last.
 
     element: for each operation, the element that it saw or inserted, or -1.
     out: shape (3, elements), -1 on entry.
@@ -460,8 +461,9 @@ def push_part(parts: Array, count: int, left: int, right: int) -> int:
 
 @kernel
 def stack_deadlines(pushes: Int32, demands: Int32, deadline_out: Int32) -> None:
-    """For elements that were never popped, finds when each must have left so that another operation
-    could complete.
+    """Finds when each element that was never popped must have left.
+
+    It had to leave so that another operation could complete.
 
     pushes: shape (n, 2): the start and end of each push, sorted by the end.
     demands: shape (d, 3), sorted by the end: the start and end of a pop, and the end of its
@@ -492,8 +494,9 @@ def stack_deadlines(pushes: Int32, demands: Int32, deadline_out: Int32) -> None:
 def priority_moments(
     spans: Array, asked: Array, following: Array, preceding: Array, moment_out: Array
 ) -> None:
-    """For each operation that sees an element at the head, the first and last position with nothing
-    better present.
+    """Finds the first and last position at which nothing better was present.
+
+    It does so for each operation that sees an element at the head.
 
     spans: shape (2, n): the elements from best to worst. Each is certainly present strictly between
         two positions.

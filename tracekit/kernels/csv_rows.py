@@ -1,6 +1,4 @@
-"""What Arrow's CSV parser cannot do: say on which lines the rows are, and remove the spaces around
-cells.
-"""
+"""What Arrow's CSV parser cannot do: find the rows' lines, and remove the spaces around cells."""
 
 from __future__ import annotations
 
@@ -15,8 +13,9 @@ Array = Any
 
 @kernel
 def rows(text: Array, start: int, delimiter: int, padded: int, lines_out: Array) -> tuple[int, int]:
-    """Returns the number of rows from `start` on, and the offset after the last line feed outside
-    quotes, or 0.
+    """Returns the number of rows from `start` on.
+
+    It also returns the offset after the last line feed outside quotes, or 0.
 
     A row ends at a line feed or a carriage return, and is never empty. A quotation mark opens a
     cell only at its start.

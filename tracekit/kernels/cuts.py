@@ -10,9 +10,7 @@ from tracekit.kernels.engine import kernel
 
 @kernel
 def first_above(values: Int32, begin: int, end: int, column: int, limit: int) -> int:
-    """The first row in [begin, end) whose value in a non-decreasing column exceeds the limit, or
-    `end`.
-    """
+    """The first row in [begin, end) where a non-decreasing column exceeds the limit, or `end`."""
     while begin < end:
         middle = (begin + end) // 2
         if values[middle, column] > limit:

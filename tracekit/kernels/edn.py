@@ -269,8 +269,7 @@ def key_number(text: Array, words: Array, start: int, end: int, keys: Array, kno
 def after_expected_key(
     text: Array, words: Array, i: int, end: int, keys: Array, previous: int
 ) -> int:
-    """The offset after the text that last led from a value of the key `previous` to the next value,
-    or -1.
+    """The offset after the text that last led from a value of key `previous` to the next, or -1.
 
     Most maps have their keys in the same order. Equal bytes split in the same way, so they need
     only be compared.
@@ -472,8 +471,9 @@ def line_at(ends: Array, line: int, i: int) -> int:
 
 @kernel
 def integer_at(text: Array, start: int, end: int) -> tuple[bool, int]:
-    """Whether the bytes are a JSON integer that is closer to 0 than 9e18, so that it fits in 64
-    bits, and its value.
+    """Whether the bytes are a JSON integer that fits in 64 bits, and its value.
+
+    The integer must be closer to 0 than 9e18.
     """
     first = start + int(text[start] == DASH)
     number = 0
@@ -534,8 +534,9 @@ def write_fraction(
 
 @kernel
 def symbol(text: Array, start: int, end: int) -> bool:
-    """Whether an atom is certainly a symbol: a letter, and then letters, digits or ordinary
-    punctuation.
+    """Whether an atom is certainly a symbol.
+
+    It is if it has a letter, and then letters, digits or ordinary punctuation.
     """
     i = start
     while i < end and (
@@ -625,9 +626,7 @@ def write_escaped(
 
 @kernel
 def write_unescaped(text: Array, start: int, end: int, out: Array, o: int) -> int:
-    """Copies a string, and returns the new offset; -1 if it has an escape or a control
-    character.
-    """
+    """Copies a string and returns the new offset; -1 if it has an escape or a control character."""
     for i in range(start, end):
         c = text[i & UNSIGNED]
         if c < SPACE or c == BACKSLASH:
@@ -639,8 +638,9 @@ def write_unescaped(text: Array, start: int, end: int, out: Array, o: int) -> in
 
 @kernel
 def after_string_tag(text: Array, i: int, end: int) -> int:
-    """The offset of the string after ``#uuid`` or ``#inst``, which stands for itself; `i` if there
-    is no such tag.
+    """The offset of the string after ``#uuid`` or ``#inst``; `i` if there is no such tag.
+
+    Such a string stands for itself.
     """
     if i + 6 >= end or text[i + 5] != SPACE or text[i + 6] != QUOTE:
         return i
@@ -1049,8 +1049,7 @@ def members(
 
 @kernel
 def first_forms(text: Array, json: int, spans: Array, end_out: Array, stack: Array) -> None:
-    """Finds the end of the first form in each span, or the span's own end if the form is
-    incomplete.
+    """Finds the end of the first form in each span, or the span's end if the form is incomplete.
 
     spans: int64, shape (n, 2), with -1 for missing values. end_out: shape (n,).
     """
@@ -1107,8 +1106,9 @@ def micro_operations(
 
 @kernel
 def keys_agree(process: Array, invoke: Array, present: Array, key: Array, open_row: Array) -> bool:
-    """Whether each completion has the key of the invocation before it in its process, among the
-    rows with a value.
+    """Whether each completion has the key of the invocation before it in its process.
+
+    Only the rows with a value count.
 
     open_row: int64, -1 on entry, with an entry for each process and one for the code -1.
     """

@@ -43,8 +43,9 @@ def varint(data: bytes, at: int, end: int) -> tuple[int, int]:
 
 @kernel
 def message(data: bytes, at: int, end: int) -> tuple[bool, int, int, int, int, int]:
-    """Parses a protobuf message into its validity, its numeric fields 1 to 3, and the span of its
-    bytes field.
+    """Parses a protobuf message.
+
+    It returns its validity, its numeric fields 1 to 3, and the span of its bytes field.
     """
     first = 0
     second = 0

@@ -1,6 +1,4 @@
-"""Locates the fields of many JSON objects or protobuf messages, so that each field can be read as a
-column.
-"""
+"""Locates the fields of many JSON objects or protobuf messages, to read each field as a column."""
 
 from __future__ import annotations
 

@@ -1,5 +1,4 @@
-"""Directed graphs: topological order, strongly connected components, reachability and shortest
-paths.
+"""Directed graphs: topological order, strongly connected components, reachability, shortest paths.
 
 A graph is given as `first` and `head`. The edges that leave node v are ``first[v]:first[v + 1]``,
 and `head` has their targets.
@@ -21,8 +20,9 @@ BITS = 62
 
 @kernel
 def by_tail(tail: Narrow, label: Narrow, first_out: Narrow, labels_out: Narrow) -> None:
-    """Sorts the labels of edges by the node that they leave, keeping their order. first_out is 0 on
-    entry. O(n + e).
+    """Sorts the labels of edges by the node that they leave, keeping their order. O(n + e).
+
+    `first_out` is 0 on entry.
     """
     for node in tail:
         first_out[node] += 1
@@ -35,8 +35,9 @@ def by_tail(tail: Narrow, label: Narrow, first_out: Narrow, labels_out: Narrow) 
 
 @kernel
 def topological_order(first: Narrow, tail: Narrow, hint: Array, order_out: Array) -> int:
-    """Lists the nodes from the end of the hint, holding each back until its successors are placed
-    (Kahn 1962).
+    """Lists the nodes from the end of the hint (Kahn 1962).
+
+    Each is held back until its successors are placed.
 
     first, tail: the reversed graph. Returns the number placed, which is less than all if there is a
         cycle. O(n + e).
@@ -71,8 +72,9 @@ def mark_implied(
     chains: int,
     needed_out: NDArray[np.bool_],
 ) -> None:
-    """Clears the edges between two chains for which another one starts no earlier and ends no
-    later. O(n + e).
+    """Clears the edges between two chains that another edge implies. O(n + e).
+
+    That other edge starts no earlier and ends no later.
 
     That one stays, and so do all edges within a chain, so the same paths exist.
 
@@ -98,8 +100,9 @@ def mark_implied(
 
 @kernel
 def components(first: Narrow, head: Narrow, component_out: Narrow) -> None:
-    """Numbers the strongly connected components from 0, sinks first (Tarjan 1972, without
-    recursion). O(n + e).
+    """Numbers the strongly connected components from 0, sinks first. O(n + e).
+
+    This is the algorithm of Tarjan 1972, without recursion.
     """
     n = len(component_out)
     number = np.full(n, -1, np.int64)
@@ -197,8 +200,7 @@ def shortest_paths(
     edges_out: Array,
     ends_out: Array,
 ) -> tuple[int, int]:
-    """For each (source, target) pair, a path with the fewest edges that count; empty if there is
-    none.
+    """For each (source, target) pair, a path with the fewest edges that count; empty if none.
 
     Path k is ``edges_out[ends_out[k - 1]:ends_out[k]]``, from the target backward. Returns the
     number of pairs done and the steps taken. It stops after about `limit` steps, or if another path

@@ -1,5 +1,4 @@
-"""A depth-first search for an interleaving of sessions in which every read returns the latest
-write.
+"""A depth-first search for an interleaving of sessions where every read returns the latest write.
 
 Nodes, chains, `heads` and `edges` are as in `tracekit.kernels.causal`. `steps` has shape (n, 4):
 kind, key, value and source. The state is each chain's position (`cursor`) and each key's last write
@@ -139,9 +138,7 @@ def next_write(
     rank: Array,
     above: int,
 ) -> int:
-    """The enabled write with the least rank over `above` that overwrites nothing still awaited, or
-    -1.
-    """
+    """The enabled write of least rank over `above` that overwrites nothing still awaited, or -1."""
     best = -1
     n = len(steps)
     for c in range(len(cursor)):
@@ -249,8 +246,9 @@ def find(state: Array, code: int, states: Array, table: Array) -> int:
 
 @kernel
 def enter(states: Array, count: int, table_out: Array) -> None:
-    """Inserts the first states into an empty table, whose size is a power of two larger than their
-    number.
+    """Inserts the first states into an empty table.
+
+    The table's size is a power of two that is larger than their number.
     """
     mask = len(table_out) - 1
     for row in range(count):

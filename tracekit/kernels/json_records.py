@@ -34,9 +34,7 @@ TORN = -1
 
 @kernel
 def string_end(text: Array, i: int, by_line: int) -> int:
-    """The offset of a string's closing quote, or of the end of the line or the text if that comes
-    first.
-    """
+    """The offset of a string's closing quote, or of the end of the line or text if earlier."""
     escaped = -1
     for at in range(i, len(text)):
         if (text[at] == QUOTE or (text[at] == NEWLINE and by_line)) and at != escaped:

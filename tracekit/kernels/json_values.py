@@ -201,9 +201,7 @@ def nested_end(text: Array, i: int, end: int, stack: Array) -> int:
 
 @kernel
 def value_at(text: Array, i: int, end: int, stack: Array) -> tuple[int, int, int]:
-    """Returns the offset after the value at `i`, its type, and its number if it is an INTEGER or a
-    BOOL.
-    """
+    """Returns the offset after the value at `i`, its type, and its number if INTEGER or BOOL."""
     c = byte(text, i, end)
     if c != OPEN_BRACKET and c != OPEN_BRACE:
         return scalar_at(text, i, end)

@@ -1,6 +1,4 @@
-"""Lays out intervals: overlapping ones on as few lanes as possible, and nested ones inside each
-other.
-"""
+"""Lays out intervals: overlapping ones on the fewest lanes, and nested ones inside each other."""
 
 from __future__ import annotations
 
@@ -67,8 +65,9 @@ def brackets(owner: Array, opens: Array, close_out: Array, stack: Array) -> None
 
 @kernel
 def enclosing(owner: Array, end: Array, parent_out: Array) -> None:
-    """For each interval, finds the last earlier one of the same owner that does not end before it,
-    or -1. O(m).
+    """For each interval, finds the last earlier one that does not end before it, or -1. O(m).
+
+    Only intervals of the same owner count.
 
     owner, end, parent_out: int64, shape (m,), sorted by owner and then by start, with longer
         intervals first.

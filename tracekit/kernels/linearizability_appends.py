@@ -46,9 +46,7 @@ def same(text: Text, one: int, other: int, size: int) -> bool:
 
 @kernel
 def continues(calls: Array, chains: Array, text: Text, append: int, read: int, length: int) -> bool:
-    """Whether an append is in no chain yet, and its piece follows the first `length` bytes of a
-    read.
-    """
+    """Whether an append is in no chain yet, and its piece follows a read's first `length` bytes."""
     size = calls[SIZE, append]
     if chains[ROOT, append] >= 0 or size == 0 or length + size > calls[SIZE, read]:
         return False
@@ -66,8 +64,9 @@ def next_append(
     since: int,
     steps: Array,
 ) -> int:
-    """The append that most likely follows the first `length` bytes of a read, and did not end
-    before `since`; or -1.
+    """The append that most likely follows the first `length` bytes of a read, or -1.
+
+    It must not have ended before `since`.
 
     It is the oldest that fits. Among concurrent ones it is the longest, and then the one that ends
     first.
@@ -218,8 +217,9 @@ def find_root(
 
 @kernel
 def first_conflicts(order: Array, key: Array, start: Array, end: Array, time_out: Array) -> None:
-    """Lowers each key's time to the end of every operation that the order puts after one that began
-    later than that.
+    """Lowers each key's time to the end of every operation that is ordered too late.
+
+    The order puts such an operation after one that began later than it ended.
     """
     latest = 0
     for position in range(len(order)):

@@ -39,9 +39,7 @@ def copy_row(source: Array, side: int, row: int, target: Array, new_side: int, n
 
 @kernel
 def dominates(configs: Array, side: int, row: int, other: int, words: int) -> bool:
-    """Whether a configuration needs no more and has no less free than another with the same
-    value.
-    """
+    """Whether a configuration needs no more and has no less free than another of equal value."""
     for w in range(MASKS, MASKS + words):
         less_free = configs[side, other, w] & ~configs[side, row, w]
         more_need = configs[side, row, w + words] & ~configs[side, other, w + words]

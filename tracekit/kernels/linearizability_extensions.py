@@ -166,9 +166,7 @@ def answer(
 
 @kernel
 def copy_without(progress: Array, actions: Array, configs: Array, row: int, op: int) -> int:
-    """Appends a copy of a configuration in which one operation is no longer free, and returns its
-    row.
-    """
+    """Appends a copy of a configuration with one operation no longer free, and returns its row."""
     side = progress[SIDE]
     words = progress[WORDS]
     new = progress[COUNT]
@@ -191,9 +189,7 @@ def child(
     op: int,
     state: int,
 ) -> int:
-    """Appends the configuration that results when an open operation takes effect, and returns its
-    row.
-    """
+    """Appends the configuration after an open operation takes effect, and returns its row."""
     side = progress[SIDE]
     words = progress[WORDS]
     new = copy_without(progress, actions, configs, row, op)
@@ -210,9 +206,7 @@ def child(
 
 @kernel
 def note(progress: Array, log: Array, parent: int, entry: int, state: int) -> None:
-    """Logs a step if there is space: the operation, or -1 - operation if it was hidden, and the
-    value.
-    """
+    """Logs a step if there is space: the operation (-1 - operation if hidden), and the value."""
     logged = progress[LOGGED]
     if logged < len(log):
         log[logged, 0] = parent
@@ -233,8 +227,9 @@ def uncover(
     completing: int,
     positions: tuple[int, int],
 ) -> None:
-    """Satisfies a completing observer with each write, within the positions, that was hidden while
-    both were open.
+    """Satisfies a completing observer with each write that was hidden while both were open.
+
+    Only writes within the positions count.
     """
     if not is_free(progress, actions, configs, row, completing):
         return
@@ -283,9 +278,7 @@ def enables(
 
 @kernel
 def waits(progress: Array, actions: Array, configs: Array, row: int, op: int) -> bool:
-    """Whether an operation must wait for an earlier one of its own process that has not taken
-    effect.
-    """
+    """Whether an operation must wait for an earlier one of its process to take effect."""
     before = actions[op, AFTER]
     if before < 0 or actions[before, SLOT] < 0:
         return False

@@ -1,6 +1,4 @@
-"""The arrays that the search for a linearization keeps between calls, and the reasons for which it
-stops.
-"""
+"""The arrays that the search for a linearization keeps between calls, and its reasons to stop."""
 
 # The entries of `progress`, which lets the sweep stop after any step and resume. First, where it
 # is:

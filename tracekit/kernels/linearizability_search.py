@@ -1,5 +1,6 @@
-"""Just-in-time linearization (Lowe 2017, after Wing & Gong 1993), as a breadth-first sweep over a
-history's events.
+"""Just-in-time linearization, as a breadth-first sweep over a history's events.
+
+It follows Lowe 2017, after Wing & Gong 1993.
 
 A configuration describes what may be true just after an event: the object's value, and the status
 of the operations that are still open. Each open operation has a slot, which is one bit in each of
@@ -251,9 +252,7 @@ def on_invoke(
 
 @kernel
 def release(progress: Array, actions: Array, configs: Array, op: int, word: int, bit: int) -> bool:
-    """Removes an operation if no configuration needs it or can still use it, and returns whether it
-    did.
-    """
+    """Removes an operation if no configuration needs it or can use it; returns whether it did."""
     side = progress[SIDE]
     words = progress[WORDS]
     observer = actions[op, EFFECT] == STAYS
@@ -334,9 +333,7 @@ def resolve_from_reserve(
 
 @kernel
 def start_completion(progress: Array, configs: Array) -> None:
-    """Indexes the set again, since invocations have changed its rows, and puts it into the
-    queues.
-    """
+    """Indexes the set again, since invocations changed its rows, and puts it into the queues."""
     side = progress[SIDE]
     words = progress[WORDS]
     forget(configs, side, progress[COUNT])
@@ -393,8 +390,9 @@ def find_survivors(
     log: Array,
     op: int,
 ) -> int:
-    """Extends configurations until the completing operation has taken effect, using the reserve as
-    little as possible.
+    """Extends configurations until the completing operation has taken effect.
+
+    It uses the reserve as little as possible.
 
     Returns HOLDS when it is done, or else the reason to pause.
     """
@@ -443,8 +441,9 @@ def on_complete(
     log: Array,
     op: int,
 ) -> int:
-    """Processes a completion, so that the operation has taken effect in every configuration of the
-    next set.
+    """Processes a completion.
+
+    Afterward, the operation has taken effect in every configuration of the next set.
     """
     side = progress[SIDE]
     words = progress[WORDS]

@@ -1,6 +1,4 @@
-"""Applies operations to a value, using their own columns or a transition table that Python fills
-in.
-"""
+"""Applies operations to a value, using their columns or a transition table that Python fills in."""
 
 from __future__ import annotations
 
@@ -100,8 +98,9 @@ def fits(actions: Array, op: int, state: int, transitions: Array) -> bool:
 
 @kernel
 def step(actions: Array, op: int, state: int, nth: int, transitions: Array) -> int:
-    """Twice the value after the operation, plus 1 if there are more successors; or REFUSED or
-    UNTABLED.
+    """Twice the value after the operation, plus 1 if there are more successors.
+
+    The result may also be REFUSED or UNTABLED.
     """
     if not fits(actions, op, state, transitions):
         return REFUSED

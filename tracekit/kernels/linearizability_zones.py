@@ -20,8 +20,7 @@ def zones(
     high_out: Array,
     last_out: Array,
 ) -> None:
-    """For each cluster, finds the earliest end, the latest start, and the first operation that
-    starts then.
+    """Finds each cluster's earliest end, latest start, and first operation that starts then.
 
     A read that ends before its write starts gets the cluster -1, because any other violation shows
     without it.
@@ -51,8 +50,9 @@ def conflicts(
     second_out: Array,
     count_out: Array,
 ) -> None:
-    """For each key, finds the first two clusters that cannot be ordered, and counts the clusters
-    with such a conflict.
+    """For each key, finds the first two clusters that cannot be ordered.
+
+    It also counts the clusters with such a conflict.
 
     low[c] is the earliest end in cluster c, and high[c] the latest start. Some operation of c
     precedes one of d exactly if low[c] < high[d]. So c and d conflict if low[c] < high[d] and

@@ -77,8 +77,9 @@ def pair_in_turn(
 
 @kernel
 def program_order(process: Int32, seq: Int64, starts_out: Int64) -> int:
-    """Finds where each process begins if rows are grouped by process, and reports how file order
-    relates to seq.
+    """Finds where each process begins if rows are grouped by process.
+
+    It also reports how file order relates to seq.
 
     Returns OUT_OF_ORDER if some process's seq decreases, COUNTED if each process's seqs are 0, 1,
     2, ..., and IN_ORDER otherwise. starts_out: shape (processes + 1,), zero on entry.
@@ -109,8 +110,9 @@ def rows_in_order(process: Int32, starts: Int64, index: Int64, rows_out: Int64) 
 def last_of(
     rows: Int64, process: Int32, chosen: Bool, starts_out: Int64, events_out: Int64, last_out: Int32
 ) -> None:
-    """Lists the chosen events in program order, and finds the last one at or before each event in
-    its process.
+    """Lists the chosen events in program order.
+
+    It also finds the last one at or before each event in its process.
 
     rows: all rows in program order; empty to use file order.
     starts_out: shape (processes + 1,), zero on entry: where each process begins.
@@ -300,8 +302,9 @@ def frontier(
     last_receive: Int32,
     frontier_out: Int64,
 ) -> None:
-    """Computes the vector of the event in row `last`, by following each message in its past
-    backward once.
+    """Computes the vector of the event in row `last`.
+
+    It follows each message in that event's past backward once.
 
     sends, starts: see `vector_rows`. frontier_out: shape (processes,), zero on entry.
     """

@@ -86,8 +86,9 @@ def unavoidable_runs(
     run_starts: Int64,
     run_out: Int64,
 ) -> bool:
-    """Finds the earliest choice of one run per process in which each begins before every other
-    ends, if there is one.
+    """Finds the earliest choice of one run per process in which all runs overlap, if any.
+
+    Each run must begin before every other one ends.
 
     Run i ends with the event after its last state. If the start of run j does not happen before
     that, no later run of j does either, so run i is discarded (Garg and Waldecker 1996).

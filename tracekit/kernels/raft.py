@@ -115,9 +115,7 @@ def lowest_difference(nodes: Int64, first: int, second: int, low: int) -> int:
 
 @kernel
 def entry_slot(nodes: Int64, named: Int64, depth: int, term: int) -> int:
-    """The slot in `named` for the first node with this index and term, whether or not it is
-    filled.
-    """
+    """The slot in `named`, filled or not, for the first node with this index and term."""
     mask = len(named) - 1
     slot = ((depth & 1099511627775) * 1000003) ^ ((term & 1048575) * 92821)
     slot = (slot ^ (slot >> 15)) & mask
@@ -259,8 +257,9 @@ def log_up_to(
     change: int,
     give_up: bool,
 ) -> int:
-    """The log that ends with an entry, whoever wrote it; -1 if nobody has yet and `give_up` is
-    false.
+    """The log that ends with an entry, whoever wrote it.
+
+    The result is -1 if nobody has written it yet and `give_up` is false.
     """
     if index == 0:
         return ROOT
@@ -379,8 +378,9 @@ def one_change(
 
 @kernel
 def entries_at(nodes: Int64, logs: Int64, floors: Int64, indexes: Int64, out: Int64) -> None:
-    """Finds the node at an index of each log; -1 if the entry is unrecorded, and -2 if the log is
-    shorter.
+    """Finds the node at an index of each log.
+
+    It is -1 if the entry is unrecorded, and -2 if the log is shorter.
     """
     for i in range(len(logs)):
         out[i] = UNKNOWN
@@ -491,8 +491,9 @@ def stored_by(
     frontiers: Int64,
     out: Int64,
 ) -> None:
-    """Finds whether each process certainly (2), possibly (1) or certainly not (0) holds an entry at
-    its frontier.
+    """Finds whether each process holds an entry at its frontier.
+
+    The answer is 2 for certainly, 1 for possibly, and 0 for certainly not.
 
     entries, indexes: shape (k,): each entry's node and index.
     logs, floors: shape (n,): the log and its first known index after each event, in program order.

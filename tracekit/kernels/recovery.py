@@ -34,8 +34,7 @@ def entry(offsets: Int64, values: Int64, row: int, c: int) -> int:
 
 @kernel
 def place_of(known_from: Int64, begin: int, end: int, value: int) -> int:
-    """The last position in a chain that a component `value` certainly knows of; begin - 1 if there
-    is none.
+    """The last position in a chain that a component `value` certainly knows of, or else begin - 1.
 
     known_from: for each position, the smallest component that knows of it. A component of zero
         knows nothing.
@@ -242,8 +241,9 @@ def contradictions(
 def joins(
     chain: Int64, starts: Int64, known_from: Int64, offsets: Int64, values: Int64, join_out: Bool
 ) -> int:
-    """Marks the events that know more events of other processes than their predecessor does, and
-    counts them.
+    """Marks and counts the events that learn something about other processes.
+
+    These know more events of other processes than their predecessor does.
     """
     count = 0
     processes = len(starts) - 1

@@ -26,8 +26,9 @@ def replay(
     wrong_out: Array,
     unseen_out: Array,
 ) -> tuple[int, int]:
-    """Finds the reads that see another write than they returned, and the writes that do not see
-    their predecessor.
+    """Finds the reads that see a different write than they returned.
+
+    It also finds the writes that do not see their predecessor.
 
     order: the nodes. Transaction t reads at node t and writes at node ``first_commit + t``. The
         initial one is last.

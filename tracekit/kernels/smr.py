@@ -1,6 +1,4 @@
-"""Finds requests that a replicated state machine executes although its state already includes
-them.
-"""
+"""Finds requests that a replicated state machine executes although its state includes them."""
 
 from __future__ import annotations
 
@@ -16,8 +14,7 @@ Array = NDArray[np.int64]
 def executed_again(
     process: Array, request: Array, index: Array, requests: int, again_out: Array
 ) -> None:
-    """For each execution, finds an earlier one of the same request that the state still includes,
-    or -1.
+    """For each execution, finds an earlier one of its request that the state still includes, or -1.
 
     Events are sorted by process and program order. A process's resets are kept with ascending
     indices, so the first one after an event is the lowest since then. O(n log n).

@@ -15,8 +15,7 @@ Groups = NDArray[np.int32]
 def first_after(
     begins: Array, time: Array, wanted: Groups, when: Array, strictly: bool, place_out: Array
 ) -> None:
-    """For each query, finds the first position in its group with a time after `when`, or the
-    group's end.
+    """For each query, finds the first position in its group after time `when`, or the group's end.
 
     begins: where each group begins, followed by the end. time: ascending within each group.
     strictly: if false, an equal time also counts as after. O(queries log n).

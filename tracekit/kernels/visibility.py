@@ -1,5 +1,6 @@
-"""Finds the writes that a transaction has seen of keys that it read from another (Møldrup &
-Pavlogiannis 2025).
+"""Finds the writes that a transaction has seen of keys that it read from another.
+
+It follows Møldrup & Pavlogiannis 2025.
 """
 
 from __future__ import annotations
@@ -34,8 +35,9 @@ def seen_directly(
     write_keys: Array,
     pairs_out: Array,
 ) -> int:
-    """Pairs the writes of the transactions that a reader saw directly with its reads of other
-    writes. O(n^1.5 log n).
+    """Pairs the writes of transactions that a reader saw directly with its reads of other writes.
+
+    This takes O(n^1.5 log n).
 
     Each ``first_*`` says where each transaction's rows begin in the arrays that follow it. Reads
     and writes are sorted by key. Of a reader's reads and a writer's writes, the shorter list

@@ -48,8 +48,9 @@ def adler32(data: Array, start: int, end: int) -> int:
 
 @kernel
 def digest(data: Array, start: int, end: int) -> int:
-    """A 40-bit hash that ignores what only servers from 3.6 on log: the tree digest and a closed
-    session's znodes.
+    """A 40-bit hash that ignores what only servers from 3.6 on log.
+
+    That is the tree digest and a closed session's znodes.
     """
     if uint32(data, start + HEADER - 4) == CLOSE_SESSION:
         end = start + HEADER

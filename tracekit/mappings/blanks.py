@@ -1,5 +1,4 @@
-"""Decides how each call of a mapped log ended, and what it means if the log lacks one of its
-values.
+"""Decides how each call of a mapped log ended, and what it means if one of its values is missing.
 
 A missing value is nil only if the line or the mapping says so, with one documented default: a read
 without a result returned nil. Any other call that lacks a value is not understood, so it may have
@@ -84,9 +83,7 @@ class Blanks:
         self.states_nil = any(source.nil for source in self.mapping.sources)
 
     def of_operations(self, columns: Mapping[str, Values]) -> dict[str, Values]:
-        """Returns the columns of an [operation] table, with ok, fail or info as the outcome of each
-        row.
-        """
+        """Returns the columns of an [operation] table, with each outcome as ok, fail or info."""
         f = columns["f"].map(str.lower)
         kinds = self._kinds(columns)
         self._offer_own_columns(columns)
@@ -138,8 +135,9 @@ class Blanks:
         return kinds.or_else(Values.constant("ok", len(self.table)))
 
     def _guess_success(self, columns: Mapping[str, Values], kinds: Values, blank: Bool) -> None:
-        """An empty outcome means success in a column of errors, but not where most calls say that
-        they succeeded.
+        """An empty outcome means success in a column of errors.
+
+        It does not where most calls say that they succeeded.
         """
         if not blank.any():
             return
@@ -169,9 +167,7 @@ class Blanks:
         )
 
     def _offer_own_columns(self, columns: Mapping[str, Values]) -> None:
-        """Offers a column of the user's own, such as `status`, for a part that the mapping
-        lacks.
-        """
+        """Offers one of the user's columns, such as `status`, for a part that the mapping lacks."""
         for part, (default, names) in SYNONYMS.items():
             for name in [name for name in names if name in columns and part not in columns][:1]:
                 words = columns[name].labels[:100]
@@ -285,9 +281,7 @@ class Blanks:
         self.guesses.add("a read without a result returned nil", "assumed", declare, *alternatives)
 
     def _column_of_results(self, columns: Mapping[str, Values], reads: Bool) -> str | None:
-        """Finds a column that the mapping overlooks, in which reads have values that were
-        written.
-        """
+        """Finds a column that the mapping overlooks, in which reads have written values."""
         written = columns.get("argument", columns.get("value", Values.absent(len(reads)))).labels
         used = {
             path

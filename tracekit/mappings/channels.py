@@ -1,5 +1,6 @@
-"""Completes what a log says about channels: which receive belongs to which send, and what a
-snapshot found in them.
+"""Completes what a log says about channels.
+
+That is which receive belongs to which send, and what a snapshot found in them.
 """
 
 from __future__ import annotations
@@ -33,8 +34,9 @@ _EMPTY = re.compile(r"(?i)\W*(?:empty|none|nothing|nil|null|set)?\W*")
 
 
 def complete_channels(events: Events, mapping: MappingFile) -> Events:
-    """Gives each marker and each channel state an event, and numbers the targets that have the
-    option `per`.
+    """Gives each marker and each channel state an event.
+
+    It also numbers the targets that have the option `per`.
     """
     if LISTED in events.columns:
         events = _one_event_per_channel(events)
@@ -56,8 +58,9 @@ def complete_channels(events: Events, mapping: MappingFile) -> Events:
 
 
 def channel_contents(value: Any) -> list[str] | dict[str, Any]:
-    """Parses the messages in a channel: ``[m1, m2]``, ``$5 $3``, ``empty``, or an object with a
-    list per sender.
+    """Parses the messages in a channel.
+
+    The forms are ``[m1, m2]``, ``$5 $3``, ``empty``, or an object with a list per sender.
     """
     if isinstance(value, str) and (
         lists := re.findall(r"([\w.>→-]+)[\"']?\s*[:=]\s*(\[[^\]]*\])", value)
@@ -116,8 +119,9 @@ def _one_send_per_receiver(events: Events, processes: Sequence[str]) -> Events:
 
 
 def _collect_messages(events: Events) -> Events:
-    """Gives a bare channel state the messages that its process has noted in that channel since the
-    last.
+    """Gives a bare channel state the messages that its process has noted in that channel.
+
+    Only the messages since the channel's last state count.
 
     The state that a marker's line implies is empty if none was noted. It is dropped if another line
     gives that state.
@@ -174,8 +178,9 @@ def _collect_messages(events: Events) -> Events:
 
 
 def _snapshot_ids(columns: Mapping[str, Values], target: str) -> Values:
-    """Numbers snapshots: a process's k-th state, and the k-th marker and state of a channel, belong
-    to the k-th.
+    """Numbers the snapshots.
+
+    A process's k-th state, and the k-th marker and state of a channel, belong to the k-th snapshot.
     """
     keys = [
         columns[name]

@@ -47,9 +47,7 @@ VALUE_TARGETS = ("value", "argument", "answer")
 
 
 class ColumnReader:
-    """Computes the trace's columns from a table, and records the values that do not fit as
-    skipped.
-    """
+    """Computes the trace's columns from a table, and records values that do not fit as skipped."""
 
     def __init__(self, table: LogTable, rejects: Rejects, guesses: Guesses | None = None) -> None:
         self.table = table
@@ -192,8 +190,9 @@ class ColumnReader:
         reason: str,
         applies: Bool | None = None,
     ) -> Values:
-        """Replaces the distinct values, and records those that become None as skipped, where the
-        source `applies`.
+        """Replaces the distinct values.
+
+        Where the source `applies`, it records those that become None as skipped.
         """
         if isinstance(items, pa.Array) and not items.null_count:
             return Values(values.codes, items)

@@ -1,6 +1,4 @@
-"""Finds the header and the delimiter of a CSV file from the columns that a mapping names, and reads
-its table.
-"""
+"""Finds a CSV file's header and delimiter from a mapping's column names, and reads its table."""
 
 from __future__ import annotations
 

@@ -18,8 +18,9 @@ _UP_TO_TIME = re.compile(r".{0,40}?\d\d:\d\d:\d\d")
 
 
 def are_damaged(lines: pa.Array) -> Bool:
-    """Returns which lines have binary garbage, or run into a line that starts like the one in the
-    middle of the log.
+    """Returns which lines have binary garbage, or run into another line.
+
+    That other line must start like the one in the middle of the log.
     """
     expression = GARBAGE
     if len(lines) and (start := _UP_TO_TIME.match(lines[len(lines) // 2].as_py())):

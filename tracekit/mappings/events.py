@@ -1,6 +1,4 @@
-"""Turns a log's rows into events: one per row, several, or an operation's invocation and
-completion.
-"""
+"""Turns a log's rows into events: one per row, several, or an invocation and its completion."""
 
 from __future__ import annotations
 
@@ -77,9 +75,7 @@ class Events:
         return places, ((np.cumsum(sizes) - sizes)[codes][places] + within).astype(np.int32)
 
     def by_time(self) -> Events:
-        """Sorts by time if some row holds several events, since row order is then not event
-        order.
-        """
+        """Sorts by time if some row holds several events, as row order is then not event order."""
         time = self.columns.get("time_ns")
         if time is None or not time.present.all() or np.diff(self.rows).all():
             return self
@@ -147,8 +143,7 @@ def operations_as_events(
 def _one_after_another(
     columns: Mapping[str, Values], table: LogTable, stamp: str, rounding: int, guesses: Guesses
 ) -> dict[str, Values]:
-    """Returns the start or end that removes the overlaps between a process's calls that rounding
-    explains.
+    """Returns the start or end that removes overlaps between a process's calls due to rounding.
 
     A process that also has larger overlaps makes several calls at once, so its calls stay as they
     are.
@@ -222,8 +217,9 @@ def _guess_sequential(processes: Values, table: LogTable, guesses: Guesses) -> N
 def _compare_with_earlier(
     process: Values, sequential: Codes, concurrent: Codes, scope: ChunkScope
 ) -> None:
-    """Doubts a log in which a process seems to make one call at a time in one piece, and several in
-    another.
+    """Doubts a log whose pieces disagree on how a process makes its calls.
+
+    The process seems to make one call at a time in one piece, and several in another.
     """
     sorts = []
     for sort, codes in (("sequential", sequential), ("concurrent", concurrent)):

@@ -67,9 +67,7 @@ class Guesses:
         )
 
     def other(self, reading: str, evidence: str, line: str, **changes: Any) -> Alternative:
-        """Returns the reading in which some fields of the mapping are changed, as `line` changes
-        them.
-        """
+        """Returns the reading in which some of the mapping's fields are changed as `line` says."""
         reread = partial(self.read, replace(self.mapping, **changes))
         return Alternative(reading, evidence, self._advice(f"write {line}"), reread)
 
@@ -80,9 +78,7 @@ class Guesses:
         )
 
     def add_choices_of_draft(self) -> None:
-        """Records each line of a draft, and each line that the mapping offers another reading
-        for.
-        """
+        """Records each line of a draft, and each line for which the mapping has another reading."""
         mapping = self.mapping
         written: dict[str, str] = {}
         for source in mapping.sources:
@@ -129,8 +125,9 @@ class Guesses:
         self._add_rivals()
 
     def _add_omissions(self) -> None:
-        """Nothing can confirm this guess but a meaning for the lines, so both readings have the
-        same advice.
+        """Gives both readings the same advice.
+
+        Nothing can confirm this guess but a meaning for the lines.
         """
         for other in filter(_is_omission, self.mapping.other_readings):
             alternative = self._alternative(other)

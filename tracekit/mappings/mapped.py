@@ -130,9 +130,7 @@ def _needs(mapping: MappingFile) -> Needs:
 
 
 def _is_data(source: Source) -> bool:
-    """Whether a source has what the system stored, and not a word or a number that describes the
-    event.
-    """
+    """Whether a source has what the system stored, not a word or number describing the event."""
     return source.target in (*VALUE_TARGETS, "key") or source.target.endswith(("value", ".command"))
 
 
@@ -244,9 +242,7 @@ def mapped_columns(table: LogTable, sources: Sequence[Source]) -> dict[str, Valu
 def _require(
     path: Path, mapping: MappingFile, source: Source, table: LogTable, scope: ChunkScope
 ) -> None:
-    """Raises TracekitError TK204 if the log lacks a column that the mapping does not mark as
-    optional.
-    """
+    """Raises TracekitError TK204 if the log lacks a column that the mapping requires."""
     seen = scope.memory.setdefault("columns", [])
     for name in source.paths:
         if source.optional or name in mapping.layout.slots or name in seen:
@@ -281,8 +277,9 @@ HINTS = {
 
 
 def _no_kinds(path: Path, mapping: MappingFile, table: LogTable) -> TracekitError:
-    """Returns the error for a log in which no row has a kind, with the column's values and a better
-    candidate.
+    """Returns the error for a log in which no row has a kind.
+
+    It names the column's values and a better candidate.
     """
     source = next(source for source in mapping.sources if source.target == "kind")
     name = next(source.paths, "")

@@ -1,5 +1,7 @@
-"""Parses a mapping: a TOML file that says how the columns of a JSON Lines, CSV or text log become
-those of a trace.
+"""Parses a mapping.
+
+A mapping is a TOML file that says how the columns of a JSON Lines, CSV or text log become those of
+a trace.
 
 ``tracekit explain mapping`` describes the language (docs/reference/mapping.md).
 """
@@ -643,9 +645,7 @@ class _Parser:
                     raise self.unknown(f"[{name}] has no key", key, self.at(key), known)
 
     def misspelled(self, operation: Mapping[str, Any]) -> list[str]:
-        """Asks about each column of the user's own whose name is almost that of a missing part of
-        an operation.
-        """
+        """Asks about each user column that is named almost like a missing part of an operation."""
         missing = [
             part
             for part in OPERATION
@@ -790,9 +790,7 @@ class _Parser:
         )
 
     def templates(self, raw: Mapping[str, Any]) -> dict[str, tuple[Template, ...]]:
-        """Parses [templates] and [patterns], which are templates that are written as regular
-        expressions.
-        """
+        """Parses [templates] and [patterns], which are templates written as regular expressions."""
         by_column: dict[str, tuple[Template, ...]] = {}
         for key, example, compile_one in (
             ("templates", '"won term {term}"', compile_template),

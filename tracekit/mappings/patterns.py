@@ -182,8 +182,9 @@ class SecondMatch:
     again: Pattern
 
     def may_be_in(self, lines: pa.Array) -> Bool:
-        """Returns which lines can be split so that the pattern matches both parts, and perhaps
-        others.
+        """Returns which lines can be split so that the pattern matches both parts.
+
+        The result may include other lines too.
         """
         return self.twice.found_in(lines) if self.twice else np.ones(len(lines), np.bool_)
 
@@ -194,8 +195,9 @@ class SecondMatch:
 
 
 def is_open(text: str) -> bool:
-    """Whether a pattern may pass over any text in a line, because it has a wildcard or lacks an
-    anchor.
+    """Whether a pattern may pass over any text in a line.
+
+    It may if it has a wildcard or lacks an anchor.
     """
     tree = _tree_of(text)
     if not tree:
@@ -208,8 +210,9 @@ def is_open(text: str) -> bool:
 
 
 def compile_second_match(text: str, used: Collection[str], at: str) -> SecondMatch | None:
-    """Compiles the search for a second match of a valid pattern. used: the groups whose text is
-    needed.
+    """Compiles the search for a second match of a valid pattern.
+
+    `used` names the groups whose text is needed.
 
     Returns None if it ends in a used group that takes any text, so that nothing shows where a match
     ends.
@@ -286,15 +289,14 @@ def _is_wildcard(most: int, body: Any) -> bool:
 
 
 def mentions_escape(text: str) -> bool:
-    """Whether a pattern names the character ESC, and so expects a log's color codes to be left in
-    place.
-    """
+    """Whether a pattern names the character ESC, and so expects color codes to be left in place."""
     return _ESCAPE_CHARACTER.search(text) is not None
 
 
 def _has_posix_class(text: str) -> bool:
-    """Python would read ``[[:alpha:]]`` as a set of six characters followed by a bracket, which
-    nobody means.
+    """Whether a pattern has a POSIX class, such as ``[[:alpha:]]``.
+
+    Python would read that as a set of six characters followed by a bracket, which nobody means.
     """
     return any(
         re.search(r".\[:\^?\w+:\]", token["set"])
@@ -310,9 +312,7 @@ def _parse(text: str) -> Any:
 
 
 def _for_python(token: re.Match[str]) -> str:
-    """Rewrites the syntax of JavaScript's named groups, and of patterns that were written for UTF-8
-    bytes.
-    """
+    """Rewrites the syntax of JavaScript's named groups, and of patterns written for UTF-8 bytes."""
     if token["bytes"]:
         with suppress(UnicodeDecodeError):
             return bytes.fromhex(token[0].replace(r"\x", "")).decode()

@@ -1,6 +1,4 @@
-"""Reads the table of a log as a mapping's layout describes it, and skips the lines that are not
-rows.
-"""
+"""Reads a log's table as a mapping's layout describes it, and skips lines that are not rows."""
 
 from __future__ import annotations
 
@@ -94,9 +92,7 @@ def add_templates(table: LogTable, path: str, templates: Sequence[Template]) -> 
 
 
 def select_rows(table: LogTable, layout: Layout, file: Path, rejects: Rejects) -> LogTable:
-    """Adds the columns of templates, and removes the ignored rows and the values that mean
-    "absent".
-    """
+    """Adds the columns of templates, and removes ignored rows and values that mean "absent"."""
     for column, templates in layout.templates.items():
         add_templates(table, column, templates)
     if layout.absent:
@@ -188,8 +184,9 @@ def _read_csv(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> Lo
 
 
 def _read_json(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> LogTable:
-    """Reads one object per line or record, and skips those that give two values to a key that the
-    mapping reads.
+    """Reads one object per line or record.
+
+    It skips those that give two values to a key that the mapping reads.
     """
     names = first_names(needs.paths)
     lines, texts = split_lines(data, keep_ends=not _filters_lines(layout))
@@ -275,8 +272,9 @@ def _read_text(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> L
 def _columns_of_groups(
     groups: dict[str, pa.Array], layout: Layout, needs: Needs, rows: int
 ) -> dict[str, Values]:
-    """Returns a column for each group of the pattern, and for each needed key that some line has
-    among its pairs.
+    """Returns a column for each group of the pattern, and for each needed key.
+
+    A key gets a column only if some line has it among its pairs.
     """
     keys = (
         name

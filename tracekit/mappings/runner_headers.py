@@ -1,5 +1,6 @@
-"""Reads the lines with which test runners announce a test, and tells which test each other line
-belongs to.
+"""Reads the lines with which test runners announce a test.
+
+It also tells which test each other line belongs to.
 
 The runners are go test, the tester of MIT 6.824, pytest, cargo test, Maven's Surefire and Gradle.
 """
@@ -50,8 +51,9 @@ def _any_header() -> re.Pattern[bytes]:
 
 
 def strip_headers(data: bytes) -> tuple[bytes, list[Header]]:
-    """Returns a text without what test runners wrote, but with the same line numbers, and their
-    lines.
+    """Returns a text without what test runners wrote, and the runners' lines.
+
+    The text keeps its line numbers.
     """
     lines = data if b"\n" in data else data.replace(b"\r", b"\n")
     text = b"\n" + lines
@@ -157,8 +159,9 @@ class Progress:
         self.is_mixed = len(set(self.running)) > 1
 
     def _advance_course(self, sort: str) -> None:
-        """Its tests start their servers before they print the header, so the next one begins where
-        the last one passed.
+        """Follows a course's tests: the next one begins where the last one passed.
+
+        These tests start their servers before they print the header.
 
         Several headers within one Go test, and those without a lab's number, often share their
         servers.

@@ -65,14 +65,13 @@ class SecondRecords:
         return suspects
 
     def in_ignored(self, texts: pa.Array) -> Bool:
-        """Returns which of the lines that the mapping ignores end in a record that it does not
-        ignore.
-        """
+        """Returns which lines that the mapping ignores end in a record that it does not ignore."""
         return self._has_start(texts, GLUE)
 
     def _has_start(self, texts: pa.Array, before: str) -> Bool:
-        """Returns in which lines an expression is followed by a record that starts like those of
-        the log.
+        """Returns in which lines an expression is followed by a record like those of the log.
+
+        Only the start of the record is compared.
         """
         starts = self._starts() if len(texts) else ""
         if not starts:
@@ -110,8 +109,9 @@ def _second_match(pattern: str, used: frozenset[str]) -> SecondMatch | None:
 
 
 def _start_of(line: str) -> str:
-    """Returns an expression for a line up to its time, or else for its first three words, with any
-    digits.
+    """Returns an expression for a line up to its time, or else for its first three words.
+
+    The expression accepts any digits.
     """
     timed = _UP_TO_TIME.match(line)
     # A message may have other long numbers, but few that begin like the time.

@@ -1,5 +1,6 @@
-"""Applies ``tests = true``: each test in a runner's output gets its own cluster, state machines,
-locks and so on.
+"""Applies ``tests = true``, which separates the tests in a runner's output.
+
+Each test gets its own cluster, state machines, locks and so on.
 
 Every family has a field that says which instance an event is about, so naming that after the test
 separates them all. A subtest or a parallel test is a weak sign. It separates nothing, but a
@@ -34,8 +35,9 @@ ONE_AT_A_TIME = "run one test at a time, or save each test's output in a separat
 
 @immutable
 class Tests:
-    """For each event, its test and its step as in `Progress`, and whether other tests wrote at the
-    same time.
+    """For each event, its test and its step as in `Progress`.
+
+    It also says whether other tests wrote at the same time.
     """
 
     test: Values

@@ -1,5 +1,6 @@
-"""Applies the table [servers] of a mapping: gives each row of a server's log its time and the
-server that wrote it.
+"""Applies the table [servers] of a mapping.
+
+It gives each row of a server's log its time and the server that wrote it.
 """
 
 from __future__ import annotations
@@ -224,9 +225,7 @@ class Servers:
         return f"{self.path.name}:{self.table.lines[row]}"
 
     def _cut_at_starts(self, stated: Values) -> None:
-        """A second `START` in a piece without names is a restart, or else the log of another
-        server.
-        """
+        """A second `START` in a piece without names is a restart, or else another server's log."""
         starts = np.flatnonzero(
             self.table.column(MEANING).among((START,))
             & ~isin(self.piece, self.piece[stated.present])
@@ -323,8 +322,9 @@ class Servers:
         return name
 
     def _unnamed_pieces(self, server: Int64) -> Iterator[slice]:
-        """The pieces that name no server, except those that say nothing, or only quote lines of
-        another piece.
+        """The pieces that name no server.
+
+        Those that say nothing, or only quote lines of another piece, are left out.
         """
         meaning = self.table.column(MEANING)
         texts = Values.of_texts(self.table.texts).codes
@@ -353,8 +353,9 @@ class Servers:
         self._keep((self.piece[first][line] == self.piece) | ~self.stamps.present[self.stamp])
 
     def _look_around(self, owner: Int64, suffix: str = "") -> None:
-        """Adds ``@before.X``, ``@after.X``, ``@only.X`` and ``@several.X`` by owner, with `suffix`
-        before the dot.
+        """Adds ``@before.X``, ``@after.X``, ``@only.X`` and ``@several.X`` by owner.
+
+        `suffix` goes before the dot.
         """
         prefixes = {where + suffix: where for where in ("@before", "@after", "@only", "@several")}
         sources = (*self.guesses.mapping.sources, *self.rules.name, *self.rules.group)
@@ -372,9 +373,7 @@ class Servers:
                 self.table.columns[path] = values.take(rows).only(rows >= 0).take(back)
 
     def _look_around_in_groups(self, groups: Values) -> None:
-        """Adds ``@before_in_group.X`` and the like, since a server has a role in each Raft
-        group.
-        """
+        """Adds ``@before_in_group.X`` and the like, as a server has a role in each Raft group."""
         server = self.table.columns[SERVER].codes.astype(np.int64)
         group = _codes(groups) + 1
         self._look_around(server * (len(groups.labels) + 1) + group, "_in_group")
@@ -423,8 +422,9 @@ class Servers:
         self.guesses.made.append(Guess(Assumed.READER, chosen, "assumed", advice, [other]))
 
     def _mark_pauses(self) -> None:
-        """Adds `PAUSE`, which has a value where the server's previous row is old, as when lines
-        were left out.
+        """Adds `PAUSE`, which has a value where the server's previous row is old.
+
+        This happens when lines were left out, for example.
         """
         order = order_by(self.table.columns[SERVER].codes)
         is_long = np.zeros(len(self.table), np.bool_)

@@ -1,5 +1,6 @@
-"""Presents spans as the rows for a mapping with ``[spans]``, so that calls to a store can become a
-history.
+"""Presents spans as the rows for a mapping with ``[spans]``.
+
+Calls to a store can then become a history.
 """
 
 from __future__ import annotations

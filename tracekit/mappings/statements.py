@@ -1,6 +1,4 @@
-"""Groups a database's log, which has a row per statement, into a history with an operation per
-transaction.
-"""
+"""Groups a database's log of one row per statement into one operation per transaction."""
 
 from __future__ import annotations
 
@@ -62,8 +60,9 @@ def _identities(values: Values) -> NDArray[np.int32]:
 
 
 def _boundaries(of: Mapping[str, Values]) -> tuple[Int64, Bool]:
-    """Returns where each transaction starts, and which statements are outside any and so commit
-    automatically.
+    """Returns where each transaction starts, and which statements are outside any.
+
+    Those statements commit automatically.
     """
     begins = of["f"].among(["begin"])
     ends = of["f"].among(["commit", "abort"])

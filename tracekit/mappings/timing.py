@@ -1,6 +1,4 @@
-"""Puts the times of a mapped log on one axis, and records what that takes for granted: unit, day,
-year and zone.
-"""
+"""Puts a mapped log's times on one axis, and records the assumed unit, day, year and zone."""
 
 from __future__ import annotations
 
@@ -239,8 +237,9 @@ class Timeline:
                 table[name] = as_values(spread, present)
 
     def _continue(self, written: Int64, period: int) -> None:
-        """Moves the earlier lines of a chunk to the times that they had, and the new lines with
-        the last of them.
+        """Moves the earlier lines of a chunk to the times that they had.
+
+        The new lines move together with the last of them.
         """
         scope = self.guesses.scope
         earlier = int(np.searchsorted(self.lines, scope.own.start))
@@ -343,9 +342,7 @@ class Timeline:
             )
 
     def _follow_lines(self, period: int) -> None:
-        """Deals with times that still go back: either the clock was set back, or the lines are out
-        of order.
-        """
+        """Handles times that still go back: the clock was set back, or lines are out of order."""
         in_order = self.mapping.in_order
         if in_order is False or not (in_order or any(map(_needs_real_time, self.tables))):
             return

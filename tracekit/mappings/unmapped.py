@@ -1,6 +1,4 @@
-"""Accounts for the rows of a mapped log: which became events, and which the mapping did not
-understand.
-"""
+"""Accounts for a mapped log's rows: which became events, and which were not understood."""
 
 from __future__ import annotations
 

@@ -58,9 +58,7 @@ class Comparisons:
         return replace(trace, accounts=(*earlier, account), inferred=(*trace.inferred, *guesses))
 
     def _left_out_by_spelling(self) -> Iterator[Guess]:
-        """Yields a guess for each value that `only` leaves out although it lists the value in
-        another letter case.
-        """
+        """Yields a guess for each value that `only` leaves out but lists in another letter case."""
         for where, wanted, column in self.lists:
             if not where.startswith("only.") or "*" in wanted or len(column.distinct) > MAX_VALUES:
                 continue
@@ -78,8 +76,9 @@ class Comparisons:
                     yield Guess(Assumed.READER, chosen, f"not in `{where}`", declare, [other])
 
     def _unmatched(self) -> Iterator[tuple[str, str, str | None]]:
-        """Yields each value that no column has under its option, with a near miss that the mapping
-        does not list.
+        """Yields each value that no column has under its option.
+
+        Each comes with a near miss that the mapping does not list.
         """
         for where in dict.fromkeys(where for where, _, _ in self.lists):
             lists = [(wanted, column) for name, wanted, column in self.lists if name == where]

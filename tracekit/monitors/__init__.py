@@ -1,5 +1,6 @@
-"""Your own rules and specifications: ``tracekit analyze --monitor file.py``, or
-``analyze(run, monitors=[...])``.
+"""Your own rules and specifications.
+
+Use them with ``tracekit analyze --monitor file.py``, or with ``analyze(run, monitors=[...])``.
 
 A `rule` looks at events and yields what is `Broken`. A `Specification` says what a protocol may do,
 and tracekit searches for a behavior that explains the run. docs/guides/monitors.md shows both.

@@ -261,8 +261,9 @@ def is_operation(event: Event) -> bool:
 
 
 def select(execution: Execution, patterns: Sequence[Pattern]) -> dict[Event, list[int]]:
-    """Maps each event that matches a pattern to the numbers of its patterns, in an order that
-    respects causality.
+    """Maps each event that matches a pattern to the numbers of its patterns.
+
+    The events are in an order that respects causality.
     """
     table = EventTable(execution, patterns)
     fitting: dict[int, list[int]] = {}

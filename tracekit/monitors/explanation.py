@@ -1,5 +1,6 @@
-"""Describes what a monitor found: a broken rule, or the longest explained prefix and the states
-after it.
+"""Describes what a monitor found.
+
+That is a broken rule, or the longest explained prefix and the states after it.
 """
 
 from __future__ import annotations
@@ -87,8 +88,9 @@ def _list_actions(actions: Iterable[str]) -> str:
 
 
 def _steps(trail: Trail) -> list[tuple[Event, list[str]]]:
-    """The events of a behavior that ends in an event, each with the hidden actions just before
-    it.
+    """The events of a behavior that ends in an event.
+
+    Each comes with the hidden actions just before it.
     """
     steps: list[tuple[Event, list[str]]] = []
     while trail:
@@ -101,8 +103,9 @@ def _steps(trail: Trail) -> list[tuple[Event, list[str]]]:
 
 
 def _states(event: Event, refusals: Sequence[Refusal]) -> list[str]:
-    """Sentences that say what all possible states share, how each differs, and why the event cannot
-    follow it.
+    """Sentences about the possible states.
+
+    They say what all of them share, how each differs, and why the event cannot follow it.
     """
     first = vars(refusals[0].state)
     differing = [

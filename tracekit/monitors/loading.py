@@ -1,5 +1,6 @@
-"""Turns the monitors that a caller names into checks: ``file.py``, ``file.py:NAME``, or the objects
-themselves.
+"""Turns the monitors that a caller names into checks.
+
+They are named as ``file.py`` or ``file.py:NAME``, or given as the objects themselves.
 """
 
 from __future__ import annotations

@@ -1,5 +1,6 @@
-"""The orders in which events may have taken effect: those that respect happens-before and the
-events' time windows.
+"""The orders in which events may have taken effect.
+
+These orders respect happens-before and the events' time windows.
 """
 
 from __future__ import annotations

@@ -80,9 +80,7 @@ class Search:
         self._waiting = 0
 
     def run(self, specification: type[Specification]) -> bool | None:
-        """Whether some behavior explains all events; None if the budget is spent before that is
-        known.
-        """
+        """Whether some behavior explains all events; None if the budget runs out first."""
         if self.schedule.finished(self.schedule.start):
             return True
         for state in self._states(specification.initial, specification()):
@@ -114,9 +112,7 @@ class Search:
         return False if self.budget.left > 0 else None
 
     def _reach(self, depth: int, cut: Cut, state: Specification, trail: Trail) -> None:
-        """Queues the moves from a configuration: events that certainly happened first, uncertain
-        moves last.
-        """
+        """Queues the moves from a configuration: certain events first, uncertain moves last."""
         level = self._levels.get(depth) or self._levels.setdefault(depth, Level())
         known = len(level.seen)
         level.seen.add((cut, state))

@@ -1,5 +1,6 @@
-"""A user's specification of a protocol: variables, initial states and actions (Lamport, Specifying
-Systems, 2002).
+"""A user's specification of a protocol: variables, initial states and actions.
+
+See Lamport, Specifying Systems, 2002.
 """
 
 from __future__ import annotations
@@ -116,8 +117,9 @@ class Specification:
         return {}
 
     def window(self, event: Event) -> tuple[float, float] | None:
-        """Override this to give the interval in which an event took effect, in any one unit, or
-        None for any time.
+        """Override this to give the interval in which an event took effect.
+
+        Use any one unit, or return None for any time.
 
         By default the recording's clocks decide. The window cannot depend on the state, and
         happens-before always applies.

@@ -52,9 +52,7 @@ def common_beginning(one: HappensBefore, other: HappensBefore) -> Mapping[str, i
 
 
 def _equal_prefixes(one: HappensBefore, other: HappensBefore, names: list[str]) -> dict[str, int]:
-    """For each of the processes, the number of its events before the first one that differs between
-    the runs.
-    """
+    """For each of the processes, how many events precede the first that differs between runs."""
     ours = one.trace
     other_trace = other.trace
     codes = [

@@ -94,8 +94,9 @@ class Binder:
         return Never(pair) if negated else pair
 
     def total(self, total: Total) -> tuple[Levels, str]:
-        """Each process's contribution to a total, without its constant, and the reason if that may
-        be wrong.
+        """Each process's contribution to a total, without its constant.
+
+        It also returns the reason if that may be wrong.
         """
         levels = {
             p: np.zeros(int(size) + 1, np.int64)
@@ -139,9 +140,7 @@ class Binder:
         return levels
 
     def _in_flight(self, term: Term) -> tuple[Levels, str]:
-        """The contributions of messages in flight, which are added at the send and subtracted at
-        the receive.
-        """
+        """The contributions of messages in flight: added at the send, subtracted at the receive."""
         known = flights(self.order)
         chosen = np.ones(len(known.sends), np.bool_)
         reason = known.doubt

@@ -1,6 +1,4 @@
-"""Finds the send of a receive by the timestamp that its message carried, in logs without message
-ids.
-"""
+"""Finds a receive's send by the timestamp that its message carried, in logs without message ids."""
 
 from __future__ import annotations
 
@@ -44,8 +42,9 @@ def find_sends(trace: Trace) -> Int64 | None:
 
 
 def _lamport_codes(trace: Trace) -> tuple[Int64, Int64, Int64] | None:
-    """The rows of the sends and of the receives that have a message's timestamp, and that timestamp
-    by row.
+    """The rows of the sends and of the receives that have a message's timestamp.
+
+    It also returns that timestamp by row.
     """
     own = trace.get("lamport")
     carried = trace.get("carried.lamport")

@@ -67,8 +67,9 @@ class Readings:
 
     @cached_property
     def _by_pair(self) -> tuple[Int64, Int64, NDArray[np.bool_]]:
-        """The messages sorted by pair of processes, where each pair begins, and which go to the
-        higher process.
+        """The messages sorted by pair of processes.
+
+        It also returns where each pair begins, and which messages go to the higher process.
 
         O(m log m).
         """
@@ -102,8 +103,9 @@ class Readings:
         return np.flatnonzero(forth < -back)
 
     def pairs(self, numbers: Int64 | None = None) -> Iterator[Pair]:
-        """Yields every pair of processes that exchanged messages, or only those with the given
-        numbers.
+        """Yields every pair of processes that exchanged messages.
+
+        If numbers are given, it yields only the pairs with those numbers.
         """
         order, bounds, forward = self._by_pair
         for number in range(len(bounds) - 1) if numbers is None else numbers:
@@ -150,8 +152,9 @@ class Pair:
 
     @cached_property
     def offset_ns(self) -> tuple[int | None, int | None]:
-        """The smallest and largest offset in nanoseconds if both clocks run at the same rate; None
-        if unbounded.
+        """The smallest and largest offset in ns if both clocks run at the same rate.
+
+        The result is None if the offset is unbounded.
 
         If no constant offset explains the readings, the first is larger than the second.
         O(messages).
@@ -171,9 +174,7 @@ class Pair:
 
     @cached_property
     def line(self) -> Line | None:
-        """The linear functions that fit the readings; None if no two linear clocks can produce
-        them.
-        """
+        """The linear functions that fit the readings; None if no two linear clocks produce them."""
         x, y, upper = self._points
         return _line(x, y, upper, len(self.readings.sent))
 
@@ -213,9 +214,7 @@ class Pair:
 
     @property
     def _points(self) -> tuple[Int64, Int64, NDArray[np.bool_]]:
-        """The readings of the first clock and of the second, and which points are upper bounds on
-        the second.
-        """
+        """The readings of both clocks, and which points are upper bounds on the second."""
         r = self.readings
         x = np.concatenate([r.sent[self.forward], r.received[self.backward]])
         y = np.concatenate([r.received[self.forward], r.sent[self.backward]])
@@ -223,8 +222,9 @@ class Pair:
 
 
 def _line(x: Int64, y: Int64, upper: NDArray[np.bool_], work: int) -> Line | None:
-    """Bounds all lines y = rate * x + c with rate > 0 that run below the upper points and above the
-    others.
+    """Bounds all lines y = rate * x + c that run below the upper points and above the others.
+
+    Only lines with rate > 0 count.
 
     Returns None if there is no such line. work: the total number of points of all pairs, for
     choosing the kernel.
@@ -283,9 +283,7 @@ def _slowest(above: list[Point], below: list[Point]) -> Fraction | None:
 
 
 def _fastest(above: list[Point], below: list[Point]) -> Fraction | None:
-    """The largest rate for which a line fits, given that some line does; None if rates are
-    unbounded.
-    """
+    """The largest rate for which a line fits, given that one does; None if rates are unbounded."""
     if not above or not below:
         return None
     last_x, last_y = max(above)

@@ -1,5 +1,4 @@
-"""Cuts: global states of an execution, given as the number of events that each process has
-executed.
+"""Cuts: global states of an execution, given as how many events each process has executed.
 
 A cut is consistent if it contains everything that happened before each of its events (Chandy and
 Lamport, "Distributed Snapshots", TOCS 1985; Mattern, "Virtual Time and Global States of Distributed
@@ -237,8 +236,9 @@ class RolledBack:
 def rollback_line(
     order: HappensBefore, checkpoints: Int64, failed: Sequence[str] | None = None
 ) -> tuple[Cut, tuple[RolledBack, ...]]:
-    """The recovery line, which is the latest consistent cut that processes can return to, and each
-    one's rollback.
+    """The recovery line, and each process's rollback.
+
+    The recovery line is the latest consistent cut that processes can return to.
 
     A failed process goes back at least to its last checkpoint. The others keep their state unless
     they received a message whose send was undone. Rollbacks can cascade down to the initial state,

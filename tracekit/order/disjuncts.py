@@ -1,6 +1,4 @@
-"""Rewrites a condition as a disjunction of conjunctions of local conditions, if that is
-possible.
-"""
+"""Rewrites a condition as a disjunction of conjunctions of local conditions, if possible."""
 
 from __future__ import annotations
 
@@ -46,8 +44,9 @@ def _and(a: Conjunction, b: Conjunction) -> Conjunction | None:
 
 
 def _expand_count(condition: Number, limit: int) -> list[Conjunction] | None:
-    """Expands ``count(...) >= k`` into "some k processes satisfy it", and the other comparisons
-    likewise.
+    """Expands ``count(...) >= k`` into "some k processes satisfy it".
+
+    It expands the other comparisons likewise.
     """
     n = len(condition.parts)
     k = condition.number

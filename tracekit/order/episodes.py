@@ -1,6 +1,4 @@
-"""Pairs the events that start and end a fault: a partition and its healing, a crash and the
-restart.
-"""
+"""Pairs the events that start and end a fault: partition and healing, or crash and restart."""
 
 from __future__ import annotations
 
@@ -37,8 +35,9 @@ class Episode:
 
 
 def episodes(trace: Trace, rows: Sequence[int]) -> list[Episode]:
-    """The episodes among some events of the kinds `FAULTS`, which must be in the order in which
-    they happened.
+    """The episodes among some events of the kinds `FAULTS`.
+
+    The events must be in the order in which they happened.
 
     A crash lasts until its process restarts. A fault event is instantaneous, unless its name starts
     a state that a later event ends: ``partition`` and ``heal``, ``slow`` and ``slow-end``,
@@ -78,8 +77,9 @@ def episodes(trace: Trace, rows: Sequence[int]) -> list[Episode]:
 
 
 def _parse_name(name: str) -> tuple[bool | None, str]:
-    """Whether the fault starts a state (True), ends one (False) or does neither (None), and which
-    state.
+    """Whether the fault starts a state (True), ends one (False) or does neither (None).
+
+    It also returns which state that is.
     """
     word = name.lower().rpartition(".")[2].replace("_", "-").lstrip(":")
     if word == "heal" or (

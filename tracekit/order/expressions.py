@@ -191,8 +191,9 @@ def parse_total(text: str) -> Total:
 
 
 def fields_of(expression: Expression) -> tuple[str, ...]:
-    """The distinct fields that an expression reads, in order of appearance, except those of
-    messages in flight.
+    """The distinct fields that an expression reads, in order of appearance.
+
+    The fields of messages in flight are left out.
     """
     if isinstance(expression, Combination):
         names = [name for part in expression.parts for name in fields_of(part)]

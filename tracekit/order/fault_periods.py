@@ -25,8 +25,7 @@ fault."""
 
 
 def fault_periods(trace: Trace, clock: str | None) -> tuple[Int64, Int64]:
-    """Returns the starts and ends of the periods in which some fault lasted, ascending and without
-    overlaps.
+    """Returns the starts and ends of the periods with some fault, ascending and without overlaps.
 
     There are none if the faults cannot be placed in time. A client's crash is not a fault of the
     system.

@@ -1,5 +1,6 @@
-"""Happens-before (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM
-1978).
+"""The happens-before order.
+
+See Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM 1978.
 
 A vector clock for every event would take n x p memory. So only matched receives store a vector, and
 every event points to the last receive at or before it in its process. The i-th event of process P
@@ -99,8 +100,9 @@ class HappensBefore:
 
     @classmethod
     def of(cls, trace: Trace, program: ProgramOrder, messages: Messages) -> HappensBefore:
-        """Builds the order in O(n), or from recorded vectors in O(n p) time and O(r p) memory for r
-        receives.
+        """Builds the order in O(n).
+
+        From recorded vectors, it takes O(n p) time and O(r p) memory for r receives.
 
         Message ids win if any is recorded. Recorded vectors are then checked (clock.vector) instead
         of trusted.
@@ -133,9 +135,7 @@ class HappensBefore:
 
     @cached_property
     def ordered(self) -> NDArray[np.int64]:
-        """Shape (processes,): each process's first receive that a cycle keeps from being
-        ordered.
-        """
+        """Shape (processes,): each process's first receive that a cycle leaves unordered."""
         # If every edge points down the file, there is no cycle.
         if self.recovered is not None or (self.program.in_file_order and self.messages.sent_above):
             return self.starts[1:]
@@ -146,8 +146,9 @@ class HappensBefore:
         return first
 
     def _components(self, processes: Rows) -> NDArray[np.int32]:
-        """Shape (r, k + 1): each receive's vector for k processes, followed by its Lamport
-        timestamp. O(r k).
+        """Each receive's vector for k processes, followed by its Lamport timestamp. O(r k).
+
+        The result has shape (r, k + 1).
         """
         column = np.full(len(self.trace.processes), -1, np.int32)
         column[processes] = np.arange(len(processes))
@@ -193,9 +194,7 @@ class HappensBefore:
         )
 
     def _known(self, receive: Rows, process: Rows) -> Rows:
-        """For each pair of a receive and a process, the number of that process's events in the
-        receive's past.
-        """
+        """The number of a process's events in a receive's past, for each such pair."""
         if not self._wide:
             return self.vectors[receive, process].astype(np.int64)
         receive, process = np.broadcast_arrays(receive, process)
@@ -232,8 +231,9 @@ class HappensBefore:
 
     @cached_property
     def words(self) -> Statement:
-        """Says where the order comes from: ``order: message ids`` or
-        ``order: vector clocks (...)``.
+        """Says where the order comes from.
+
+        The result is ``order: message ids`` or ``order: vector clocks (...)``.
         """
         return Statement(Assumed.ORDER, f"order: {self._describe_edges()}")
 
@@ -268,8 +268,9 @@ class HappensBefore:
 
     @cached_property
     def _sources(self) -> tuple[Rows, Rows]:
-        """The rows of the senders, sorted by receive, and where each receive begins in them
-        (receives + 1 offsets).
+        """The rows of the senders, sorted by receive, and where each receive begins in them.
+
+        There are receives + 1 offsets.
         """
         if self.recovered is not None:
             return self.recovered.sources, self.recovered.source_starts
@@ -353,8 +354,7 @@ class HappensBefore:
         return out
 
     def lamport(self, rows: Any) -> NDArray[np.int64]:
-        """The Lamport timestamp of each row: the length of the longest causal chain that ends in
-        it.
+        """The Lamport timestamp of each row: the length of the longest causal chain ending in it.
 
         It starts at 1, and is 0 for faults and for events on or after a cycle.
         """
@@ -396,16 +396,15 @@ class HappensBefore:
         return self._between(low, high)
 
     def _between(self, low: NDArray[np.int64], high: NDArray[np.int64]) -> Rows:
-        """The rows of each process's events from position `low` up to but excluding `high`, without
-        faults.
-        """
+        """The rows of each process's events at the positions [`low`, `high`), without faults."""
         parts = [self.program.of_process(p)[low[p] : high[p]] for p in range(len(low))]
         rows = np.concatenate([np.empty(0, np.int64), *parts])
         return rows[self.trace.kind[rows] != Kind.FAULT] if self._faults else rows
 
     def linearized(self, rows: Any) -> Rows:
-        """Sorts rows in an order that respects happens-before: by Lamport timestamp, then by
-        process. O(k log k).
+        """Sorts rows in an order that respects happens-before. O(k log k).
+
+        They are sorted by Lamport timestamp, and then by process.
 
         Events on or after a cycle come last, in program order.
         """
@@ -419,8 +418,9 @@ class HappensBefore:
         return bool((self.trace.kind == Kind.FAULT).any())
 
     def path(self, first: int, second: int) -> Rows:
-        """The rows of a causal chain with the fewest messages from one event to another; empty if
-        there is none.
+        """The rows of a causal chain with the fewest messages from one event to another.
+
+        The result is empty if there is no chain.
 
         The chain has both events and the send and receive of each message. Steps within a process
         are implied. It takes O(messages between them) for each message of the chain.
@@ -433,8 +433,9 @@ class HappensBefore:
         return self._fewest_messages(int(first), int(second), receives, sends)
 
     def _edges_between(self, first: int, second: int) -> tuple[Rows, Rows]:
-        """The receives at or before `second` whose sends are at or after `first`, and those
-        sends.
+        """The receives at or before `second` whose sends are at or after `first`.
+
+        It also returns those sends.
         """
         edges = self.edges()
         frontier = self.frontiers(second)[0]
@@ -533,8 +534,7 @@ class HappensBefore:
 
     @cached_property
     def cycles(self) -> tuple[Rows, ...]:
-        """Cycles that share no process, as rows: each waiting receive, followed by the send that it
-        needs.
+        """Cycles that share no process, as rows: each waiting receive, then the send that it needs.
 
         A cycle that lies after another is not reported separately. No real execution has a cycle,
         so one means that ids or program order were recorded wrongly. O(processes).

@@ -33,8 +33,9 @@ class HybridError(IntEnum):
 
 
 def largest_causes(order: HappensBefore, physical: Int64, logical: Int64, present: Bool) -> Int64:
-    """Shape (n,): the row with the largest timestamp among each event's predecessor and senders, or
-    -1.
+    """The row with the largest timestamp among each event's predecessor and senders, or -1.
+
+    The result has shape (n,).
 
     O(n), plus O(edges log edges) if events can have several senders.
 

@@ -38,8 +38,7 @@ class Origin(IntEnum):
 
 @immutable
 class Messages:
-    """The sends and receives of one trace, matched by message id, by position or by carried
-    timestamp.
+    """A trace's sends and receives, matched by message id, by position or by carried timestamp.
 
     Attributes
     ----------
@@ -217,9 +216,7 @@ def match(trace: Trace, program: ProgramOrder) -> Messages:
 
 
 def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
-    """Dense non-negative message ids, with -1 for a missing one, and an upper bound on their
-    number.
-    """
+    """Dense non-negative message ids (-1 if missing), and an upper bound on their number."""
     if column is None:
         return np.full(n, -1, np.int64), 0
     if column.texts is not None:
@@ -257,8 +254,9 @@ def _prefer_addressed(
     receives: NDArray[np.int64],
     send_of: NDArray[np.int64],
 ) -> None:
-    """Matches each receive of a resent id to the earliest send addressed to its process or to
-    nobody in particular.
+    """Matches each receive of a resent id to the earliest send that can be meant for it.
+
+    That send is addressed to its process, or to nobody in particular.
 
     Any of those sends may have arrived, so whatever precedes the earliest also precedes the
     receive.
@@ -303,8 +301,9 @@ def _match_by_timestamp(trace: Trace) -> Messages | None:
 
 
 def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:
-    """Matches the k-th send to the k-th receive on each channel, which loses, repeats and reorders
-    nothing.
+    """Matches the k-th send to the k-th receive on each channel.
+
+    The channels must lose, repeat and reorder nothing.
 
     Events without a known peer match nothing. Nor do those whose position is unknown because
     earlier events of their process may be missing.
@@ -335,8 +334,7 @@ def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:
 
 
 def _whole_until(trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]) -> NDArray[np.int64]:
-    """Shape (processes,): the length of each process's prefix in which no message event can be
-    missing.
+    """Shape (processes,): the length of each process's prefix that can lack no message event.
 
     Events may be missing before a start that is declared unrecorded, in a gap in `seq`, or among
     skipped rows. A send or receive without a peer, and a sequence number used twice, also end the
@@ -362,9 +360,7 @@ def _whole_until(trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]) -
 def _number_on_channel(
     rows: NDArray[np.int64], channel: NDArray[np.int64], n: int
 ) -> tuple[NDArray[np.int64], NDArray[np.int64]]:
-    """Sorts rows by channel, and gives each one number that encodes its channel and its position
-    there.
-    """
+    """Sorts rows by channel, and gives each a number that encodes its channel and its position."""
     order = order_by(channel)
     channel = channel[order]
     return rows[order], channel * n + np.arange(len(channel)) - np.searchsorted(channel, channel)

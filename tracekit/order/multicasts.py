@@ -43,8 +43,9 @@ def find_copies(trace: Trace, rows: Int64, before: Int64) -> tuple[Int64, Int64]
 
 
 def find_possible_copies(trace: Trace, rows: Int64, before: Int64) -> Int64:
-    """Returns the sends that would continue a multicast if their addressees differed, which the log
-    does not say.
+    """Returns the sends that would continue a multicast if their addressees differed.
+
+    The log does not say whether they do.
 
     Different message ids show that they are different sends. The parameters are those of
     `find_copies`.

@@ -38,15 +38,15 @@ class Offsets:
     ahead: Int64
 
     def __getitem__(self, processes: tuple[Int64, Int64]) -> Int64:
-        """``offsets[first, second]`` is the most by which each second clock is ahead of the first,
-        or `UNBOUNDED`.
+        """``offsets[first, second]`` is the most by which each second clock is ahead.
+
+        It is measured against the first clock, and may be `UNBOUNDED`.
         """
         first, second = processes
         return np.where(first == second, 0, self.ahead[self.place[first], self.place[second]])
 
     def corrections(self, among: Int64) -> tuple[Int64, int] | None:
-        """What to subtract from the readings of some processes, and how far those may still differ
-        afterward.
+        """What to subtract from some processes' readings, and how far they may still differ then.
 
         The corrected readings contradict no message. Returns None unless every pair is bounded in
         both directions.

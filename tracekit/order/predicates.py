@@ -1,5 +1,6 @@
-"""Detects global predicates: whether some or every observation of an execution passes through a
-matching state.
+"""Detects global predicates.
+
+It decides whether some or every observation of an execution passes through a matching state.
 
 ``possibly`` holds if some consistent cut satisfies the predicate. ``definitely`` holds if every
 interleaving of the execution passes through such a cut (Cooper and Marzullo, "Consistent Detection
@@ -209,8 +210,7 @@ def extremes(
     skew_ns: int | None = None,
     budget_s: float = BUDGET_S,
 ) -> tuple[Extreme, Extreme]:
-    """The smallest and the largest value of a total over all consistent cuts, each with a cut that
-    has it.
+    """A total's smallest and largest value over all consistent cuts, each with a cut that has it.
 
     A value is None if it is undecided, and its reason then says why. It takes O(n) and a minimum
     cut.
@@ -400,8 +400,9 @@ def _definitely(scope: Scope, condition: Condition) -> Detection:
 
 
 def _unless_doubtful(scope: Scope, no: Detection) -> Detection:
-    """Makes a negative result undecided if the order of some events is unknown, since its
-    observation may not exist.
+    """Makes a negative result undecided if the order of some events is unknown.
+
+    The result's observation may then not exist.
     """
     if not len(scope.high.doubtful):
         return no
@@ -420,8 +421,9 @@ def _why_order_unknown(cut: Cut) -> Statement:
 
 @immutable
 class _Events:
-    """The order in the form that the kernels read: events in program order, with the vector of each
-    one's last join.
+    """The order in the form that the kernels read.
+
+    It has the events in program order, with the vector of each one's last join.
     """
 
     rows: NDArray[np.int64]
@@ -431,9 +433,7 @@ class _Events:
 
 
 def earliest(order: HappensBefore, conjunction: Conjunction) -> Cut | None:
-    """The smallest consistent cut in which every process's condition holds; None if there is
-    none.
-    """
+    """The smallest consistent cut in which every process's condition holds, or else None."""
     counts = _earliest(_events(order), conjunction)
     return None if counts is None else Cut(order, counts).smallest_above()
 
@@ -488,8 +488,9 @@ def _unavoidable(events: _Events, conjunction: Conjunction) -> NDArray[np.int64]
 def _runs(
     events: _Events, conjunction: Conjunction
 ) -> tuple[NDArray[np.int64], NDArray[np.int64], NDArray[np.int64]]:
-    """The first and last state of each maximal run in which a condition holds, and where each
-    process's runs begin.
+    """The first and last state of each maximal run in which a condition holds.
+
+    It also returns where each process's runs begin.
     """
     firsts = [np.empty(0, np.int64)]
     lasts = [np.empty(0, np.int64)]

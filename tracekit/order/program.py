@@ -67,8 +67,7 @@ class ProgramOrder:
 
     @property
     def walk(self) -> NDArray[np.int64]:
-        """The `rows` for kernels that visit events in program order, or an empty array if file
-        order will do.
+        """The `rows` for kernels that visit events in program order; empty if file order will do.
 
         File order is several times faster, because it reads memory sequentially.
         """

@@ -148,8 +148,9 @@ def _messages_refute_one_clock(order: HappensBefore, processes: Int64) -> bool:
 def _latest_reading_received(
     order: HappensBefore, edges: Edges, reading: Int64, counts: Bool
 ) -> Int64:
-    """Shape (receives,): the largest reading that messages have carried to each receive, directly
-    or not.
+    """Shape (receives,): the largest reading that messages have carried to each receive.
+
+    They may have carried it directly or indirectly.
 
     counts: shape (n,), the events whose readings are followed.
     """

@@ -245,8 +245,7 @@ def own_components(trace: Trace) -> Int64:
 
 
 def _known_from(trace: Trace, chain: Int64, own: Int64, ticks: NDArray[np.bool_] | None) -> Int64:
-    """For each position in the chain, the smallest component that certainly implies knowledge of
-    that event.
+    """For each position in the chain, the smallest component that proves knowledge of that event.
 
     That is the event's own component if it advanced the clock. Otherwise it is one more, since a
     message may have left before the event. Sends always tick. Any other kind of event may merely
@@ -263,8 +262,9 @@ def _known_from(trace: Trace, chain: Int64, own: Int64, ticks: NDArray[np.bool_]
 
 
 def surely_tick(kept: Any, advanced: Any) -> Any:
-    """Whether a kind of event advances the clock, given how many kept it and how many advanced it
-    by one.
+    """Whether a kind of event advances the clock.
+
+    This is judged from how many events kept it, and how many advanced it by one.
 
     A few advances prove nothing, because unrecorded events may have caused them.
     """
@@ -272,8 +272,9 @@ def surely_tick(kept: Any, advanced: Any) -> Any:
 
 
 def _most_recorded(trace: Trace, present: NDArray[np.bool_], own: Int64) -> Int64:
-    """Shape (processes,): the largest own component that recorded events can have, if those without
-    a vector ticked.
+    """Shape (processes,): the largest own component that recorded events can have.
+
+    This assumes that the events without a vector ticked.
 
     There is no limit for a process that has no vector, or whose end may be missing.
     """
@@ -293,8 +294,7 @@ def _most_recorded(trace: Trace, present: NDArray[np.bool_], own: Int64) -> Int6
 def _surely_known(
     trace: Trace, program: ProgramOrder, chain: Int64, impossible: NDArray[np.bool_], own: Int64
 ) -> Int64:
-    """For each event of the chain, how many events of its process are known to anyone who has heard
-    of it.
+    """For each event of the chain, how many events of its process are known to all who know of it.
 
     Normally these are all events up to it. But a dropped earlier event may have the same own
     component, after a restart that reset the clock. Either could then be meant, so only the events

@@ -1,5 +1,6 @@
-"""The scope of a question about global states: a window of an execution, and the order that its
-cuts must respect.
+"""The scope of a question about global states.
+
+It is a window of an execution, and the order that its cuts must respect.
 """
 
 from __future__ import annotations
@@ -25,8 +26,7 @@ MAX_COMPONENTS = 50_000_000
 
 @immutable
 class Scope:
-    """The consistent cuts from `low` to `high`, under happens-before and optionally under the
-    clocks.
+    """The consistent cuts from `low` to `high`, under happens-before and optionally the clocks.
 
     Attributes
     ----------

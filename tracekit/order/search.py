@@ -39,8 +39,9 @@ class Lattice:
     _needs: dict[tuple[int, int], Counts] = field(default_factory=dict)
 
     def witness(self, good: Callable[[Cut], bool]) -> tuple[Cut | None, Cut | None]:
-        """The first `good` cut that satisfies the condition, and the first one that satisfies it
-        but is not good.
+        """The first `good` cut that satisfies the condition.
+
+        It also returns the first cut that satisfies it but is not good.
         """
         doubtful: Cut | None = None
         for level in self._levels(lambda cut, holds: True):

@@ -1,6 +1,4 @@
-"""Selects single events by a condition on their own fields, written in the language of
-predicates.
-"""
+"""Selects single events by a condition on their own fields, in the language of predicates."""
 
 from __future__ import annotations
 
@@ -17,8 +15,9 @@ from tracekit.trace.trace import Trace
 
 
 def events_where(trace: Trace, expression: str) -> tuple[NDArray[np.int64], tuple[str, ...]]:
-    """The rows that satisfy a condition such as ``raft.role == "leader"``, and remarks on unseen
-    literals. O(n).
+    """The rows that satisfy a condition, and remarks on unseen literals. O(n).
+
+    An example of a condition is ``raft.role == "leader"``.
 
     Besides the trace's columns, a condition can use ``process``, ``kind``, ``seq`` and ``time``,
     which is in seconds since the first event.

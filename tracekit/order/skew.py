@@ -60,9 +60,7 @@ class Skew:
         return skew
 
     def __getitem__(self, processes: tuple[Any, Any]) -> Int64:
-        """``skew[first, second]`` is the bound between two processes, or elementwise between arrays
-        of them.
-        """
+        """``skew[first, second]`` is the bound between two processes, elementwise for arrays."""
         first, second = processes
         apart = np.minimum(np.maximum(self.own[first], self.own[second]), self.common)
         return np.where(self.domain[first] == self.domain[second], 0, apart)

@@ -1,5 +1,6 @@
-"""The structure of tracing spans: their parents, calls between processes, and each process's work
-for a request.
+"""The structure of tracing spans.
+
+This covers their parents, calls between processes, and each process's work for a request.
 """
 
 from __future__ import annotations
@@ -96,9 +97,7 @@ class Family:
 
     @cached_property
     def is_remote(self) -> Bool:
-        """Shape (n,): the spans caused by another process, or by a network call from the same
-        process.
-        """
+        """Shape (n,): the spans caused by another process, or by a network call from their own."""
         parent = self.caused_by
         caller = self.kind[parent]
         own = self.kind
@@ -109,9 +108,7 @@ class Family:
 
     @cached_property
     def roots(self) -> tuple[Int64, Int64]:
-        """For each span, its process's first span for the same request, and its depth below that
-        one.
-        """
+        """For each span, its process's first span for the same request, and its depth below it."""
         return roots(np.where(self.is_remote, -1, self.caused_by))
 
 

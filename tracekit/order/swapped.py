@@ -11,9 +11,7 @@ from tracekit.trace.trace import Trace
 
 
 def is_in_line_order(trace: Trace) -> bool:
-    """Whether a trace has vector clocks, and only the order of its lines says in which order a
-    process acted.
-    """
+    """Whether a trace has vector clocks, and only its line order shows a process's event order."""
     has_index = "index" in trace and not has_line_order(trace)
     return trace.lists("vclock") is not None and not trace.numbered and not has_index
 
@@ -54,8 +52,6 @@ def sort_by_own_component(trace: Trace, leaving_gaps: bool = False) -> Int64 | N
 
 
 def _is_crossed(order: Int64) -> Bool:
-    """For each pair of neighbors in a new order, whether some element has moved past the boundary
-    between them.
-    """
+    """For each boundary between neighbors in a new order, whether an element has moved past it."""
     is_crossed: Bool = np.maximum.accumulate(order)[:-1] > np.arange(len(order) - 1)
     return is_crossed

@@ -143,8 +143,9 @@ class _Network:
         return held if isinstance(held, str) else np.append(held, True)[node]
 
     def _gains_nothing(self) -> bool:
-        """Whether each event's gain is canceled by the events that send to it, so that the empty
-        cut is heaviest.
+        """Whether each event's gain is canceled by the events that send to it.
+
+        If so, the empty cut is the heaviest.
 
         This is the case for the minimum of messages in flight, where few events could be merged.
         """
@@ -236,8 +237,9 @@ def _of_events(scope: Scope, levels: Levels) -> _Network:
 
 
 def _of_relevant_events(scope: Scope, levels: Levels) -> _Network | Statement:
-    """The network of the events that change the total, each with the dependencies that its
-    predecessor lacks.
+    """The network of the events that change the total.
+
+    Each event has the dependencies that its predecessor lacks.
     """
     relevant = scope.relevant({p: changed(level) for p, level in levels.items()})
     if isinstance(relevant, str):

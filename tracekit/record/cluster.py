@@ -1,6 +1,4 @@
-"""Describes the servers of a system, so that tracekit can start them on loopback and inject
-faults.
-"""
+"""Describes a system's servers, so that tracekit can start them on loopback and inject faults."""
 
 from __future__ import annotations
 
@@ -119,8 +117,9 @@ class Cluster(ABC):
         return self.address(node)
 
     def fail_over(self, lost: str) -> str | None:
-        """For systems without elections: if the lost node was the leader, promotes another and
-        returns it.
+        """If the lost node was the leader, promotes another and returns it.
+
+        This is for systems without elections.
         """
         return None
 
@@ -149,8 +148,9 @@ class Cluster(ABC):
         source: str | None = None,
         rewrite: Callable[[bytes], bytes] = bytes,
     ) -> str:
-        """Returns the address at which other nodes should reach ``port(target, use)``, so that
-        faults can cut them off.
+        """Returns the address at which other nodes should reach ``port(target, use)``.
+
+        Faults can cut off the nodes that use it.
 
         Parameters
         ----------
@@ -313,9 +313,7 @@ class Cluster(ABC):
 
 
 def host_of(cluster: Cluster) -> Host:
-    """Gives the rest of this package a started cluster's processes and network, which are not
-    public.
-    """
+    """Gives the rest of this package a started cluster's non-public processes and network."""
     return cluster._host
 
 

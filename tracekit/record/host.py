@@ -191,8 +191,9 @@ class Host:
 
 
 def _resolve(name: str, command: Sequence[object]) -> list[str]:
-    """Returns the command with the full path of its program, which may be relative to the user's
-    folder.
+    """Returns the command with the full path of its program.
+
+    The program may be given relative to the user's folder.
     """
     if not isinstance(command, list | tuple) or not command:
         example = '["my-server", "--port", self.port(node)]'

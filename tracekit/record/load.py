@@ -17,8 +17,9 @@ history."""
 
 
 class Gate:
-    """Stops one client between two calls, so that the history shows no call that a paused client
-    could not make.
+    """Stops one client between two calls.
+
+    The history then shows no call that a paused client could not make.
     """
 
     def __init__(self) -> None:

@@ -28,8 +28,7 @@ Rewrite = Callable[[bytes], bytes]
 
 @dataclass(frozen=True)
 class Link:
-    """Describes connections from the node `source`, or else from anyone, to a port of the node
-    `target`.
+    """Describes connections from the node `source`, or else anyone, to a port of the node `target`.
 
     rewrite: is given each chunk from the source, and returns what to forward.
     """
@@ -42,8 +41,10 @@ class Link:
 
 @dataclass
 class _Connection:
-    """ports: the caller's port and the proxy's. caller: the search for who has opened it, once that
-    matters.
+    """One connection through the proxy.
+
+    `ports` are the caller's port and the proxy's. `caller` is the search for who has opened it,
+    once that matters.
     """
 
     link: Link

@@ -310,9 +310,7 @@ def parse_request(body: bytes, kind: str) -> TracesData:
 
 
 def _base64_ids(value: dict[str, Any]) -> dict[str, Any]:
-    """Converts ids from OTLP/JSON's hexadecimal to the base64 that protobuf's JSON parser
-    expects.
-    """
+    """Converts ids from OTLP/JSON's hexadecimal to the base64 of protobuf's JSON parser."""
     for name in ("traceId", "spanId", "parentSpanId"):
         if isinstance(value.get(name), str) and len(value[name]) in (16, 32):
             value[name] = base64.b64encode(bytes.fromhex(value[name])).decode()

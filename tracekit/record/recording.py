@@ -158,9 +158,7 @@ def _connected(system: System, target: Target) -> Iterator[Any]:
 def _clean_up(
     plan: Plan, targets: Sequence[Target], history: History, say: Callable[[str], None]
 ) -> None:
-    """Deletes the recording's keys through every endpoint, because the servers need not share their
-    data.
-    """
+    """Deletes the recording's keys through every endpoint, as servers need not share their data."""
     if plan.load.workload.model == "bank":
         keys = name_accounts(plan.load.keys)
     else:

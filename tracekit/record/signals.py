@@ -25,8 +25,9 @@ def require_unix() -> None:
 
 @contextmanager
 def interruptible() -> Iterator[Callable[[], None]]:
-    """Treats SIGTERM and SIGHUP as Ctrl-C. Only the first signal counts, so that a second cannot
-    cut the cleanup short.
+    """Treats SIGTERM and SIGHUP as Ctrl-C.
+
+    Only the first signal counts, so that a second cannot cut the cleanup short.
 
     Yields ``shield()``. After that is called, all signals are ignored.
     """

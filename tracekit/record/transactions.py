@@ -1,5 +1,6 @@
-"""Transactional workloads, after Kingsbury & Alvaro 2020 (Elle) and Jepsen's tests of the same
-names.
+"""Transactional workloads.
+
+They follow Kingsbury & Alvaro 2020 (Elle) and Jepsen's tests of the same names.
 """
 
 from __future__ import annotations

@@ -1,6 +1,4 @@
-"""The course of a test against servers that are ready: load under faults, recovery, and the final
-reads.
-"""
+"""The course of a test against ready servers: load under faults, recovery, and the final reads."""
 
 from __future__ import annotations
 

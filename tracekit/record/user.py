@@ -1,5 +1,6 @@
-"""Loads a user's own client and cluster: ``tracekit record file.py`` or
-``tracekit record file.py:NAME``.
+"""Loads a user's own client and cluster.
+
+The command is ``tracekit record file.py`` or ``tracekit record file.py:NAME``.
 """
 
 from __future__ import annotations
@@ -44,8 +45,9 @@ def _load_connect(text: str) -> Any:
 
 
 def load(text: str) -> System:
-    """Builds a system whose clients are ``NAME(endpoint)``, with the workloads that the class has
-    methods for.
+    """Builds a system whose clients are ``NAME(endpoint)``.
+
+    It has the workloads that the class has methods for.
 
     The file is executed like any Python program. NAME may be left out if the file has only one
     client.
@@ -73,9 +75,7 @@ def load(text: str) -> System:
 
 @contextmanager
 def explaining_errors(cluster: Any) -> Iterator[None]:
-    """Turns an exception from a method of a user's cluster class into TracekitError TK505, with the
-    line.
-    """
+    """Turns an exception in a user's cluster method into TracekitError TK505, with the line."""
     try:
         yield
     except TracekitError:

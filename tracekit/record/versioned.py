@@ -1,5 +1,6 @@
-"""Implements all workloads by optimistic concurrency control, for stores with versions and a
-conditional write.
+"""Implements all workloads by optimistic concurrency control.
+
+This is for stores with versions and a conditional write.
 
 Locks have no leases. A lease may be held twice after a pause, by design, so the model ``mutex``
 would blame a correct system.

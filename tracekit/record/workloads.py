@@ -52,9 +52,7 @@ class Request(Protocol):
 
 
 class Call:
-    """The call ``client.method(key, *arguments)``, with the `f` and `value` that the history
-    records for it.
-    """
+    """The call ``client.method(key, *arguments)``, with its `f` and `value` in the history."""
 
     def __init__(self, method: str, key: str, *arguments: Any) -> None:
         self.method = method
@@ -78,9 +76,7 @@ class Call:
 
 @dataclass
 class _Progress:
-    """Counts the values that all clients have taken, so that they move on to fresh keys
-    together.
-    """
+    """Counts the values that all clients have taken, so they move on to fresh keys together."""
 
     numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
     last: int = 0

@@ -86,9 +86,7 @@ def _describe_unmatched(accounts: Sequence[Account], verbose: bool) -> Iterator[
 
 
 def _summarize(accounts: Sequence[Account], most: int) -> list[Account]:
-    """Adds up many inputs that were read in the same way, unless they have lines that may
-    matter.
-    """
+    """Adds up many inputs that were read the same way, unless they have lines that may matter."""
     groups: dict[object, list[Account]] = {}
     for number, account in enumerate(accounts):
         harmless = not any(shape.fields for shape in account.shapes)

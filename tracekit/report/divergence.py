@@ -68,9 +68,7 @@ class Divergence:
 
     @cached_property
     def first(self) -> Fork | None:
-        """The earliest difference that no other difference caused, or None if the runs are
-        identical.
-        """
+        """The earliest difference that no other one caused, or None if the runs are identical."""
         forks = [fork for fork in self.forks if any(fork.following)]
         return min(forks, key=lambda fork: (fork.inherited, fork.when), default=None)
 

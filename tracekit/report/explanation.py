@@ -13,9 +13,7 @@ if TYPE_CHECKING:
 
 
 def explanation_text(explanation: Explanation, width: int = 100, style: Style = plain) -> str:
-    """The event, whether it is allowed, the reasons, and the part of the order that they
-    mention.
-    """
+    """The event, whether it is allowed, the reasons, and the part of the order they mention."""
     subject = explanation.subject
     check = clean(explanation.check)
     lines = [_line(subject, len(subject.event)), ""]

@@ -1,6 +1,4 @@
-"""Renders one violation as text: what happened, the rule it breaks, and the numbered events that
-show it.
-"""
+"""Renders one violation as text: what happened, the broken rule, and the numbered evidence."""
 
 from __future__ import annotations
 
@@ -28,9 +26,7 @@ def sentences(summary: str) -> tuple[str, str]:
 
 
 def finding(violation: Violation, width: int = 100, style: Style = plain) -> list[str]:
-    """The lines of a violation: its summary and cause, its steps with their links, and its
-    consequence.
-    """
+    """The lines of a violation: its summary, cause, steps with their links, and consequence."""
     lines = wrapped(clean(violation.summary), width)
     lines += wrapped(clean(violation.cause.summary), width) if violation.cause else []
     if violation.broken_assumption:

@@ -94,8 +94,10 @@ def about_operations(operations: OperationCount | None) -> list[str]:
 
 
 def tally(required: Sequence[CheckResult]) -> str:
-    """``linearizable, 17 Raft rules, vector clocks``, or
-    ``1 of 15 required checks violated, 1 unknown``.
+    """Sums up the checks in one phrase.
+
+    Examples are ``linearizable, 17 Raft rules, vector clocks`` and ``1 of 15 required checks
+    violated, 1 unknown``.
     """
     judged = [check for check in required if check.verdict is not Verdict.NOT_APPLICABLE]
     if not judged:
@@ -114,8 +116,9 @@ def tally(required: Sequence[CheckResult]) -> str:
 def what_holds(
     names: Sequence[str], counted: Sequence[CheckResult] = (), rule_counts: Sequence[RuleCount] = ()
 ) -> str:
-    """Names the checks briefly: the strongest consistency models, then each protocol's rules, then
-    clocks.
+    """Names the checks briefly.
+
+    The strongest consistency models come first, then each protocol's rules, and then clocks.
 
     counted: their results, to add how much was examined:
         ``17 Raft rules (7 elections, 1,747 commits)``.

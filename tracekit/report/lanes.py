@@ -25,8 +25,9 @@ MIN_TEXT_WIDTH = 24
 
 
 def neighbourhood(execution: Execution, row: int, before: int = 12, after: int = 8) -> Rows:
-    """The rows of an event, the last `before` events in its past and the first `after` in its
-    future, in causal order.
+    """The rows of an event and its neighbors, in causal order.
+
+    The neighbors are the last `before` events in its past, and the first `after` in its future.
 
     Events are ranked by Lamport timestamp. O(events in the past and the future).
     """

@@ -1,6 +1,4 @@
-"""Words what the checks examined and measured, and chooses the few facts that are worth showing
-unasked.
-"""
+"""Describes what the checks examined and measured, and picks the few facts to show by default."""
 
 from __future__ import annotations
 
@@ -117,9 +115,7 @@ def _ladder(result: RunResult) -> list[tuple[str, str]]:
 
 
 def _off_the_ladder(result: RunResult) -> list[CheckResult]:
-    """The decided checks that are not required, and about which neither a remark nor the ladder
-    says anything.
-    """
+    """The decided checks that are not required, and that no remark or ladder entry covers."""
 
     def on_ladder(c: CheckResult) -> bool:
         return c.implied_by is not None or (

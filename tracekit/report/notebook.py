@@ -45,8 +45,9 @@ class Page:
 
 
 def summary(result: RunResult) -> str:
-    """Renders a result as script-free HTML: a mark per required check, the first violation's
-    sketch, and the text.
+    """Renders a result as script-free HTML.
+
+    It has a mark per required check, the first violation's sketch, and the text.
     """
     marks = "".join(
         f'<span title="{html.escape(c.check)}: {c.verdict}" style="display: inline-block; '

@@ -19,8 +19,9 @@ SHOWN = 30
 
 
 def overview(execution: Execution, width: int = 100) -> str:
-    """One line per process: its events, sends, receives and crashes, and a bar chart of its events
-    over time. O(n).
+    """One line per process, with a bar chart of its events over time. O(n).
+
+    The line also has the process's events, sends, receives and crashes.
 
     width: the terminal's width in characters.
     """
@@ -62,8 +63,9 @@ def _bars(heights: NDArray[np.int64], peak: int) -> str:
 
 
 def _axis(execution: Execution, columns: int) -> tuple[NDArray[np.int64], str, str]:
-    """The bar of each event (-1 if it has no time), the chart's heading, and a caption with its
-    range.
+    """The bar of each event, the chart's heading, and a caption with its range.
+
+    The bar is -1 for an event that has no time.
     """
     trace = execution.trace
     for name in ("true_time_ns", "time_ns"):

@@ -1,5 +1,6 @@
-"""Draws a violation as a small script-free SVG, with a lane per process and the steps numbered as
-in the text.
+"""Draws a violation as a small script-free SVG.
+
+It has a lane per process, and the steps are numbered as in the text.
 """
 
 from __future__ import annotations

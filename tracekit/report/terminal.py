@@ -1,6 +1,4 @@
-"""Renders a result for a terminal: a healthy run in ten lines, a violated one on about one
-screen.
-"""
+"""Renders a result for a terminal: a healthy run in ten lines, a violated one in about a screen."""
 
 from __future__ import annotations
 
@@ -83,9 +81,7 @@ def headline(result: RunResult) -> str:
 
 
 def gist(check: CheckResult) -> str:
-    """One sentence: the first violation, or else why the verdict is unknown, or else the
-    measurement.
-    """
+    """One sentence: the first violation, else why the verdict is unknown, else the measurement."""
     if check.violations:
         return sentences(check.violations[0].summary)[0]
     return next(iter(check.reasons), check.remark)
@@ -195,9 +191,7 @@ def _verdict_block(verdict: Verdict, words: str, style: Style, width: int) -> st
 def _violated_blocks(
     violated: Sequence[CheckResult], style: Style, width: int, verbose: bool, brief: bool
 ) -> list[str]:
-    """The causes in full, as far as there is room, and each of their consequences in one
-    sentence.
-    """
+    """The causes in full, as far as there is room, and each consequence in one sentence."""
     if verbose:
         return [_violated_block(check, style, width, len(check.violations)) for check in violated]
     names = {check.check for check in violated}
@@ -400,8 +394,9 @@ def _assumptions(result: RunResult, verbose: bool, is_quiet: bool) -> list[str]:
 
 
 def _is_recorded(assumption: str) -> bool:
-    """Whether an assumption only names its source, as ``order: message ids`` and
-    ``model: kv (declared)`` do.
+    """Whether an assumption only names its source.
+
+    Examples are ``order: message ids`` and ``model: kv (declared)``.
     """
     is_plain = (
         re.fullmatch(r"[^(\d]*(?: \((?:declared|one recorder|replica\.server)\))?", assumption)

@@ -9,8 +9,9 @@ from tracekit.execution import Execution
 
 
 class Times:
-    """A page's time axis: the simulator's clock, or else the processes' clocks, the index, or the
-    row numbers.
+    """A page's time axis.
+
+    It is the simulator's clock, or else the processes' clocks, the index, or the row numbers.
 
     Attributes
     ----------

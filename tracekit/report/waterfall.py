@@ -1,6 +1,4 @@
-"""Renders a request as text: a bar for each span on its critical path, with the span's self
-time.
-"""
+"""Renders a request as text: a bar for each span on its critical path, with its self time."""
 
 from __future__ import annotations
 

@@ -53,8 +53,9 @@ def assert_holds(source: Source, *patterns: Names, **settings: Unpack[Settings])
 
 
 def examined_nothing(failure: CheckFailed) -> bool:
-    """Whether a run failed only because nothing in it could have been wrong, such as a run with
-    only writes.
+    """Whether a run failed only because nothing in it could have been wrong.
+
+    An example is a run with only writes.
     """
     if failure.result is None or failure.result.verdict is not Verdict.UNKNOWN:
         return False

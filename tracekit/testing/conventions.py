@@ -1,5 +1,6 @@
-"""Calls of methods as operations of a model: which argument is the key, and what an answer or an
-exception means.
+"""Treats calls of methods as operations of a model.
+
+It defines which argument is the key, and what a response or an exception means.
 
 A wrong guess could give a wrong verdict. So a call that fits no convention is an error.
 """
@@ -102,8 +103,9 @@ def history_of(calls: Sequence[Call], model: str | None) -> Trace:
 
 
 def with_counts(model: Any) -> Any:
-    """Adds to a model of counters that a method's response is the count, even where it equals the
-    argument.
+    """Adds to a model of counters that a method's response is the count.
+
+    This holds even where the response equals the argument.
     """
     if not isinstance(model, str) or "returns=" in model:
         return model

@@ -42,8 +42,9 @@ class RecordedTest:
 
     @pytest.hookimpl(wrapper=True, trylast=True)
     def pytest_runtest_call(self) -> Generator[None, None, None]:
-        """Checks calls before teardown as well, where pytest would count a violation as "1 passed,
-        1 error".
+        """Checks the calls before teardown as well.
+
+        In teardown, pytest would count a violation as "1 passed, 1 error".
 
         Logs of processes wait for teardown: fixtures may still be writing them.
         """
@@ -73,8 +74,9 @@ class RecordedTest:
 
 
 def write_reports(item: pytest.Item, error: BaseException) -> None:
-    """Writes the report and the trace of each failed check in an exception, and adds their paths to
-    its message.
+    """Writes the report and the trace of each failed check in an exception.
+
+    It adds their paths to the exception's message.
     """
     for failure in _failures(error):
         if failure.result is None or failure.result.execution is None:

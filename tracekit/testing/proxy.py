@@ -221,9 +221,7 @@ class Method:
 def _arguments(
     function: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]
 ) -> dict[str, Any]:
-    """The given arguments in the order of the signature, keyed by name, or by position if they have
-    none.
-    """
+    """The given arguments in signature order, keyed by name, or by position if they have none."""
     try:
         parameters = list(inspect.signature(function).parameters.values())
     except (TypeError, ValueError):  # written in C

@@ -1,6 +1,4 @@
-"""Recording: what the threads, tasks and processes of one test did, joined and checked at its
-end.
-"""
+"""Recording: what one test's threads, tasks and processes did, joined and checked at its end."""
 
 from __future__ import annotations
 
@@ -45,8 +43,9 @@ class Pending:
 
 
 class Recording:
-    """Records a test, and checks it at the end of a ``with`` block. pytest's fixture `recorder` is
-    one.
+    """Records a test, and checks it at the end of a ``with`` block.
+
+    The pytest fixture `recorder` is a `Recording`.
 
     Child processes can use it and its wrapped clients, after a fork or by pickling. Other programs
     use `inherited`.
@@ -265,8 +264,9 @@ class Recording:
         return assert_holds(trace, **settings)
 
     def check_so_far(self) -> None:
-        """Like `check`, except that a run which has nothing to examine yet passes, and still counts
-        as unchecked.
+        """Like `check`, except that a run which has nothing to examine yet passes.
+
+        Such a run still counts as unchecked.
         """
         try:
             self.check()

@@ -66,8 +66,9 @@ class Workload(RuleBasedStateMachine):
         loop.run_forever()
 
     def teardown(self) -> None:
-        """Lets the calls end, and checks their history, unless a rule has raised or Hypothesis has
-        given up.
+        """Lets the calls end, and checks their history.
+
+        It does neither if a rule has raised or Hypothesis has given up.
         """
         try:
             if sys.exception() is self._handling:

@@ -173,8 +173,9 @@ def _of_memcached(call: Call, seen: dict[tuple[str, str], Any]) -> Call:
 
 
 def _stores_text(calls: Sequence[Call]) -> bool:
-    """Whether the store returns numbers as text: it is Redis, or it returned such text and never a
-    number.
+    """Whether the store returns numbers as text.
+
+    It does if it is Redis, or if it returned such text and never a number.
     """
     results = [
         value for call in calls if call.f in RETURNING_VALUES for value in _members(call.answer)

@@ -1,6 +1,4 @@
-"""What became of each line of an input: it was used, ignored because the user said so, or not
-understood.
-"""
+"""What became of each input line: it was used, ignored at the user's request, or not understood."""
 
 from __future__ import annotations
 
@@ -137,9 +135,7 @@ def joint_uses(accounts: Iterable[Account]) -> list[TemplateUse]:
 
 
 def about_whole_run(statements: Iterable[str], accounts: Sequence[Account]) -> tuple[str, ...]:
-    """Drops the statements that a value matches no line, if it matches one in another log of the
-    run.
-    """
+    """Drops the statements that a value matches no line, if it does in another log of the run."""
 
     def stands(statement: str) -> bool:
         subject = facts_of(statement).get(UNMATCHED)
@@ -188,8 +184,9 @@ def _use_from_json(entry: Any) -> TemplateUse:
 
 
 def _shape_from_json(entry: Any) -> Shape:
-    """The line that dismisses a shape is left out, because the converted file is read without the
-    mapping.
+    """Leaves out the line that dismisses a shape.
+
+    The converted file is read without the mapping.
     """
     return Shape(
         str(entry["example"]),

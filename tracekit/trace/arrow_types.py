@@ -19,8 +19,9 @@ INSTANTS = ("time_ns", "true_time_ns")
 
 
 def schema_spelling(names: Sequence[str], known: Collection[str] = FIELD) -> list[str]:
-    """Respells headings such as ``Process`` or ``Time NS``, unless the required columns are spelled
-    exactly.
+    """Respells headings such as ``Process`` or ``Time NS``.
+
+    It does not if the required columns are spelled exactly.
     """
     if set(REQUIRED) <= set(names):
         return list(names)
@@ -52,9 +53,7 @@ def as_column(array: pa.Array) -> AnyColumn:
 
 
 def as_strings(array: pa.Array) -> pa.Array:
-    """Converts a type that no check reads, such as a date or a nested one, so that it can still be
-    shown.
-    """
+    """Converts a type that no check reads, such as a date or a nested one, so it can be shown."""
     if pa.types.is_temporal(array.type):
         return array.cast(pa.string())
     return pa.array(
@@ -114,9 +113,7 @@ def _is_binary(kind: pa.DataType) -> bool:
 
 
 def plain(array: pa.Array) -> pa.Array:
-    """Converts bytes and UUIDs to strings, and decimals to integers or to strings that keep every
-    digit.
-    """
+    """Converts bytes and UUIDs to strings, and decimals to integers or to lossless strings."""
     kind = array.type
     types = pa.types
     if not _is_unusual(kind):

@@ -192,9 +192,7 @@ class _SkipLog:
 
 
 def _with_steps(columns: Mapping[str, AnyColumn]) -> Mapping[str, AnyColumn]:
-    """Parses `txn` if it is JSON, which it may be because tables cannot hold lists of mixed
-    types.
-    """
+    """Parses `txn` if it is JSON, as it may be since tables cannot hold lists of mixed types."""
     texts = columns.get("txn")
     if not isinstance(texts, Column) or texts.texts is None or _empty(texts):
         return columns
@@ -239,9 +237,7 @@ def limit_columns(columns: int, at: str) -> None:
 
 
 def validate_columns(names: Sequence[str], at: str, code: str = "TK104") -> None:
-    """Raises TracekitError like `limit_columns`, or with this code if two columns have the same
-    name.
-    """
+    """Raises TracekitError like `limit_columns`, or with this code if two columns share a name."""
     limit_columns(len(names), at)
     if twice := [name for name, number in Counter(names).items() if number > 1]:
         raise TracekitError(

@@ -271,8 +271,7 @@ def pack(column: AnyColumn, narrow: bool) -> AnyColumn:
 
 
 class ColumnReader:
-    """Collects the batches of one Arrow column into a `Column` or `ListColumn`, copying each batch
-    once.
+    """Collects an Arrow column's batches into a `Column` or `ListColumn`, copying each batch once.
 
     Parameters
     ----------
@@ -333,9 +332,7 @@ class ColumnReader:
         return rows.stop, member
 
     def _put_texts(self, batch: pa.Array, rows: slice) -> None:
-        """Stores codes into the batch's own dictionary, which is usually the same as the previous
-        batch's.
-        """
+        """Stores codes into the batch's own dictionary, which usually equals the previous one."""
         assert self.values is not None
         if isinstance(batch, pa.DictionaryArray):
             encoded = batch
@@ -477,8 +474,9 @@ def _merge_dictionaries(
 
 
 def _arange(count: int) -> pa.Int32Array:
-    """Returns 0, 1, 2, ... through a buffer, because Arrow's own conversion imports pandas if it is
-    installed.
+    """Returns 0, 1, 2, ... through a buffer.
+
+    Arrow's own conversion would import pandas if it is installed.
     """
     return pa.Array.from_buffers(
         pa.int32(), count, [None, pa.py_buffer(np.arange(count, dtype=np.int32))]
@@ -584,8 +582,9 @@ def is_list(kind: pa.DataType) -> bool:
 
 
 def from_arrow(array: pa.Array | pa.ChunkedArray, narrow: bool = False) -> AnyColumn:
-    """Converts an Arrow array to a column. narrow: store the integers in lists in 32 bits if they
-    fit.
+    """Converts an Arrow array to a column.
+
+    With `narrow`, the integers in lists are stored in 32 bits if they fit.
 
     Raises
     ------

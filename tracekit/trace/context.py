@@ -89,8 +89,9 @@ def parse_context(text: object) -> Context | str:
 
 
 def header_of(headers: Any) -> str | bytes | None:
-    """Returns the ``tracekit`` header from a mapping or from pairs, ignoring case, or None if it is
-    missing.
+    """Returns the ``tracekit`` header from a mapping or from pairs, ignoring case.
+
+    The result is None if the header is missing.
     """
     try:
         for name, value in headers.items() if hasattr(headers, "items") else headers or ():

@@ -1,6 +1,4 @@
-"""The mark of an excerpt that `tracekit shrink` wrote: which violation it shows, and how to judge
-it.
-"""
+"""The mark of an excerpt from `tracekit shrink`: which violation it shows, and how to judge it."""
 
 from __future__ import annotations
 

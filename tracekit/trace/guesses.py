@@ -1,5 +1,4 @@
-"""Guesses as data: what was chosen where the input does not say, and which other readings it points
-to.
+"""Guesses as data: what was chosen where the input is silent, and which other readings it suggests.
 
 A reader lists its guesses in `Trace.inferred`, and a check in `CheckResult.rests_on`.
 `tracekit.analysis.weighing` tries the alternatives, so that no guess decides a verdict.

@@ -290,8 +290,9 @@ def first_seqs(trace: Trace) -> dict[str, int]:
 
 
 def mentioned_processes(trace: Trace) -> dict[str, None]:
-    """Returns the processes that must have had events: components of clocks, and senders of
-    received messages.
+    """Returns the processes that must have had events.
+
+    These are the components of clocks, and the senders of received messages.
     """
     named = dict.fromkeys(trace.processes[: trace.components] if "vclock" in trace else ())
     peer = trace.get("peer")

@@ -1,6 +1,4 @@
-"""The amount of memory available, so that a large run is cut or refused before it brings the
-machine down.
-"""
+"""The available memory, so that a large run is cut or refused before it brings the machine down."""
 
 from __future__ import annotations
 
@@ -41,9 +39,7 @@ _keeps_freed = False
 
 
 def installed() -> int:
-    """Returns the memory of the machine or container in bytes, or `sys.maxsize` if the system does
-    not say.
-    """
+    """Returns the machine's or container's memory in bytes, or `sys.maxsize` if it is unknown."""
     return _installed(tuple(CONTAINER), OWN_GROUP, int(time.monotonic()))
 
 
@@ -70,9 +66,7 @@ def _installed(container: tuple[Path, ...], own_group: Path, second: int) -> int
 
 
 def _list_limit_files(top: Path, own_group: Path) -> list[Path]:
-    """Returns the files with the limits of this process's control groups, and of all groups above
-    them.
-    """
+    """Returns the limit files of this process's control groups, and of all groups above them."""
     lines = ["0::/"]
     with suppress(OSError):
         lines = os.fsdecode(own_group.read_bytes()).splitlines()

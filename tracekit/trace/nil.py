@@ -16,8 +16,9 @@ CALLS_OF_NIL = ("read", "get", "write", "put", "dequeue", "pop", "peek", "poll")
 
 
 def spell_out_nil(trace: Trace) -> Trace:
-    """Writes ``null`` into the responses if all values are nil, so that the column does not count
-    as empty.
+    """Writes ``null`` into the responses if all values are nil.
+
+    The column then does not count as empty.
 
     It is for sources that say nil explicitly, as Jepsen does. An empty cell of a table may be a
     lost value instead.

@@ -168,8 +168,9 @@ class packed_property(Generic[Array]):  # noqa: N801  # named like the decorator
 
 
 class Expanding(Generic[T]):
-    """An attribute, or a field of a dataclass, that may be given a `Packed` array, and is always
-    read as a full one.
+    """An attribute, or a field of a dataclass, that may be given a `Packed` array.
+
+    It is always read as a full array.
 
     What was given is in the attribute of the same name with the prefix ``stored_``.
     """

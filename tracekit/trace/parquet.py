@@ -1,6 +1,4 @@
-"""The native file format: Parquet with the schema's columns, and the run's declarations as
-metadata.
-"""
+"""The native file format: Parquet with the schema's columns, and the declarations as metadata."""
 
 from __future__ import annotations
 
@@ -106,9 +104,7 @@ def read_encoded_table(path: Path) -> pa.Table:
 
 
 def _limit_strings(file: SharedFile, place: str) -> None:
-    """Raises TracekitError TK114 unless the strings fit in memory once each row has a copy of its
-    own.
-    """
+    """Raises TracekitError TK114 unless the strings fit in memory with a copy for each row."""
     import pyarrow.compute as pc
 
     from tracekit.trace.row_groups import TEXT_BATCH

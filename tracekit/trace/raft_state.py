@@ -1,5 +1,6 @@
-"""Turns two successive states of a Raft server into the event between them, for
-`Recorder.raft_state`.
+"""Turns two successive states of a Raft server into the event between them.
+
+`Recorder.raft_state` uses this.
 """
 
 from __future__ import annotations
@@ -96,9 +97,7 @@ def read_log(
 
 
 def describe_change(old: RaftState | None, new: RaftState) -> tuple[str, dict[str, Any]] | None:
-    """Returns the name and the fields of the event between two states, or None if nothing
-    changed.
-    """
+    """Returns the name and fields of the event between two states, or None if nothing changed."""
     fields = new.fields | _describe_end(new.log) | {"raft.observed": True}
     if old is None:
         return "raft.init", fields | _describe_whole(new.log)

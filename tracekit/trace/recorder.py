@@ -52,8 +52,7 @@ RESERVED = frozenset(
 
 
 class Recorder:
-    """Records the events of one process as JSON Lines, each with one write(2) before the call
-    returns.
+    """Records one process's events as JSON Lines, each with one write(2) before the call returns.
 
     Killing the process loses nothing that another process could have seen. When a recorder reopens
     its file, it continues with a restart event. ``tracekit convert`` joins the files of all
@@ -137,9 +136,7 @@ class Recorder:
 
     @property
     def events(self) -> int:
-        """The number of events in all incarnations of the process, which is the next sequence
-        number.
-        """
+        """The number of events in all of the process's incarnations: the next sequence number."""
         return self._state.seq
 
     def event(self, name: str | None = None, fields: Fields = None) -> str:
@@ -164,8 +161,9 @@ class Recorder:
         self._record(Kind.RESTART, name, {}, fields)
 
     def send(self, name: str | None = None, *, to: str | None = None, fields: Fields = None) -> str:
-        """Records a send, and returns the context that the message must carry to `receive`, as
-        printable ASCII.
+        """Records a send, and returns the context that the message must carry to `receive`.
+
+        The context is printable ASCII.
 
         Call it before the message leaves. For a send with several receivers, leave `to` as None.
         """
@@ -176,8 +174,7 @@ class Recorder:
     def receive(
         self, context: str | bytes | None, name: str | None = None, *, fields: Fields = None
     ) -> str | None:
-        """Records that a message arrived, merges the sender's clocks, and returns the sender's
-        name.
+        """Records a message's arrival, merges the sender's clocks, and returns the sender's name.
 
         A bad context never raises. The receive is then recorded without its send,
         `recorder.context` says why, and the result is None.
@@ -193,8 +190,9 @@ class Recorder:
         to: str | None = None,
         fields: Fields = None,
     ) -> dict[str, str]:
-        """Records a send, adds its context to the headers under ``tracekit``, and returns the
-        headers.
+        """Records a send, and adds its context to the headers under ``tracekit``.
+
+        It returns the headers.
         """
         headers[HEADER] = self.send(name, to=to, fields=fields)
         return headers
@@ -211,8 +209,9 @@ class Recorder:
     def invoke(
         self, f: str, key: str | int | None = None, value: Any = None, *, fields: Fields = None
     ) -> int:
-        """Records the start of a client's operation, and returns its number for `ok`, `fail` or
-        `info`.
+        """Records the start of a client's operation.
+
+        Returns its number, which `ok`, `fail` and `info` take.
 
         The arguments are those of the schema, as in ``invoke("write", "x", 3)``. `value` may be any
         JSON value.
@@ -231,9 +230,7 @@ class Recorder:
         self._complete(Kind.FAIL, op, value, fields)
 
     def info(self, op: int, value: Any = None, *, fields: Fields = None) -> None:
-        """Records that the operation's outcome is unknown, as after a timeout or a lost
-        connection.
-        """
+        """Records that the operation's outcome is unknown, as after a timeout or a disconnect."""
         self._complete(Kind.INFO, op, value, fields)
 
     def raft_state(
@@ -248,8 +245,9 @@ class Recorder:
         snapshot_term: int | None = None,
         voters: Iterable[str | int] | None = None,
     ) -> None:
-        """Records a Raft server's state as one event if it changed, with only the log entries that
-        changed.
+        """Records a Raft server's state as one event if it changed.
+
+        The event has only the log entries that changed.
 
         Call it at startup and after every handler of a message, timer or request, while you hold
         the server's lock. If responses leave before the call and messages are not recorded, the
@@ -353,8 +351,9 @@ class Recorder:
         fields: Fields,
         carried: Context | str | None = None,
     ) -> tuple[bytes, ClockState, Context | None]:
-        """Returns the next event's line, the state after it, and the context of the message it
-        sends or receives.
+        """Returns the next event's line, and the state after it.
+
+        It also returns the context of the message that the event sends or receives.
         """
         seq = self._state.seq
         if isinstance(carried, Context) and carried.vclock.get(self.process, 0) > seq:

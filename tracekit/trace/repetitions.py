@@ -188,8 +188,9 @@ def _has_fine_clock(trace: Trace, time: Column, rows: Int64) -> Bool:
 def _with_distant_repeats(
     trace: Trace, order: Int64, time: Column, pairs: Pairs
 ) -> tuple[Int64, Bool]:
-    """Adds the repeats that do not directly follow their original, and says which pairs are on
-    adjacent lines.
+    """Adds the repeats that do not directly follow their original.
+
+    It also says which pairs are on adjacent lines.
 
     A batch that is shipped again, or a repeated line with a call and its response, shows as a time
     that goes back.

@@ -190,8 +190,9 @@ def _read_groups(
     count: int,
     room: range | None,
 ) -> None:
-    """Reads row groups of one column into `count` rows from `first` on, and the members of its
-    lists into `room`.
+    """Reads row groups of one column into `count` rows from `first` on.
+
+    It reads the members of the column's lists into `room`.
     """
     is_text = isinstance(reader, ColumnReader) and reader.text and count > BATCH
     # Codes into a small dictionary take under two bytes a row.

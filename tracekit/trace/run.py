@@ -1,6 +1,4 @@
-"""What a trace declares about its run, apart from the events: the metadata entry
-``tracekit.run``.
-"""
+"""What a trace declares about its run, apart from events: the metadata entry ``tracekit.run``."""
 
 from __future__ import annotations
 
@@ -120,8 +118,9 @@ class Run:
 
     @property
     def is_described(self) -> bool:
-        """Whether the user has chosen which sorts of events to read, so that others are missing on
-        purpose.
+        """Whether the user has chosen which sorts of events to read.
+
+        If so, other events are missing on purpose.
         """
         return bool(self.other.get(DESCRIBED))
 

@@ -118,8 +118,9 @@ def connect_verbatim(server: Server) -> VerbatimKeys:
 
 
 class VerbatimKeys:
-    """Reads like Arrow's file system, but also keys with ``//`` or ``/./``, which Arrow rejects or
-    rewrites.
+    """Reads like Arrow's file system, but also keys with ``//`` or ``/./``.
+
+    Arrow rejects or rewrites such keys.
     """
 
     def __init__(self, client: Any) -> None:

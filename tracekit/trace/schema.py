@@ -1,5 +1,6 @@
-"""The trace schema, version 1. docs/reference/trace-format.md is generated from this definition of
-the columns.
+"""The trace schema, version 1.
+
+docs/reference/trace-format.md is generated from this definition of the columns.
 """
 
 from __future__ import annotations

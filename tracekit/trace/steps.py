@@ -50,8 +50,9 @@ _json = partial(exact_json.dumps, sort_keys=False)
 
 
 def recorded_steps(columns: Mapping[str, AnyColumn]) -> ListColumn | None:
-    """Returns a trace's micro-operations: the column `txn`, or else the values of the operations
-    named `txn`.
+    """Returns a trace's micro-operations.
+
+    They are the column `txn`, or else the values of the operations named `txn`.
     """
     steps = columns.get("txn")
     f = columns.get("f")

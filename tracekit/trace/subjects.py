@@ -21,8 +21,9 @@ LINEARIZABLE = "consistency.linearizable"
 
 
 def subjects_of(log: Trace) -> set[str]:
-    """Returns the domains of a log's fields and event names, such as ``raft``, and its core fields
-    that checks read.
+    """Returns the domains of a log's fields and event names, such as ``raft``.
+
+    It also returns the log's core fields that checks read.
     """
     subjects = {name.partition(".")[0] for name in (*log.columns, *log.names) if "." in name}
     subjects |= {name for name in CORE_SUBJECTS if name in log}

@@ -1,5 +1,6 @@
-"""A last line without its line feed may end in the middle of a value: ``read 1`` may be the start
-of ``read 12``.
+"""A last line without its line feed may end in the middle of a value.
+
+For example, ``read 1`` may be the start of ``read 12``.
 
 A reader only marks the events of such a line. The other readings are worked out for the whole run,
 because another log may have the value that completes it.
@@ -50,8 +51,9 @@ Value = str | int
 
 
 def with_torn_line(trace: Trace, lines: Int64, recent: Mapping[int, str]) -> Trace:
-    """Marks the events of a last line that lacks its line feed, if it ends in the value of one of
-    their fields.
+    """Marks the events of a last line that lacks its line feed.
+
+    It does so only if the line ends in the value of one of their fields.
 
     lines: the line of each event.
     recent: by number, the text of the last lines. They tell the last field from one that has the
@@ -83,9 +85,7 @@ def with_torn_line(trace: Trace, lines: Int64, recent: Mapping[int, str]) -> Tra
 
 
 def with_marks_of(pieces: Sequence[Trace], whole: Trace) -> Trace:
-    """Carries the marks over from files that were read singly to the log that was put together from
-    them.
-    """
+    """Carries the marks over from files that were read singly to the log assembled from them."""
     source = whole.get("source")
     line = whole.get("line")
     marks: dict[int, str] = {}
@@ -190,8 +190,9 @@ class _Completion(NamedTuple):
 
 
 def guess_whole_lines(trace: Trace) -> Guess | None:
-    """Returns the guess that the marked lines are whole, or None if no value of the run completes
-    one.
+    """Returns the guess that the marked lines are whole.
+
+    The result is None if no value of the run completes one.
     """
     lines: dict[tuple[str, str], list[int]] = {}
     for row, name in _marks(trace):
@@ -254,9 +255,7 @@ def _alternative(
 
 
 def _completions(trace: Trace, name: str, row: int) -> Iterator[Value]:
-    """Yields what a row's field may have been, going by the values of other events, the nearest
-    first.
-    """
+    """Yields what a row's field may have been, going by other events' values, nearest first."""
     column = _writable(trace, name)
     if column is None:
         return

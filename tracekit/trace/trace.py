@@ -185,8 +185,9 @@ class SetAsides:
         return f"the log has lost {count(lost.count, 'line')}{first}"
 
     def __str__(self) -> str:
-        """Returns a summary such as ``3 rows skipped, 4 lines ignored``, which is empty if nothing
-        was skipped.
+        """Returns a summary such as ``3 rows skipped, 4 lines ignored``.
+
+        The summary is empty if nothing was skipped.
         """
         ignored = self.count_of(SkipKind.IGNORED)
         lost = self.count_of(SkipKind.LOST)
@@ -231,8 +232,7 @@ class SetAsides:
 
 @dataclass(frozen=True, eq=False)
 class Fragment:
-    """A file that records one aspect of some processes, so that only its format can join it with
-    the others.
+    """A file that records one aspect of some processes, so only its format can join it with others.
 
     Attributes
     ----------
@@ -255,9 +255,7 @@ class Fragment:
 
 
 def relocated(rebuilt: Trace, fragments: Sequence[Trace]) -> Trace:
-    """Applies `Fragment.relocate` to a trace that `combine` has built, except for files that share
-    a name.
-    """
+    """Applies `Fragment.relocate` to a trace from `combine`, except for files that share a name."""
     names = [Path(trace.path or "").name for trace in fragments]
     for trace, name in zip(fragments, names, strict=True):
         if trace.fragment and trace.fragment.relocate and names.count(name) == 1:
@@ -457,9 +455,7 @@ class Trace:
         return {name: code for code, name in enumerate(self.processes)}
 
     def process_codes(self, column: Column) -> NDArray[np.int32]:
-        """Converts a column of process names to process codes, with -1 for absent and -2 for
-        unknown names.
-        """
+        """Converts a column of process names to codes: -1 for absent and -2 for unknown names."""
         if column.texts is None:
             return np.full(len(self), -2, np.int32)
         table = np.array(
@@ -473,9 +469,7 @@ class Trace:
         return f"{self.processes[self.process[row]]}:{self.run_seq[row]}"
 
     def source(self, row: int) -> str | None:
-        """Returns where an event came from, such as ``n1.log:912``, or None if that was not
-        recorded.
-        """
+        """Returns where an event came from, such as ``n1.log:912``, or None if unrecorded."""
         source = self.get("source")
         line = self.get("line")
         place = None if source is None else source.at(row)
@@ -536,8 +530,9 @@ class Trace:
         )
 
     def window(self, start: int, end: int, column: str = "time_ns") -> Trace:
-        """Returns the events whose `column` is in [start, end). No process's start or end counts as
-        covered.
+        """Returns the events whose `column` is in [start, end).
+
+        No process's start or end counts as covered.
 
         What events outside the window declare stays in force: who is Byzantine, and each process's
         `DECLARATIONS`.
@@ -556,9 +551,7 @@ class Trace:
         return in_every_reading(cut, self)
 
     def declaring(self, complete: bool, settle_s: float | None) -> Trace:
-        """Adds what the user knows: that no event is missing, and how long the run was idle at its
-        end.
-        """
+        """Adds what the user knows: that no event is missing, and the run's final idle time."""
 
         def declare(trace: Trace) -> Trace:
             run = trace.run
@@ -690,8 +683,9 @@ def _json(value: Any) -> str:
 def process_order(
     names: Sequence[str], declared: Sequence[str] = ()
 ) -> tuple[tuple[str, ...], int]:
-    """Orders the processes, declared ones first, and returns them with the number of vector
-    components.
+    """Orders the processes, declared ones first.
+
+    It returns them with the number of vector components.
 
     Undeclared processes get components only if no order was declared at all.
     """

@@ -1,6 +1,4 @@
-"""Builds vector clocks as lists, from entries with named components or from lists in another
-order.
-"""
+"""Builds vector clocks as lists, from entries with named components or lists in another order."""
 
 from __future__ import annotations
 

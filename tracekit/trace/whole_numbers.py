@@ -1,5 +1,6 @@
-"""A value that a log spells ``1.0`` is 1 in the trace, since pandas and many others write integers
-that way.
+"""A value that a log spells ``1.0`` is 1 in the trace.
+
+The reason is that pandas and many others write integers that way.
 
 The spelling moves to a column of its own. It counts only if the run also writes ``1``
 (`tracekit.history.numerals`).

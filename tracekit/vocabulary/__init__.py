@@ -1,5 +1,6 @@
-"""The fields and event names of each domain, shared by the checks, the reference implementations
-and the docs.
+"""The fields and event names of each domain.
+
+The checks, the reference implementations and the docs share them.
 """
 
 from __future__ import annotations
@@ -65,8 +66,9 @@ def describe(fields: Mapping[str, Any], kind: str) -> str:
 
 
 def summarize(fields: Mapping[str, Any], kind: str) -> str:
-    """Does what `describe` does, but returns an empty string for an internal event about which
-    nothing is known.
+    """Like `describe`, but may return an empty string.
+
+    It does so for an internal event about which nothing is known.
     """
     name = fields.get("name")
     vocabulary = find_vocabulary(str(name).partition(".")[0]) if name else None

@@ -1,5 +1,4 @@
-"""Broadcast: messages that a process sends to all, and that each process delivers to its
-application.
+"""Broadcast: messages that a process sends to all, and that each delivers to its application.
 
 See Hadzilacos & Toueg 1994, "A modular approach to fault-tolerant broadcasts and related problems".
 """

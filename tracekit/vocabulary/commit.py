@@ -1,5 +1,6 @@
-"""Atomic commitment: two-phase commit, three-phase commit, and any other protocol that decides
-transactions by votes.
+"""Atomic commitment: any protocol that decides transactions by votes.
+
+This includes two-phase commit and three-phase commit.
 
 A process records its vote, that it is committable, and its decision at the event that makes the
 change. A receive and its immediate effects are one event.
@@ -105,8 +106,10 @@ EVENTS = {
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
-    """Describes an event: ``votes yes on t7, holding k1, k2``, ``receives the decision commit from
-    n1, commits t7``.
+    """Describes an event.
+
+    Examples are ``votes yes on t7, holding k1, k2`` and ``receives the decision commit from n1,
+    commits t7``.
     """
     what = _WHAT.get(name)
     words = [what(fields) if what else name.removeprefix("commit.").replace("_", " ")]

@@ -1,5 +1,6 @@
-"""Distributed hash tables such as Chord, Dynamo and Cassandra: nodes on a ring, their keys, and
-replicas on hosts.
+"""Distributed hash tables such as Chord, Dynamo and Cassandra.
+
+They have nodes on a ring, the nodes' keys, and replicas on hosts.
 
 A host is a process. It may have several nodes (virtual nodes, or tokens), each at its own position.
 """

@@ -66,8 +66,9 @@ class Vocabulary:
     state: State | None = field(default=None, kw_only=True)
 
     def expectations(self) -> tuple[Expected, ...]:
-        """`expected`, or by default that an event has a name, and every field that another event of
-        its sort has.
+        """Returns `expected`, or else the default expectations.
+
+        By default, an event has a name, and every field that another event of its sort has.
         """
         if self.expected is not None:
             return self.expected

@@ -39,9 +39,7 @@ class Expected:
 
 
 def name_with(*fields: str) -> Expected:
-    """An internal event with one of these fields must have a name, because rules select it by its
-    name.
-    """
+    """An internal event with one of these fields must have a name, as rules select it by name."""
     return Expected(("name",), kinds=(Kind.INTERNAL,), having=fields, always=True)
 
 

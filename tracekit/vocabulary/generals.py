@@ -1,5 +1,6 @@
-"""Byzantine generals (Lamport, Shostak & Pease, "The Byzantine Generals Problem", 1982): orders,
-and who obeys them.
+"""Byzantine generals: orders, and who obeys them.
+
+See Lamport, Shostak & Pease, "The Byzantine Generals Problem", 1982.
 
 Traitors are declared by the run or by `fault.byzantine` events.
 """

@@ -55,9 +55,7 @@ MAX_LENGTH = 48
 
 
 def meaning_of(f: str) -> str:
-    """Returns what a micro-operation does, as a key of `STEPS`, or an empty string if its name is
-    unknown.
-    """
+    """Returns what a micro-operation does, as a key of `STEPS`; empty if its name is unknown."""
     return MICRO_OPERATIONS.get(f.lower().lstrip(":"), "")
 
 

@@ -1,5 +1,6 @@
-"""Hybrid logical clocks (Kulkarni et al., "Logical Physical Clocks", OPODIS 2014), which any event
-may carry.
+"""Hybrid logical clocks, which any event may carry.
+
+See Kulkarni et al., "Logical Physical Clocks", OPODIS 2014.
 """
 
 from __future__ import annotations

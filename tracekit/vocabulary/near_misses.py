@@ -27,8 +27,9 @@ UNREAD = ("process", "kind", "seq", "source", "line")
 
 
 def misspellings(trace: Trace) -> Guess | None:
-    """The guess that the trace's near misses mean nothing, with the reading in which they are the
-    known names.
+    """The guess that the trace's near misses mean nothing.
+
+    It comes with the reading in which they are the known names.
     """
     columns = _misspelled_columns(trace)
     events = _misspelled_events(trace)

@@ -1,5 +1,6 @@
-"""Partitions: append-only logs whose records are numbered by offsets, and the consumer groups that
-share them.
+"""Partitions: append-only logs whose records are numbered by offsets.
+
+This also covers the consumer groups that share them.
 
 See Kreps, Narkhede & Rao 2011, "Kafka: a Distributed Messaging System for Log Processing" (NetDB).
 """

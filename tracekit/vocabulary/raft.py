@@ -1,5 +1,7 @@
-"""Raft (Ongaro & Ousterhout, "In Search of an Understandable Consensus Algorithm", extended
-version, 2014).
+"""The vocabulary of Raft.
+
+See Ongaro & Ousterhout, "In Search of an Understandable Consensus Algorithm", extended version,
+2014.
 
 Any event of a Raft process may carry the process's state *after* the event (`raft.term`,
 `raft.role`, ...) and the change that it made to the log (`raft.log_from`, `raft.entry_terms`, ...).

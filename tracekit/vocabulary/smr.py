@@ -1,5 +1,6 @@
-"""Replicated state machines (Schneider 1990): commands applied in order to replicas of one
-deterministic machine.
+"""Replicated state machines (Schneider 1990).
+
+Commands are applied in order to replicas of one deterministic machine.
 
 Any replicated log may add these fields to its own events, such as an apply in Raft or a slot in
 Multi-Paxos. An event with `smr.command` applies a command, whatever its name is.

@@ -1,5 +1,6 @@
-"""Distributed snapshots: recorded states of processes and channels, markers (Chandy & Lamport),
-colors (Lai & Yang).
+"""Distributed snapshots: the recorded states of processes and channels.
+
+This also covers markers (Chandy & Lamport) and colors (Lai & Yang).
 
 Messages whose names begin with ``snapshot.`` belong to the algorithm that takes the snapshot; all
 other messages belong to the computation that is recorded.

@@ -1,5 +1,6 @@
-"""Spans: the intervals in which a process worked on a request, as OpenTelemetry, Jaeger and Zipkin
-record them.
+"""Spans: the intervals in which a process worked on a request.
+
+OpenTelemetry, Jaeger and Zipkin record them.
 
 See Sigelman et al. 2010, "Dapper, a Large-Scale Distributed Systems Tracing Infrastructure".
 """

@@ -1,6 +1,4 @@
-"""How a domain declares the state of a process, which the report and ``tracekit show --at``
-display.
-"""
+"""How a domain declares a process's state, which the report and ``tracekit show --at`` display."""
 
 from __future__ import annotations
 
@@ -14,8 +12,7 @@ decision."""
 
 @immutable_value
 class Assignment:
-    """One way in which an event sets a variable: to one of its fields, to a fixed text, or else to
-    unknown.
+    """One way for an event to set a variable: to one of its fields, a fixed text, or else unknown.
 
     Attributes
     ----------
@@ -96,7 +93,5 @@ class State:
 
 
 def latest(field: str, *at: str) -> tuple[Assignment, ...]:
-    """The assignments of a variable that is simply a field's latest value, at these events or at
-    any.
-    """
+    """The assignments of a variable that is a field's latest value, at these events or at any."""
     return (Assignment(field, at),)

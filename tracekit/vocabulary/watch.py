@@ -1,6 +1,4 @@
-"""Watches: streams in which a store that numbers its changes (etcd's revisions) reports them to a
-client.
-"""
+"""Watches: streams in which a store reports its numbered changes (etcd's revisions) to a client."""
 
 from __future__ import annotations
 

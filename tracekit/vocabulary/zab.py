@@ -35,9 +35,7 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
 
 
 def describe_transaction(fields: Mapping[str, Any]) -> str:
-    """The operation and path of a transaction, such as ``setData /a``; empty if neither is
-    recorded.
-    """
+    """A transaction's operation and path, such as ``setData /a``; empty if neither is recorded."""
     return " ".join(
         str(fields[field]) for field in ("zab.operation", "zab.path") if fields.get(field)
     )

@@ -9,9 +9,7 @@ from reference_impls.workloads.store_messages import Named
 
 
 class Tag(NamedTuple):
-    """Orders a register's values by a number and then by the writer, so that no two writes have the
-    same tag.
-    """
+    """Orders a register's values by a number and then by writer, so no two writes share a tag."""
 
     number: int
     writer: str

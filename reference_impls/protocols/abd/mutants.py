@@ -30,9 +30,7 @@ class SloppyQuorum(AbdNode):
 
 
 def _mostly_reads(quota: Quota, random: Random) -> tuple[str, str, str | None]:
-    """Uses a single register, because only an immediate read can miss a value that few servers
-    store.
-    """
+    """Uses one register, since only an immediate read can miss a value that few servers store."""
     return ("read", "k1", None) if random.random() < 0.7 else ("write", "k1", quota.new)
 
 

@@ -61,9 +61,7 @@ class AbdNode:
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Restores every acknowledged value, and the tag of every write that had started to
-        propagate.
-        """
+        """Restores every acknowledged value, and the tag of every write that began to propagate."""
         self.stored = dict(stable.cells.get("stored", {}))
         self.written = dict(stable.cells.get("written", {}))
         return [
@@ -156,8 +154,9 @@ class AbdNode:
         return current if current and current.operation == operation else None
 
     def _on_answer(self, sender: str, message: Answer) -> None:
-        """First round: the newest value of a majority is at least as new as that of every completed
-        operation.
+        """Handles a response in the first round.
+
+        The newest value of a majority is at least as new as that of every completed operation.
         """
         current = self._current(message.operation)
         if current is None or current.new is not None:
@@ -178,8 +177,9 @@ class AbdNode:
         self._ask(current)
 
     def _after_query(self, current: PendingOperation, newest: Versioned) -> None:
-        """A reader writes back its result, so that no later read returns an older one (ABD, section
-        3).
+        """A reader writes back its result (ABD, section 3).
+
+        No later read can then return an older one.
         """
         current.new = newest
         self._ask(current)

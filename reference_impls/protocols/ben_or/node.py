@@ -127,9 +127,7 @@ class BenOr:
         return self._effects
 
     def on_message(self, now_ns: int, sender: str, message: StepMessage) -> Sequence[Effect]:
-        """Stores messages for this round or a later one, and responds to requests about earlier
-        steps.
-        """
+        """Stores messages for this or a later round, and answers requests about earlier steps."""
         self._effects = []
         at = (message.instance, message.round, message.step)
         if message.step == TELL:
@@ -250,8 +248,9 @@ class BenOr:
         return value if 2 * count > len(self.members) else None
 
     def _conclude(self, proposals: Counter[int]) -> None:
-        """Step 3: decides v after more than f proposals of it, adopts v after one, and otherwise
-        flips a coin.
+        """Step 3: decides v after more than f proposals of it, and adopts v after one.
+
+        Otherwise it flips a coin.
         """
         if proposals:
             value, count = proposals.most_common(1)[0]

@@ -1,5 +1,6 @@
-"""The adversary of Fischer, Lynch & Paterson 1985, which schedules messages within the network's
-limits.
+"""The adversary of Fischer, Lynch & Paterson 1985.
+
+It schedules messages within the network's limits.
 
 Every message arrives, but one that would help two processes agree arrives slightly too late.
 """
@@ -68,8 +69,9 @@ class Adversary(Network):
         return int(min(LATE if self._late else SOON, self.free_until + DELAY_BOUND - now))
 
     def _would_help(self, sender: str, receiver: str, message: StepMessage) -> bool:
-        """A coordinator must convince nobody, and no process may see a majority for its own
-        estimate.
+        """Whether the message would help the protocol to decide.
+
+        A coordinator must convince nobody, and no process may see a majority for its own estimate.
         """
         if message.step == COORDINATE:
             return message.value != self.winner or message.round <= self.stall_rounds

@@ -1,5 +1,6 @@
-"""Byzantine generals with oral messages: OM(m) of Lamport, Shostak & Pease, "The Byzantine Generals
-Problem" (1982).
+"""Byzantine generals with oral messages.
+
+This is OM(m) of Lamport, Shostak & Pease, "The Byzantine Generals Problem" (1982).
 
 Numbers in comments refer to the paper's sections. A different general commands each battle.
 

@@ -104,8 +104,9 @@ class General:
         yield from self._send_order((self.name,), order)
 
     def _relay(self, commander: str) -> Iterable[Effect]:
-        """(2) A lieutenant acts as the commander in OM(m - 1) for each value that it got or should
-        have got (3).
+        """(2) A lieutenant acts as the commander in OM(m - 1) for each value that it got.
+
+        It also does so for each value that it should have got (3).
         """
         for path in self._paths(commander, self.round):
             yield from self._send_order((*path, self.name), self.received.get(path, RETREAT))

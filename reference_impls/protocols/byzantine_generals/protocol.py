@@ -19,9 +19,7 @@ def traitors(generals: int) -> int:
 
 
 def expected(simulation: Simulation) -> int:
-    """The m for which the generals run OM(m): the number of traitors allowed, even if that is too
-    many.
-    """
+    """The m for which the generals run OM(m): the number of traitors allowed, even if too many."""
     return traitors(simulation.nodes) + (simulation.settings["faulty"] == "f+1")
 
 

@@ -1,6 +1,4 @@
-"""A process that broadcasts from time to time, and holds messages back until their causes are
-delivered.
-"""
+"""A process that broadcasts now and then, and holds messages until their causes are delivered."""
 
 from __future__ import annotations
 

@@ -50,8 +50,10 @@ class ChandyLamportNode(BankNode):
         return [*effects, self.channel_state(snapshot, sender, self._state(arrived))]
 
     def take_transfer(self, sender: str, transfer: Transfer) -> list[Effect]:
-        """A transfer that arrives between the recording and its channel's marker is part of that
-        channel's state.
+        """Handles a transfer.
+
+        One that arrives between the recording and its channel's marker is part of that channel's
+        state.
         """
         for channels in self.channels.values():
             if sender in channels:

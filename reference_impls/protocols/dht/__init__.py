@@ -1,5 +1,6 @@
-"""A distributed hash table: keys on a ring of nodes, with replicas that move when hosts join, leave
-and fail.
+"""A distributed hash table: keys on a ring of nodes, with replicas.
+
+The replicas move when hosts join, leave and fail.
 
 It follows these papers:
 

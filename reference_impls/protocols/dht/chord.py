@@ -1,6 +1,4 @@
-"""A node's neighbors on the ring, and how it maintains them (Zave 2017; Stoica et al. 2003,
-IV-E).
-"""
+"""A node's ring neighbors, and how it maintains them (Zave 2017; Stoica et al. 2003, IV-E)."""
 
 from __future__ import annotations
 
@@ -55,8 +53,7 @@ class ChordNode:
         return self.successors[0] if self.sure else None
 
     def stabilize(self) -> Procedure[None]:
-        """Adopts the next live node as its successor, copies that node's successor list, and
-        notifies it.
+        """Adopts the next live node as its successor, copies its successor list, and notifies it.
 
         These are Zave's steps "stabilize from successor" and "stabilize from predecessor", repeated
         while they find a closer
@@ -79,8 +76,9 @@ class ChordNode:
         yield Tell(successor.host, Notify(successor.position, self.peer, self.known))
 
     def rectify(self, candidate: Peer, known: bool) -> Procedure[None]:
-        """Adopts a notifying node as its predecessor, if the current one is farther away or has
-        failed.
+        """Adopts a notifying node as its predecessor.
+
+        It does so only if the current one is farther away or has failed.
         """
         before = self.predecessor
         if candidate != before and not between(before.position, candidate.position, self.position):

@@ -1,6 +1,4 @@
-"""Clients that put and get keys, while an administrator makes hosts leave the ring and rejoin
-it.
-"""
+"""Clients that put and get keys, while an administrator makes hosts leave and rejoin the ring."""
 
 from __future__ import annotations
 

@@ -85,8 +85,9 @@ class Copies(Lookups):
         return self.placed.get(step.successors[0].position) == arrangement
 
     def _place_arc(self, position: int, leaving: bool = False) -> Procedure[None]:
-        """Copies an arc's keys to those of its hosts that lack them, and drops them if this host is
-        not one.
+        """Copies an arc's keys to those of its hosts that lack them.
+
+        It drops the keys if this host is not one of them.
         """
         call = self.begin("rebalance", position)
         step = yield from self.find(position)
@@ -161,8 +162,9 @@ class Copies(Lookups):
     # Recording
 
     def begin(self, name: str, position: int) -> str:
-        """Records the start of a lookup or a rebalancing, and returns a name for it that is unique
-        in the run.
+        """Records the start of a lookup or a rebalancing.
+
+        It returns a name for it that is unique in the run.
         """
         self.calls += 1
         if self.incarnation == 1:

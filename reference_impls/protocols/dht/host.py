@@ -154,7 +154,9 @@ class DhtHost(Copies):
                 return Held(node.successor, self.table.values.get(asked.key))
 
     def on_notice(self, message: Notify | Dropped) -> None:
-        """Handles a possible new predecessor, or the news that a host dropped keys that it may soon
+        """Handles a notice from another host.
+
+        That is a possible new predecessor, or the news that a host dropped keys that it may soon
         need again.
         """
         if isinstance(message, Dropped):
@@ -204,8 +206,9 @@ class DhtHost(Copies):
             yield Wait(PERIOD if node.links == links else PAUSE)
 
     def leave(self) -> Procedure[None]:
-        """Hands its keys over, and then leaves (Stoica et al. 2003, IV-E: "voluntary node
-        departures").
+        """Hands its keys over, and then leaves.
+
+        See Stoica et al. 2003, IV-E: "voluntary node departures".
         """
         self.leaving = True
         for position in self.nodes:
@@ -246,8 +249,9 @@ class DhtHost(Copies):
         return lambda node: Keep(node, call, items), None
 
     def _get(self, command: Command) -> tuple[Callable[[int], Asked], Callable[[Replies], bool]]:
-        """Asks up to one host more than there are replicas, since a host that just joined may not
-        have the key yet.
+        """Asks up to one host more than there are replicas.
+
+        A host that just joined may not have the key yet.
         """
 
         def enough(replies: Replies) -> bool:

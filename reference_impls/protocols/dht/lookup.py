@@ -85,8 +85,9 @@ class Lookups(Procedures):
         )
 
     def fix_finger(self, node: ChordNode) -> Procedure[None]:
-        """Refreshes one finger ("fix fingers", IV-E), unless the successor list already reaches
-        that far.
+        """Refreshes one finger ("fix fingers", IV-E).
+
+        It does not if the successor list already reaches that far.
         """
         node.finger = (node.finger + 1) % self.bits
         target = (node.position + (1 << node.finger)) % (1 << self.bits)

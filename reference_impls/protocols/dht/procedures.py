@@ -1,5 +1,6 @@
-"""Procedures that ask other hosts and wait for the responses, so that the code reads like the
-papers' pseudocode.
+"""Procedures that ask other hosts and wait for the responses.
+
+They let the code read like the papers' pseudocode.
 
 A procedure is a generator. It yields a request, and is resumed with the result::
 

@@ -1,5 +1,6 @@
-"""The identifier circle (Karger et al. 1997; Stoica et al. 2003, IV-B), and a host's keys in circle
-order.
+"""The identifier circle, and a host's keys in circle order.
+
+See Karger et al. 1997, and Stoica et al. 2003, IV-B.
 """
 
 from __future__ import annotations

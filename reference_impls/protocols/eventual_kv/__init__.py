@@ -1,5 +1,6 @@
-"""An eventually consistent store with anti-entropy, last-writer-wins registers, a set and a
-counter.
+"""An eventually consistent store with anti-entropy.
+
+It has last-writer-wins registers, a set and a counter.
 
 Updates spread by direct mail and anti-entropy (Demers et al., PODC 1987), and take effect in
 whatever order they arrive.

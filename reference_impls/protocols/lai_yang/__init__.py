@@ -1,5 +1,6 @@
-"""Lai & Yang, "On Distributed Snapshots", Information Processing Letters 25, 1987: snapshots
-without FIFO channels.
+"""Snapshots without FIFO channels.
+
+See Lai & Yang, "On Distributed Snapshots", Information Processing Letters 25, 1987.
 
 A process is white until it records its state, and red afterward. A message has its sender's color.
 A white process records its state before it accepts a red message. A channel's state is the white

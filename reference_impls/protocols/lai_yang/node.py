@@ -12,9 +12,7 @@ from reference_impls.workloads.bank import BankNode, Transfer
 
 
 class Count(NamedTuple):
-    """The total number of messages that the sender has sent to the receiver while white for this
-    snapshot.
-    """
+    """The total of messages that the sender sent to the receiver while white for this snapshot."""
 
     snapshot: int
     white: int
@@ -102,8 +100,9 @@ class LaiYangNode(BankNode):
         return self.color
 
     def _turn_red(self, color: int, before_receive: bool = False) -> list[Effect]:
-        """Records its state for every snapshot up to `color`, and starts recording white
-        messages.
+        """Records its state for every snapshot up to `color`.
+
+        It then starts recording white messages.
         """
         effects: list[Effect] = []
         for snapshot in range(self.color + 1, color + 1):

@@ -1,5 +1,6 @@
-"""Mutual exclusion from Lamport, "Time, Clocks, and the Ordering of Events in a Distributed
-System", CACM 21(7), 1978.
+"""Lamport's mutual exclusion.
+
+See Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM 21(7), 1978.
 
 Comments name the five rules of the section "Ordering the Events Totally", and the two rules for
 logical clocks. As the paper assumes, channels are reliable and FIFO, and processes do not fail. It

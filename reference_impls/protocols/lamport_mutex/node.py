@@ -139,8 +139,9 @@ class LamportNode:
         return own == min(self.queue.values())
 
     def _all_are_later(self, own: Stamp) -> bool:
-        """Rule 5 (ii): it has received a message with a later timestamp from every other
-        process.
+        """Checks rule 5 (ii).
+
+        The process must have received a message with a later timestamp from every other process.
         """
         return all(Stamp(self.latest[other], self.rank[other]) > own for other in self.others)
 

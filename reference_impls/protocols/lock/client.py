@@ -1,5 +1,6 @@
-"""A client that acquires locks, writes to the storage while it holds them, and tracks when its
-lease ends.
+"""A client that acquires locks, and writes to the storage while it holds them.
+
+It tracks when its lease ends.
 """
 
 from __future__ import annotations
@@ -111,9 +112,7 @@ class LockClient:
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """After a crash it remembers its last request number and its remaining work, but not its
-        locks.
-        """
+        """After a crash it remembers its last request number and remaining work, but no locks."""
         self._effects = []
         if stable.cells:
             self.number = stable.cells["number"]
@@ -186,9 +185,7 @@ class LockClient:
             self._send(self.server, Release(self._next_number(), message.lock, message.token))
 
     def _on_extended(self, section: Section, message: Answer) -> None:
-        """An extension also counts from its request, and may also have expired by the time it
-        arrives.
-        """
+        """An extension also counts from its request, and may also expire before it arrives."""
         if message.number != section.extension or section.leaving:
             return
         section.extension = 0

@@ -133,9 +133,7 @@ class LockNode:
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Handles an election timeout, a heartbeat, the end of a lease, or a client's wait
-        timeout.
-        """
+        """Handles an election timeout, a heartbeat, a lease's end, or a client's wait timeout."""
         self._effects = []
         self.now = now_ns
         what, _, which = name.partition(" ")
@@ -182,8 +180,9 @@ class LockNode:
         self._reset_election_timer()
 
     def _step_down(self) -> None:
-        """Steps down, and forgets the leader's volatile state: the waiting requests and the lease
-        deadlines.
+        """Steps down, and forgets the leader's volatile state.
+
+        That state is the waiting requests and the lease deadlines.
         """
         timers = [f"lease {lock}" for lock in self.until] + [
             f"wait {client}" for asked in self.waiting.values() for client, _ in asked
@@ -221,8 +220,7 @@ class LockNode:
             self._lead_if_followed()
 
     def _lead_if_followed(self) -> None:
-        """Becomes leader once it has a majority, starting from the newest table among their
-        promises.
+        """Becomes leader once it has a majority, starting from the newest table in their promises.
 
         Anything that an earlier leader revealed was stored by a majority, so one of them has that
         table or a newer one.

@@ -71,8 +71,9 @@ class Machine:
         return Outcome(executed, self.store.sessions[command.client][1])
 
     def _is_new(self, command: Command) -> bool:
-        """Clients number their requests, so a command chosen for two slots is executed once (PMMC:
-        perform).
+        """A command that is chosen for two slots is executed once (PMMC: perform).
+
+        Clients number their requests, which makes a repeated command recognizable.
         """
         return command.number > self.store.sessions.get(command.client, (0, None))[0]
 

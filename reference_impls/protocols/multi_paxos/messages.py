@@ -21,8 +21,9 @@ class Pvalue(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Prepare(Named):
-    """Phase 1(a) for every slot from `first` on: a prepare request for infinitely many instances
-    (3).
+    """Phase 1(a) for every slot from `first` on (3).
+
+    It is a prepare request for infinitely many instances.
     """
 
     EVENT = "paxos.prepare"
@@ -77,9 +78,7 @@ class Accepted(Named):
 
 @dataclass(frozen=True, slots=True)
 class Refusal(Named):
-    """The acceptor has promised a higher ballot, which preempts the leader of the lower one
-    (PMMC).
-    """
+    """The acceptor has promised a higher ballot, which preempts the lower one's leader (PMMC)."""
 
     EVENT = "paxos.refusal"
     ballot: int

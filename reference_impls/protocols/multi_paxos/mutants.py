@@ -94,8 +94,9 @@ class NonDeterministic(MultiPaxosNode):
 
 
 class IgnoreReports(MultiPaxosNode):
-    """A new leader treats every slot whose decision it does not know as a gap, and fills it with a
-    no-op.
+    """A new leader fills every slot whose decision it does not know with a no-op.
+
+    It treats each such slot as a gap.
     """
 
     def _reported(self) -> dict[int, Pvalue]:

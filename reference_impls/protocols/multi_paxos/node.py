@@ -92,8 +92,9 @@ class MultiPaxosNode:
     # Inputs
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Restores the acceptor's state, the decisions and a checkpoint from stable storage
-        (2.5).
+        """Restores the acceptor's state, the decisions and a checkpoint (2.5).
+
+        They come from stable storage.
         """
         self._effects = []
         self.decided = list(stable.log)
@@ -157,8 +158,9 @@ class MultiPaxosNode:
         self._count_promises()
 
     def _on_prepare(self, sender: str, message: Prepare) -> None:
-        """Phase 1(b): one promise for all slots, with what was accepted in the undecided ones (2.2,
-        3).
+        """Phase 1(b): one promise for all slots (2.2, 3).
+
+        It lists what was accepted in the undecided slots.
         """
         if message.ballot <= self.promised:
             if message.ballot < self.promised:
@@ -183,8 +185,9 @@ class MultiPaxosNode:
         self._apply()
 
     def _count_promises(self) -> None:
-        """With promises from a majority, becomes leader, completes the reported proposals and fills
-        the gaps (3).
+        """Becomes leader once it has promises from a majority (3).
+
+        It then completes the reported proposals and fills the gaps.
         """
         if len(self.promises) < self._quorum():
             return
@@ -288,8 +291,9 @@ class MultiPaxosNode:
             self._count_acceptances(slot)
 
     def _count_acceptances(self, slot: int) -> None:
-        """A command that a majority has accepted is chosen: the leader learns it and tells the
-        others (2.3).
+        """A command that a majority has accepted is chosen (2.3).
+
+        The leader learns it and tells the others.
         """
         pvalue, acceptors = self.pending[slot]
         if len(acceptors) >= self._replicas_needed():

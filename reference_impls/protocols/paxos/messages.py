@@ -1,6 +1,4 @@
-"""The messages of the two phases (2.2), of learning (2.3) and of clients, with the fields of their
-rows.
-"""
+"""The messages of the two phases (2.2), learning (2.3) and clients, with their rows' fields."""
 
 from __future__ import annotations
 
@@ -72,8 +70,9 @@ class Prepare(_Message):
 
 @dataclass(frozen=True, slots=True)
 class Promise(_Message):
-    """Phase 1(b): the promise, with the highest-numbered proposal that the acceptor has accepted,
-    if any (2.2).
+    """Phase 1(b): the promise (2.2).
+
+    It carries the highest-numbered proposal that the acceptor has accepted, if any.
     """
 
     EVENT = "paxos.promise"

@@ -133,8 +133,9 @@ class PaxosNode:
             self._start_ballot(instance)
 
     def _start_ballot(self, instance: int) -> None:
-        """Phase 1(a): selects a proposal number and sends a prepare request to the acceptors,
-        itself included.
+        """Phase 1(a): selects a proposal number and sends a prepare request.
+
+        The request goes to the acceptors, itself included.
         """
         attempt = self.attempts[instance]
         attempt.ballot = ballot = self._next_ballot(instance)
@@ -151,8 +152,9 @@ class PaxosNode:
         self._count_promises(instance)
 
     def _next_ballot(self, instance: int) -> int:
-        """Proposers use disjoint sets of numbers, and each number exceeds any that the proposer has
-        tried (2.5).
+        """Proposers use disjoint sets of numbers (2.5).
+
+        Each number exceeds any that the proposer has tried.
         """
         n = len(self.members)
         highest = max(
@@ -192,8 +194,9 @@ class PaxosNode:
         self._count_acceptances(instance)
 
     def _choose(self, attempt: Attempt) -> str:
-        """P2c: the value of the highest-numbered proposal among the responses, or any if they
-        report none (2.2).
+        """P2c: the value of the highest-numbered proposal among the responses (2.2).
+
+        If they report none, any value will do.
         """
         reported = [last for last in attempt.promises.values() if last is not None]
         return max(reported).value if reported else attempt.own_value
@@ -213,9 +216,7 @@ class PaxosNode:
     # Acceptor (2.2)
 
     def _on_prepare(self, sender: str, message: Prepare) -> None:
-        """Phase 1(b): a number greater than that of any prepare request answered before gets a
-        promise.
-        """
+        """Phase 1(b): a number above that of every prepare request answered gets a promise."""
         instance = message.instance
         ballot = message.ballot
         promised = self.promised.get(instance, 0)
@@ -230,9 +231,7 @@ class PaxosNode:
             self._effects.append(Send(sender, Refusal(instance, ballot, promised)))
 
     def _on_accept(self, sender: str, message: Accept) -> None:
-        """Phase 2(b): P1a: accepts unless it has answered a prepare request with a greater
-        number.
-        """
+        """Phase 2(b), P1a: accepts unless it answered a prepare request with a greater number."""
         instance = message.instance
         proposal = message.proposal
         promised = self.promised.get(instance, 0)

@@ -37,8 +37,9 @@ class Checkpoints(Replica):
         return self._quorum()
 
     def _prove(self, proof: Stable) -> None:
-        """Makes a checkpoint stable: discards all messages up to it, and raises the water marks
-        (4.3).
+        """Makes a checkpoint stable (4.3).
+
+        It discards all messages up to the checkpoint, and raises the water marks.
         """
         last = proof.sequence
         if last not in self.states:  # the replica is behind, and needs the state from another one

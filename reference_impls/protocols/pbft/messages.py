@@ -1,5 +1,7 @@
-"""The messages of a client's request (4.1), of the three phases (4.2), of checkpoints (4.3) and
-view changes (4.4).
+"""The messages of PBFT.
+
+They are those of a client's request (4.1), the three phases (4.2), checkpoints (4.3) and view
+changes (4.4).
 """
 
 from __future__ import annotations
@@ -14,8 +16,9 @@ from reference_impls.workloads.store_messages import Named
 
 
 class Proposal(NamedTuple):
-    """A view, a sequence number and a request digest: the v, n and d on which messages of the three
-    phases match.
+    """A view, a sequence number and a request digest.
+
+    These are the v, n and d on which the messages of the three phases match.
     """
 
     view: int
@@ -31,8 +34,9 @@ class Prepared(NamedTuple):
 
 
 class Stable(NamedTuple):
-    """A stable checkpoint: the state digest after a request, and the signers of its checkpoint
-    messages (4.3).
+    """A stable checkpoint (4.3).
+
+    It has the state digest after a request, and the signers of its checkpoint messages.
     """
 
     sequence: int
@@ -54,8 +58,9 @@ class Request(Named):
 
 @dataclass(frozen=True, slots=True)
 class Reply(Named):
-    """<REPLY, v, t, c, i, r>, in the terms of the store's clients: `number` is t; status and value
-    are r (4.1).
+    """<REPLY, v, t, c, i, r>, in the terms of the store's clients (4.1).
+
+    `number` is t, and the status and the value are r.
     """
 
     EVENT = "pbft.reply"
@@ -115,8 +120,9 @@ class Checkpoint(Named):
 
 @dataclass(frozen=True, slots=True)
 class ViewChange(Named):
-    """<VIEW-CHANGE, v + 1, n, C, P, i>: the stable checkpoint n with its proof C, and the prepared
-    set P (4.4).
+    """<VIEW-CHANGE, v + 1, n, C, P, i> (4.4).
+
+    It has the stable checkpoint n with its proof C, and the prepared set P.
     """
 
     EVENT = "pbft.view_change"
@@ -134,8 +140,9 @@ class ViewChange(Named):
 
 @dataclass(frozen=True, slots=True)
 class NewView(Named):
-    """<NEW-VIEW, v + 1, V, O>: V is keyed by signer, and O assigns each open sequence number a
-    request (4.4).
+    """<NEW-VIEW, v + 1, V, O> (4.4).
+
+    V is keyed by signer, and O assigns each open sequence number a request.
     """
 
     EVENT = "pbft.new_view"
@@ -177,9 +184,7 @@ class Status(Named):
 
 @dataclass(frozen=True, slots=True)
 class State(Named):
-    """A stable checkpoint with the state itself, for a replica that is behind it (4.3, end of
-    4.4).
-    """
+    """A stable checkpoint with the state itself, for a replica behind it (4.3, end of 4.4)."""
 
     EVENT = "pbft.send_state"
     stable: Stable

@@ -41,9 +41,7 @@ class PbftNode(Views):
         self._last_progress: object = None  # the replica's progress when the status timer was set
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Resumes from the last stable checkpoint, with everything that it has accepted and
-        prepared since.
-        """
+        """Resumes from the last stable checkpoint, with all it has accepted and prepared since."""
         self._effects = []
         cells = stable.cells
         if "view" in cells:
@@ -71,8 +69,9 @@ class PbftNode(Views):
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Suspects the primary if a request or a new view takes too long (4.4), or sends its status
-        if it is stuck.
+        """Suspects the primary if a request or a new view takes too long (4.4).
+
+        If the replica is stuck, it sends its status.
         """
         self._effects = []
         if name == "status":

@@ -66,8 +66,9 @@ class Ordering(Checkpoints):
     # Pre-prepare (4.2)
 
     def _propose(self) -> None:
-        """The primary assigns each waiting request the next sequence number, up to the high water
-        mark (4.2).
+        """The primary assigns each waiting request the next sequence number (4.2).
+
+        It stops at the high water mark.
         """
         ordered = {proposal.digest for proposal in self.accepted.values()}
         for digest in [digest for digest in self.waiting if digest not in ordered]:
@@ -129,8 +130,9 @@ class Ordering(Checkpoints):
             self.prepares.setdefault(proposal, []).append(sender)
 
     def _commit_prepared(self) -> None:
-        """prepared(m, v, n, i): the request, a pre-prepare, and 2f matching prepares are in the log
-        (4.2).
+        """Sends a commit for each request for which prepared(m, v, n, i) holds (4.2).
+
+        It holds if the request, a pre-prepare, and 2f matching prepares are in the log.
         """
         for sequence in sorted(self.open):
             proposal = self.accepted[sequence]
@@ -154,8 +156,9 @@ class Ordering(Checkpoints):
             self.commits.setdefault(proposal, []).append(sender)
 
     def _is_committed(self, proposal: Proposal) -> bool:
-        """committed-local(m, v, n, i): it is prepared, and 2f + 1 replicas have sent matching
-        commits (4.2).
+        """The predicate committed-local(m, v, n, i) (4.2).
+
+        It holds if the request is prepared, and 2f + 1 replicas have sent matching commits.
         """
         prepared = self.prepared.get(proposal.sequence)
         if prepared is None or prepared.proposal != proposal or not self._has(proposal.digest):
@@ -167,9 +170,7 @@ class Ordering(Checkpoints):
         return self._quorum()
 
     def _execute(self) -> None:
-        """Requests are executed in the order of their sequence numbers, once they are committed
-        (4.2).
-        """
+        """Committed requests are executed in the order of their sequence numbers (4.2)."""
         while True:
             following = self.accepted.get(self.executed + 1)
             if following is None or not self._is_committed(following):

@@ -48,9 +48,7 @@ class Views(Ordering):
         return True
 
     def _join(self) -> None:
-        """Joins a view change that f + 1 replicas want, because at least one of them is correct
-        (4.5.2).
-        """
+        """Joins a view change that f + 1 replicas want, since at least one is correct (4.5.2)."""
         wanted = {
             sender: view
             for view in sorted(self.view_changes, reverse=True)
@@ -63,8 +61,9 @@ class Views(Ordering):
     # The new primary
 
     def _begin_view(self) -> None:
-        """The new primary starts its view once it has view-change messages from a quorum, its own
-        included (4.4).
+        """The new primary starts its view once it has view-change messages from a quorum (4.4).
+
+        Its own message counts.
         """
         messages = self.view_changes.get(self.view, {})
         if self.active or self._primary(self.view) != self.name or len(messages) < self._quorum():
@@ -76,8 +75,9 @@ class Views(Ordering):
         self._enter(message)
 
     def _carried_over(self, view: int, messages: Iterable[ViewChange]) -> tuple[Proposal, ...]:
-        """O: each number from min-s to max-s gets what was prepared for it in the highest view,
-        else null (4.4).
+        """O: each number from min-s to max-s gets what was prepared in the highest view (4.4).
+
+        A number for which nothing was prepared gets null.
         """
         latest: dict[int, Proposal] = {}
         for proposal, _ in (prepared for message in messages for prepared in message.prepared):
@@ -103,8 +103,9 @@ class Views(Ordering):
             self._enter(message)
 
     def _enter(self, message: NewView) -> None:
-        """Enters a view: adopts the latest stable checkpoint and O, for which backups send prepares
-        (4.4).
+        """Enters a view, and adopts the latest stable checkpoint and O (4.4).
+
+        Backups send prepares for O.
         """
         self.view = message.view
         self.active = True

@@ -1,4 +1,6 @@
-"""Raft, after Ongaro & Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended
+"""An implementation of Raft.
+
+It follows Ongaro & Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended
 version, 2014).
 
 Comments refer to the paper's sections and to the rules in its Figures 2 and 13. "Thesis 6.4" is a

@@ -1,6 +1,4 @@
-"""An administrator that requests membership changes and leadership transfers while the clients
-work.
-"""
+"""An administrator that requests membership changes and leadership transfers while clients work."""
 
 from __future__ import annotations
 
@@ -81,8 +79,9 @@ class Administrator:
         return []
 
     def _draw_request(self) -> AdminRequest:
-        """Draws a new leader, or a new configuration with at least a majority as voters and some
-        others as learners.
+        """Draws a new leader, or a new configuration.
+
+        The configuration has at least a majority as voters, and some others as learners.
         """
         draw = self.random
         servers = list(self.servers)
@@ -129,7 +128,8 @@ def clients_and_administrator(simulation: Simulation) -> Workload:
 
 
 def readers_and_writers(simulation: Simulation) -> Workload:
-    """A workload with long phases of reading, so that clients stay with a leader that can no longer
-    write.
+    """A workload with long phases of reading.
+
+    Clients thus stay with a leader that can no longer write.
     """
     return RaftWorkload(KvClients(ClientRequest, PHASES), simulation)

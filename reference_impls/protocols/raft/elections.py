@@ -1,5 +1,6 @@
-"""Leader election (5.2, 5.4.1), with pre-vote (thesis 9.6) and protection against disruption (6;
-thesis 4.2.3).
+"""Leader election (5.2, 5.4.1).
+
+It includes pre-vote (thesis 9.6) and protection against disruption (6; thesis 4.2.3).
 """
 
 from __future__ import annotations
@@ -30,8 +31,9 @@ class Elections(Server):
         self._effects.append(SetTimer("election", self.random.randint(*ELECTION_TIMEOUT)))
 
     def _on_leader_contact(self, leader: str) -> None:
-        """Follows this term's leader (5.2), and disregards vote requests for the minimum election
-        timeout (6).
+        """Follows this term's leader (5.2).
+
+        It then disregards vote requests for the minimum election timeout (6).
         """
         self.role = FOLLOWER
         self.leader = leader
@@ -77,9 +79,7 @@ class Elections(Server):
             self._await_leader()
 
     def _become_pre_candidate(self) -> None:
-        """Thesis 9.6: first asks whether a majority would vote for it, without changing any
-        term.
-        """
+        """Thesis 9.6: first asks whether a majority would vote for it, and changes no term."""
         self.role = PRE_CANDIDATE
         self.leader = ""
         self.votes = {self.name}
@@ -91,8 +91,9 @@ class Elections(Server):
         self._count_votes()
 
     def _become_candidate(self, transfer: bool = False) -> None:
-        """Figure 2, candidates: increment currentTerm, vote for self, reset the timer, ask all
-        others.
+        """Figure 2, candidates: starts an election.
+
+        It increments currentTerm, votes for itself, resets the timer, and asks all others.
         """
         self.role = CANDIDATE
         self.leader = ""
@@ -126,8 +127,9 @@ class Elections(Server):
             self._count_votes()
 
     def _on_request_vote(self, sender: str, message: RequestVote) -> None:
-        """Figure 2, RequestVote, receiver: 1. refuse an old term; 2. vote once per term, for an
-        up-to-date log.
+        """Figure 2, RequestVote, receiver.
+
+        Step 1 is to refuse an old term. Step 2 is to vote once per term, for an up-to-date log.
         """
         granted = (
             message.term == self.term and self._may_vote_for(sender) and self._up_to_date(message)
@@ -143,8 +145,9 @@ class Elections(Server):
         return self.vote in ("", candidate)
 
     def _up_to_date(self, message: RequestVote | PreVote) -> bool:
-        """Whether the candidate's log is at least as up to date: by the last entry's term, then by
-        length (5.4.1).
+        """Whether the candidate's log is at least as up to date (5.4.1).
+
+        Logs are compared by the last entry's term, and then by length.
         """
         return (message.last_log_term, message.last_log_index) >= (
             self.log.last_term,
@@ -167,9 +170,7 @@ class Elections(Server):
             self._lead()
 
     def _on_timeout_now(self, sender: str, message: TimeoutNow) -> None:
-        """Thesis 3.10: starts an election immediately, because the leader is transferring
-        leadership.
-        """
+        """Thesis 3.10: starts an election at once, since the leader is transferring leadership."""
         self._record()
         if (
             message.term == self.term

@@ -142,8 +142,7 @@ class Log:
         self.entries[index - self.base - 1 :] = entries
 
     def compact(self, index: int, term: int) -> bool:
-        """Replaces the log up to an entry with a snapshot, and returns whether the rest was
-        retained.
+        """Replaces the log up to an entry with a snapshot, and returns whether the rest was kept.
 
         The rest is retained if the log has that very entry (Figure 13, rule 6). Otherwise it is
         discarded (rule 7).

@@ -1,5 +1,7 @@
-"""Membership changes (paper 6; thesis 4), learners (thesis 4.2.1) and leadership transfer (thesis
-3.10).
+"""Membership changes, learners and leadership transfer.
+
+Membership changes follow paper 6 and thesis 4, learners thesis 4.2.1, and leadership transfer
+thesis 3.10.
 """
 
 from __future__ import annotations
@@ -81,8 +83,7 @@ class Membership(Server):
         self._step_down_if_removed()
 
     def _may_change(self) -> bool:
-        """Whether the latest configuration is committed, so that only one change is in progress at
-        a time.
+        """Whether the latest configuration is committed, so that only one change runs at a time.
 
         An entry of this leader's own term must be committed too, or single-server changes are
         unsafe (Ongaro 2015).
@@ -131,8 +132,9 @@ class Membership(Server):
         return Configuration(tuple(sorted(step)), (), tuple(sorted(rest)))
 
     def _step_down_if_removed(self) -> None:
-        """6: a leader that is not in the new configuration leads until that is committed, and then
-        steps down.
+        """6: a leader that is not in the new configuration steps down once that is committed.
+
+        It leads until then.
         """
         current = self.configuration
         if not current.outgoing and self.name not in current.voters and self.used <= self.commit:

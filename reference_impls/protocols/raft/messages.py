@@ -1,5 +1,6 @@
-"""The messages of Raft (Figures 2 and 13), of its clients (8) and of its administrator, with their
-rows' fields.
+"""The messages of Raft (Figures 2 and 13), its clients (8) and its administrator.
+
+Each comes with the fields of its row.
 """
 
 from __future__ import annotations
@@ -165,9 +166,7 @@ class AppendEntriesResponse(NamedTuple):
 
 
 class InstallSnapshot(NamedTuple):
-    """Invoked by the leader for a follower whose next entry it has compacted away (7, Figure
-    13).
-    """
+    """Invoked by the leader for a follower whose next entry it has compacted (7, Figure 13)."""
 
     term: int
     snapshot: Snapshot

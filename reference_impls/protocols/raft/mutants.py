@@ -66,8 +66,9 @@ class StaleReads(RaftNode):
 
 
 class TruncateCommitted(RaftNode):
-    """Truncates its log after the entries of every AppendEntries, even a stale one without a
-    conflict.
+    """Truncates its log after the entries of every AppendEntries.
+
+    It does so even for a stale one without a conflict.
     """
 
     def _store(self, previous: int, entries: Sequence[Entry]) -> None:
@@ -88,9 +89,7 @@ class DropUncommitted(RaftNode):
 
 
 class OneMajority(RaftNode):
-    """In joint consensus, commits what a majority of the new configuration stores and ignores the
-    old one.
-    """
+    """In joint consensus, commits by a majority of the new configuration and ignores the old."""
 
     def _deciding_groups(self) -> Sequence[Sequence[str]]:
         return self.configuration.groups[:1]
@@ -104,9 +103,7 @@ class ChangeInAnyTerm(RaftNode):
 
 
 class LateConfiguration(RaftNode):
-    """Keeps using the old configuration until the new one is committed, although it is in its
-    log.
-    """
+    """Keeps using the old configuration until the new one in its log is committed."""
 
     def _effective(self) -> tuple[int, Configuration]:
         return next(

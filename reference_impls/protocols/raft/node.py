@@ -41,8 +41,9 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
     """One server."""
 
     def on_start(self, stable: Stable) -> Sequence[Effect]:
-        """Servers start as followers (5.2), with the term, the vote, the snapshot and the log that
-        they persisted.
+        """Servers start as followers (5.2).
+
+        They have the term, the vote, the snapshot and the log that they persisted.
         """
         self._effects = []
         if stable.cells:
@@ -103,9 +104,7 @@ class RaftNode(Elections, Replication, Snapshots, Membership, Reads):
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """Handles the election timeout, the end of the quiet period, a transfer timeout or a
-        heartbeat.
-        """
+        """Handles an election or transfer timeout, the end of the quiet period, or a heartbeat."""
         self._effects = []
         self.now = now_ns
         if name == "election":

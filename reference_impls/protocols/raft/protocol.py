@@ -46,8 +46,7 @@ def _arguments(simulation: Simulation, index: int) -> Mapping[str, Any]:
 
 
 def _not_tolerated(settings: Mapping[str, str]) -> tuple[str, ...]:
-    """Leases do not tolerate clock faults, because a lease is timed on one clock and honored on
-    others.
+    """Leases do not tolerate clock faults: a lease is timed on one clock and honored on others.
 
     A pause does no harm, since a read is served as of the time at which the lease held.
     """

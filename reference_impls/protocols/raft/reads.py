@@ -46,8 +46,9 @@ class Reads(Server):
                 self._confirm()
 
     def _confirm(self) -> None:
-        """Confirms the latest round that a majority has acknowledged, in joint consensus one of
-        each configuration.
+        """Confirms the latest round that a majority has acknowledged.
+
+        In joint consensus, that takes a majority of each configuration.
 
         No newer leader existed when that round started (thesis 6.4).
         """
@@ -66,8 +67,9 @@ class Reads(Server):
         return answers[len(group) // 2]
 
     def _lost_majority(self) -> bool:
-        """Thesis 6.2: whether no majority has responded for an election timeout, so that the leader
-        must step down.
+        """Thesis 6.2: whether no majority has responded for an election timeout.
+
+        If so, the leader must step down.
         """
         return self.now - self.confirmed_at > ELECTION_TIMEOUT[1]
 

@@ -59,8 +59,9 @@ class Replication(Server):
             self._send_snapshot(other)
 
     def _replicate(self) -> None:
-        """Figure 2, leaders: if last log index >= nextIndex for a follower, send it the entries
-        from nextIndex on.
+        """Figure 2, leaders: sends a follower the entries from its nextIndex on.
+
+        It does so if last log index >= nextIndex.
 
         Each follower has at most one message in flight. The heartbeat replaces a lost one.
         """
@@ -137,8 +138,9 @@ class Replication(Server):
         return previous
 
     def _on_append_entries_response(self, sender: str, message: AppendEntriesResponse) -> None:
-        """Figure 2, leaders: on success update nextIndex and matchIndex, on inconsistency go back
-        and try again.
+        """Figure 2, leaders: on success, updates nextIndex and matchIndex.
+
+        On an inconsistency, it goes back and tries again.
         """
         self._record()
         if self.role != LEADER or message.term < self.term or sender not in self.next:
@@ -166,7 +168,9 @@ class Replication(Server):
         self._continue_change()
 
     def _advance_commit(self) -> None:
-        """Figure 2, leaders: N > commitIndex, a majority of matchIndex >= N, log[N].term ==
+        """Figure 2, leaders: advances commitIndex to N.
+
+        This requires N > commitIndex, a majority of matchIndex >= N, and log[N].term ==
         currentTerm.
 
         Terms never decrease along a log, so only the highest N of a majority needs checking. In
@@ -194,8 +198,9 @@ class Replication(Server):
         return servers // 2 + 1
 
     def _may_commit(self, index: int) -> bool:
-        """Only entries of the leader's own term are committed by counting replicas (5.4.2, Figure
-        8).
+        """Only entries of the leader's own term are committed by counting replicas.
+
+        See 5.4.2 and Figure 8.
         """
         return self.log.term_at(index) == self.term
 

@@ -1,5 +1,6 @@
-"""A server's state (Figure 2), how it is persisted and recorded, and the interfaces between its
-concerns.
+"""A server's state (Figure 2), and how it is persisted and recorded.
+
+This module also has the interfaces between the server's concerns.
 """
 
 from __future__ import annotations
@@ -215,8 +216,7 @@ class Server(ABC):
     # Recording
 
     def _record(self, name: str = "") -> None:
-        """Persists the changes to the persistent state, and records all changes since the last
-        call.
+        """Persists changes to the persistent state, and records all changes since the last call.
 
         Role, term and vote are recorded together, because any one of them alone would be a partial
         state.

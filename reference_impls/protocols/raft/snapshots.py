@@ -12,8 +12,9 @@ class Snapshots(Server):
     """The part of a server that takes, sends and installs snapshots."""
 
     def _compact(self) -> None:
-        """7: each server independently snapshots its committed entries, and discards the log up to
-        there.
+        """7: each server independently snapshots its committed entries.
+
+        It then discards the log up to there.
         """
         if not self.compaction or self.applied - self.log.base < self.compaction:
             return
@@ -28,9 +29,7 @@ class Snapshots(Server):
         self._record("raft.take_snapshot")
 
     def _keep(self, snapshot: Snapshot) -> None:
-        """Replaces the log and the configurations up to the snapshot's last entry with the
-        snapshot.
-        """
+        """Replaces the log and the configurations with the snapshot, up to its last entry."""
         self.snapshot = self._taken = snapshot
         if not self.log.compact(snapshot.last_index, snapshot.last_term):
             self._changed_from = snapshot.last_index + 1
@@ -66,8 +65,9 @@ class Snapshots(Server):
         return snapshot.last_index > self.commit
 
     def _install(self, snapshot: Snapshot) -> None:
-        """5 to 8: save the snapshot, retain or discard the log after it, and load its state and
-        configuration.
+        """Steps 5 to 8: saves the snapshot, and retains or discards the log after it.
+
+        It then loads the snapshot's state and configuration.
         """
         self._keep(snapshot)
         self._load(snapshot)

@@ -33,8 +33,9 @@ class SkipPreCommit(ThreePhaseCommitNode):
 
 
 class UncertainCommit(ThreePhaseCommitNode):
-    """An elected coordinator that finds everybody uncertain commits, since all that it can reach
-    voted yes.
+    """An elected coordinator that finds everybody uncertain commits.
+
+    Its reason is that all the sites that it can reach voted yes.
     """
 
     def _all_uncertain(self, t: Transaction) -> None:

@@ -189,9 +189,7 @@ class ThreePhaseCommitNode(Site):
     # The first phase is the same as in two-phase commit
 
     def _on_request(self, client: str, message: Request) -> None:
-        """The coordinator sends VOTE-REQ to all participants, and casts its own vote
-        immediately.
-        """
+        """The coordinator sends VOTE-REQ to all participants, and casts its own vote at once."""
         if message.txn in self.transactions:
             return  # a duplicate request
         participants = self.sites(message.keys)
@@ -320,9 +318,7 @@ class ThreePhaseCommitNode(Site):
         return self.transactions.setdefault(txn, Transaction(txn, "", participants))
 
     def _abort_before_voting(self, txn: str, participants: tuple[str, ...] = ()) -> Transaction:
-        """A process that has not voted may abort, because nobody can be committable without its
-        vote.
-        """
+        """A process that has not voted may abort, as nobody can be committable without its vote."""
         t = self._get_or_create(txn, participants)
         self._adopt(t, ABORT, reason="asked about it before it has voted")
         return t
@@ -409,8 +405,9 @@ class ThreePhaseCommitNode(Site):
         self._decide(t, ABORT, "termination: all are uncertain")
 
     def _some_committable(self, t: Transaction, uncertain: Sequence[str]) -> None:
-        """TR4: send PRE-COMMIT to the uncertain sites before committing, because this coordinator
-        may fail too.
+        """TR4: sends PRE-COMMIT to the uncertain sites before committing.
+
+        This is needed because this coordinator may fail too.
         """
         self._pre_commit(t, uncertain)
 
@@ -430,8 +427,9 @@ class ThreePhaseCommitNode(Site):
                 self._get_or_create(txn).state = DECIDED[record.kind]
 
     def _recover(self, t: Transaction) -> None:
-        """Asks the others, including the former coordinator, because they may have decided without
-        this site.
+        """Asks the others, including the former coordinator.
+
+        They may have decided without this site.
         """
         t.recovering = True
         self.locks.take(t.keys, t.txn)
@@ -459,8 +457,7 @@ class ThreePhaseCommitNode(Site):
             self._after_total_failure(t)
 
     def _after_total_failure(self, t: Transaction) -> None:
-        """Decides once all participants have crashed and recovered, which includes the last one to
-        fail.
+        """Decides once all participants have crashed and recovered, including the last to fail.
 
         Their states can now change only to a decision, so all sites that decide here decide the
         same.

@@ -1,6 +1,4 @@
-"""The messages of two-phase commit that three-phase commit does not have; the others are in
-`commit_site`.
-"""
+"""The messages of two-phase commit that three-phase commit lacks; the rest are in `commit_site`."""
 
 from __future__ import annotations
 

@@ -98,8 +98,10 @@ class TwoPhaseCommitNode(Site):
         return self._effects
 
     def on_timer(self, now_ns: int, name: str) -> Sequence[Effect]:
-        """The timeout actions (7.4) of a coordinator that awaits votes, or a participant that
-        awaits the decision.
+        """Takes the timeout actions (7.4).
+
+        They are those of a coordinator that awaits votes, or of a participant that awaits the
+        decision.
         """
         self._effects = []
         what, _, txn = name.partition(" ")
@@ -115,9 +117,7 @@ class TwoPhaseCommitNode(Site):
     # The coordinator
 
     def _on_request(self, client: str, message: Request) -> None:
-        """Step 1: the coordinator sends VOTE-REQ to all participants, and casts its own vote
-        immediately.
-        """
+        """Step 1: the coordinator sends VOTE-REQ to all participants, and casts its own vote."""
         if message.txn in self.transactions:
             return  # a duplicate request
         participants = self.sites(message.keys)
@@ -318,9 +318,7 @@ class TwoPhaseCommitNode(Site):
     # Recovery (7.4)
 
     def _read_log(self) -> set[str]:
-        """Rebuilds each transaction's state from the log, and returns the transactions that have an
-        end record.
-        """
+        """Rebuilds each transaction's state from the log, and returns those with an end record."""
         ended = set()
         for record in self.log:
             txn = record.txn

@@ -1,6 +1,4 @@
-"""Runs the transactions of clients: reads from the shards, buffers writes, and commits them in two
-phases.
-"""
+"""Runs clients' transactions: reads from the shards, buffers writes, and commits in two phases."""
 
 from __future__ import annotations
 
@@ -98,8 +96,9 @@ class Coordinator:
             self.effects.append(Reply(command.client, self.decisions[txn].response))
 
     def on_answer(self, sender: str, answer: Answer | Refusal) -> None:
-        """Resumes the transaction once all calls of the round have returned, and aborts it if one
-        is refused.
+        """Resumes the transaction once all calls of the round have returned.
+
+        It aborts the transaction if one is refused.
         """
         txn = answer.call.txn
         current = self.rounds.get(txn)

@@ -49,8 +49,9 @@ class FracturedRead(SnapshotShard):
 
 
 class StaleSnapshot(Coordinator):
-    """Saves a call to the oracle by starting at the previous transaction's commit timestamp, if it
-    has one.
+    """Starts at the previous transaction's commit timestamp, if it has one.
+
+    This saves a call to the oracle.
     """
 
     def _begin(self, txn: str) -> Procedure:

@@ -1,6 +1,4 @@
-"""A node's share of the keys: their versions, and the locks of transactions that have not
-finished.
-"""
+"""A node's share of the keys: their versions, and the locks of unfinished transactions."""
 
 from __future__ import annotations
 
@@ -26,9 +24,7 @@ Outcome = Answer | Refusal | None
 
 
 class Locks(NamedTuple):
-    """What a transaction holds: shared locks on spans, and exclusive ones on the rows that it has
-    prepared.
-    """
+    """What a transaction holds: shared locks on spans, and exclusive ones on its prepared rows."""
 
     start: int
     reads: tuple[Span, ...] = ()

@@ -1,5 +1,6 @@
-"""Runs protocols as real processes: the same nodes and clients as in the simulator, over TCP on
-this machine.
+"""Runs protocols as real processes, over TCP on this machine.
+
+The nodes and clients are the same as in the simulator.
 
 Every node is an operating-system process (`node`) with one connection to a proxy in the parent
 (`proxy`). All messages pass through the proxy, where the same `Network` as in the simulator delays,

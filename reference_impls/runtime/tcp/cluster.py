@@ -319,9 +319,7 @@ class ProcessCluster:
         self._proxy.send(name, Slow(service_ns))
 
     def clock(self, name: str, rate: float | None, by_ns: int) -> None:
-        """Never called, because `reference.py` rejects schedules with clock faults before the
-        run.
-        """
+        """Never called, since `reference.py` rejects schedules with clock faults before the run."""
         raise TypeError("processes of one machine have one clock")
 
     def note(self, name: str, fields: Mapping[str, Any]) -> None:

@@ -136,9 +136,7 @@ async def _exit_with_parent() -> None:
 
 
 def _fail(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    """Exits after an error in a timer's step, because a process must not continue from half a
-    step.
-    """
+    """Exits after an error in a timer's step, since a process must not go on from half a step."""
     error = context.get("exception")
     if isinstance(error, BaseException):
         traceback.print_exception(error)

@@ -98,9 +98,7 @@ async def _run(plan: Plan, folder: Path, caught: list[int]) -> ProcessCluster:
 
 @contextmanager
 def _signals(caught: list[int]) -> Iterator[None]:
-    """Makes SIGTERM and SIGHUP shut the run down cleanly first, as asyncio already does for
-    SIGINT.
-    """
+    """Makes SIGTERM and SIGHUP shut the run down cleanly first, as asyncio does for SIGINT."""
     task = asyncio.current_task()
     loop = asyncio.get_running_loop()
     assert task is not None, "this is one"

@@ -69,9 +69,7 @@ class Storage:
 
 
 def records(path: Path) -> Iterator[tuple[int, int, bytes]]:
-    """Yields each intact record's offset in the file, the number of events before it, and its
-    body.
-    """
+    """Yields each intact record's file offset, the number of events before it, and its body."""
     data = path.read_bytes() if path.exists() else b""
     at = 0
     while len(data) - at >= HEADER.size:
@@ -84,8 +82,9 @@ def records(path: Path) -> Iterator[tuple[int, int, bytes]]:
 
 
 def roll_back(path: Path, events: int) -> None:
-    """Truncates what a killed process had not finished: a torn record, and records that no event
-    followed.
+    """Truncates what a killed process had not finished.
+
+    That is a torn record, and records that no event followed.
     """
     end = 0
     for at, before, body in records(path):

@@ -65,8 +65,10 @@ class Watch(NamedTuple):
 
 
 class Notification(NamedTuple):
-    """Tells the parent of a watched ``event`` with this name, a ``completed`` operation, or that it
-    is ``done``.
+    """Tells the parent that something has happened.
+
+    It reports a watched ``event`` with this name, a ``completed`` operation, or that it is
+    ``done``.
     """
 
     what: str
@@ -86,8 +88,9 @@ class Ping(NamedTuple):
 
 
 class Pong(NamedTuple):
-    """Confirms that all frames before the `Ping` with this number were handled, and their output
-    was sent.
+    """Confirms that all frames before the `Ping` with this number were handled.
+
+    It also confirms that their output was sent.
     """
 
     number: int

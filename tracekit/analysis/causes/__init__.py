@@ -1,5 +1,6 @@
-"""From the symptom to the cause: joins what clients saw with what servers did, and quotes the
-user's own lines.
+"""Traces a symptom to its cause by joining what clients saw with what servers did.
+
+It quotes the user's own log lines.
 
 This runs after the checks, and only if there is a violation. It never changes a verdict.
 
@@ -100,8 +101,9 @@ def quote(checks: Sequence[CheckResult], trace: Trace) -> tuple[CheckResult, ...
 
 
 def with_server_events(execution: Execution, checks: Iterable[CheckResult]) -> Execution:
-    """The run to draw: it also has what the servers' searched logs show, and the spans that causes
-    rest on.
+    """Returns the run to draw, with additional events from the servers.
+
+    These are what their searched logs show, and the spans that causes rest on.
 
     Do not run checks on it.
     """

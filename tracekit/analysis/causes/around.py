@@ -125,9 +125,7 @@ def _list_logged(drawn: Execution) -> list[_Candidate]:
 
 
 def _find_call(violation: Violation, execution: Execution) -> Int64:
-    """The rows of the invocation and the response that break the rule, as far as they are
-    recorded.
-    """
+    """The rows of the invocation and the response that break the rule, where recorded."""
     operations = execution.operations
     row = execution.trace.find(violation.culprit or "")
     own = (operations.completion == row) | (operations.invoke == row)
@@ -165,8 +163,9 @@ def _describe(
 
 
 def _strip_header(line: str) -> str:
-    """A line's message, or the whole line if its topic is in what looks like a header:
-    ``partition: n1 | n2``.
+    """A line's message, or the whole line if its topic is in what looks like a header.
+
+    An example of such a line is ``partition: n1 | n2``.
     """
     names, message = split_header(line)
     return line if any(map(read_topic, names)) else message

@@ -157,9 +157,7 @@ class _History:
         return int(writes[0]) if len(writes) == 1 else None
 
     def _writes_of(self, operation: int, value: Any) -> Int64:
-        """The calls that write a value to the key of an operation, also as the new value of a
-        cas.
-        """
+        """The calls that write a value to an operation's key, also as the new value of a cas."""
         key = self.operations.keys[0]
         invoked = self.operations.invoked
         if invoked is None:

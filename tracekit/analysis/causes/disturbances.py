@@ -47,9 +47,7 @@ class Disturbance(NamedTuple):
 
 
 class Disturbances:
-    """The faults and elections of a run, on the clock of the calls or else in the recorder's
-    order.
-    """
+    """A run's faults and elections, on the calls' clock or else in the recorder's order."""
 
     def __init__(self, execution: Execution) -> None:
         self.execution = execution
@@ -98,8 +96,9 @@ class Disturbances:
     def by_phase(
         self, write: Call, read: Call, servers: Collection[str]
     ) -> dict[str, list[Disturbance]]:
-        """What disturbed some servers from a write's start to a read's end, by the words that say
-        when.
+        """What disturbed some servers between a write's start and a read's end.
+
+        The result is keyed by the words that say when.
         """
         everything = self.between(write.invoke, read.completion, servers)
         phases = {
@@ -117,8 +116,9 @@ class Disturbances:
         return by_phase
 
     def list_all(self) -> list[tuple[Disturbance, int | None, bool]]:
-        """Each election, fault and end of a fault, with the row up to which it lasts and whether it
-        is an election.
+        """Lists each election, fault and end of a fault.
+
+        Each comes with the row up to which it lasts, and whether it is an election.
         """
         starts = {one.start for one in self.episodes}
         faults = [(_fault(one), one.end, False) for one in self.episodes]
@@ -159,8 +159,9 @@ class Disturbances:
         return [reign for reign in reigns if None not in (reign.from_ns, reign.to_ns)]
 
     def deposed(self, server: str, read: Call) -> tuple[int, str] | None:
-        """If a server served a read as the leader after another had replaced it: that election, and
-        a sentence.
+        """Checks whether a server served a read as the leader after another had replaced it.
+
+        If so, it returns that election and a sentence.
         """
         if read.start is None or read.end is None:
             return None

@@ -1,6 +1,4 @@
-"""The run as it is drawn: the checked events, followed by those from the servers' lines and
-spans.
-"""
+"""The run as drawn: the checked events, followed by those from the servers' lines and spans."""
 
 from __future__ import annotations
 

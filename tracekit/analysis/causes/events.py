@@ -1,5 +1,6 @@
-"""Finds a client's calls among the servers' events: by messages, request ids, update ids, or key
-and value.
+"""Finds a client's calls among the servers' events.
+
+It matches them by messages, request ids, update ids, or key and value.
 """
 
 from __future__ import annotations
@@ -54,9 +55,7 @@ class Events:
         return None if row is None else self._sighting(int(row), Stage.SERVED)
 
     def of_write(self, write: Call) -> list[Sighting]:
-        """The events that name the write or its update, and the receives of the messages that
-        do.
-        """
+        """The events that name the write or its update, and the receives of messages that do."""
         if not self.at_server.any():
             return []
         named = np.concatenate(
@@ -95,9 +94,7 @@ class Events:
         return self._sighting(int(self.execution.messages.send_of[receive]), Stage.SENT)
 
     def participants(self, call: Call) -> list[str]:
-        """The servers that messages show to have been busy between a call's invocation and its
-        response.
-        """
+        """The servers that messages show were busy between a call's invocation and response."""
         order = self.execution.happens_before
         program = self.execution.program_order
         if not len(order.receives) or not self._handling(call):
@@ -161,9 +158,7 @@ class Events:
     # Following fields
 
     def _with_request_id(self, call: Call) -> Int64:
-        """The servers' events that share a request id with a call, and with no other, in the order
-        of their times.
-        """
+        """The servers' events that share a request id with this call only, in time order."""
         for name in REQUEST_IDS:
             column = self.trace.get(name)
             own = [

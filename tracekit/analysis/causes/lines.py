@@ -112,9 +112,7 @@ class Lines:
             self.found += [_Found(path, numbers[new], texts, read_times(texts))] if len(new) else []
 
     def serving(self, read: Call, server: str | None) -> Sighting | None:
-        """The line with the read's request id, or else the only one that serves its key while it is
-        under way.
-        """
+        """The line with the read's request id, or else the only one to serve its key meanwhile."""
         lines = list(self._with_request_id(read))
         lines = lines or [one for one in self._during(read) if one.stage is Stage.SERVED]
         is_certain = self._request_id(read) is not None or len(lines) == 1
@@ -140,9 +138,7 @@ class Lines:
         return list({one.event.source: one for one in lines}.values())
 
     def shows(self, server: str, write: Call, stage: Stage | None = None) -> bool:
-        """Whether a server has a line in which it receives or applies some write to the same
-        key.
-        """
+        """Whether a server has a line in which it receives or applies a write to the same key."""
         stages = (Stage.RECEIVED, Stage.APPLIED) if stage is None else (stage,)
         lines = self._with(write, write.key) if write.key else ()
         return any(
@@ -151,9 +147,7 @@ class Lines:
         )
 
     def skew_ns(self, server: str, call: Call) -> int | None:
-        """The bound that holds between the clients, and at least the millisecond to which logs
-        round.
-        """
+        """The skew bound between the clients, but at least the millisecond to which logs round."""
         bound = self.execution.operations.real_time.skew_ns
         return None if bound is None else max(bound, MILLISECOND)
 
@@ -191,8 +185,9 @@ class Lines:
 
     @cached_property
     def _shared_ids(self) -> set[str]:
-        """The request ids that several calls have, as those of one trace or of one counter for each
-        client do.
+        """The request ids that several calls share.
+
+        This happens if the ids come from one trace, or from one counter per client.
         """
         ids = {named[1] for line in self.quoted.values() if (named := REQUEST.search(line))}
         shared = set()
@@ -280,8 +275,10 @@ class Lines:
     def find_speaker(
         self, path: Path, header: Sequence[str], message: str, stage: Stage
     ) -> str | None:
-        """Who wrote a line: the server whose file it is in, or that it names as its own, or else
-        its file or logger.
+        """Returns who wrote a line.
+
+        That is the server whose file it is in, or that it names as its own, or else its file or
+        logger.
         """
         if own := self._owners.get(path):
             return own
@@ -303,8 +300,9 @@ class Lines:
 
     @cached_property
     def _owners(self) -> dict[Path, str | None]:
-        """The files without calls, each with the known server after which it or its folder is
-        named.
+        """The files without calls, each with the known server that it is named after.
+
+        The name may also be that of its folder.
         """
         skipped = [path for path in self.paths if not len(self.files.lines_of_calls(path))]
         names = {path: (name_of_file(path), path.parent.name) for path in skipped}

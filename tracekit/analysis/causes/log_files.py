@@ -1,5 +1,4 @@
-"""Reads a run's text files a second time, to quote some lines and to search those that gave no
-events.
+"""Rereads a run's text files, to quote some lines and to search those that gave no events.
 
 Only files that the user gave are opened. A `source` that a trace names is never taken as a path.
 """
@@ -42,15 +41,14 @@ class LogFiles:
         self._fingerprints = {fingerprint.path: fingerprint for fingerprint in trace.fingerprints}
 
     def name(self, path: Path) -> str:
-        """What `source` calls a file: its name, with its folder if that is needed to tell it from
-        others.
-        """
+        """A file's name in `source`, with its folder if that is needed to tell it from others."""
         is_shared = sum(other.name == path.name for other in self.paths) > 1
         return f"{path.parent.name}/{path.name}" if is_shared else path.name
 
     def with_other_lines(self) -> list[Path]:
-        """The files that may say more than their events: a line gave none, or a mapping took only
-        some of its parts.
+        """The files that may say more than their events.
+
+        In these, a line gave no event, or a mapping took only some of its parts.
         """
         source = self.trace.get("source")
         of_servers = set()
@@ -101,9 +99,7 @@ class LogFiles:
         return False
 
     def quote(self, places: Iterable[str]) -> dict[str, str]:
-        """The line at each ``file:line``, as far as the file is one of these and can still be
-        read.
-        """
+        """The line at each ``file:line``, if the file is one of these and can still be read."""
         wanted = defaultdict(set)
         for source, _, number in (place.rpartition(":") for place in places):
             if number.isdecimal() and len(number) <= 18:

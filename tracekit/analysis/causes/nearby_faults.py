@@ -111,8 +111,9 @@ def _share_clock(execution: Execution, rows: list[int]) -> bool:
 
 
 def _describe_state(episode: Episode, process: str) -> str:
-    """Returns ``paused`` or ``cut off from n2 and n3``, and nothing if the fault is not known to
-    hit the process.
+    """Returns a state such as ``paused`` or ``cut off from n2 and n3``.
+
+    It returns nothing if the fault is not known to hit the process.
     """
     if episode.process == process:
         return STATES.get(episode.state, "")

@@ -1,5 +1,6 @@
-"""Turns the servers' lines into events to draw: applied writes, replication messages, elections and
-faults.
+"""Turns the servers' lines into events to draw.
+
+These are applied writes, replication messages, elections and faults.
 
 A ``replica.deliver`` with a value says that the server holds it until its next one. So every line
 after which the value may be another is a ``replica.deliver`` too: without a value, and also without
@@ -145,9 +146,7 @@ def _inherit_writes(lines: pa.Table, send_of: Int64) -> pa.Table:
 
 
 def _follow_values(key: Int64, write: Int64, effect: Int64, is_unique: Bool) -> tuple[Bool, Bool]:
-    """Which of one server's lines apply a known write, and after which a value is no longer
-    known.
-    """
+    """Which of a server's lines apply a known write, and after which a value becomes unknown."""
     rows = np.arange(len(key))
     applies = (write >= 0) & (effect == effect[write >= 0].max(initial=Effect.STORES))
     if not applies.any():
@@ -170,9 +169,7 @@ def _follow_values(key: Int64, write: Int64, effect: Int64, is_unique: Bool) -> 
 
 
 def _latest_write(write: Int64, applies: Bool, order: Int64) -> Int64:
-    """For each line, the write that was last applied when the lines are taken in some order, or
-    -1.
-    """
+    """For each line, the write last applied when the lines are taken in some order, or -1."""
     latest = np.maximum.accumulate(np.where(applies[order], np.arange(len(order)), -1))
     result = np.empty_like(write)
     result[order] = np.where(latest >= 0, write[order][latest], -1)

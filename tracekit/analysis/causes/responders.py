@@ -1,5 +1,6 @@
-"""Names the servers and faults of violations other than a wrong read: lost writes, queues, locks
-and transactions.
+"""Names the servers and faults involved in violations other than a wrong read.
+
+These are violations about lost writes, queues, locks and transactions.
 
 It uses only `replica.server` and the recorded faults, and says what happened when, but not what led
 to what.
@@ -28,9 +29,7 @@ MAX_NAMED = 3
 
 
 def name_responders(violation: Violation, execution: Execution) -> Cause | None:
-    """Returns who answered the calls of a violation, or None if that is not recorded or would add
-    nothing.
-    """
+    """Returns who answered a violation's calls; None if that is unrecorded or adds nothing."""
     history = execution.derive(history_of)
     calls = _find_answered_calls(violation, execution)
     if violation.culprit not in calls:
@@ -90,9 +89,7 @@ def _find_position(trace: Trace, events: Sequence[str], fault: int) -> int:
 def _describe_losses(
     violation: Violation, execution: Execution, read: int
 ) -> tuple[list[str], list[int]]:
-    """Returns sentences about the servers that acknowledged the lost writes, and the rows of their
-    faults.
-    """
+    """Returns sentences on the servers that acknowledged lost writes, and their faults' rows."""
     operations = execution.operations
     suspects = np.concatenate([losses.suspects.at for losses in execution.derive(find_losses)[0]])
     responses = operations.completion[suspects[order_by(operations.end[suspects])]]
@@ -152,8 +149,9 @@ def _describe_share(number: int, total: int) -> str:
 
 
 def _find_paused_holder(history: History, culprit: int) -> Remark | None:
-    """Finds a client that acquired the lock, was paused, and made no other call until the culprit
-    had the lock too.
+    """Finds a client that acquired the lock and was then paused.
+
+    It must have made no other call until the culprit had the lock too.
     """
     if history.model.name != "mutex" or not _is_granted(history, culprit):
         return None
@@ -188,9 +186,7 @@ def _is_granted(history: History, operation: int) -> bool:
 
 
 def _describe_servers(history: History, calls: dict[str, int]) -> tuple[list[str], list[int]]:
-    """Returns sentences about who served each call and what disturbed them, and the rows of those
-    faults.
-    """
+    """Returns sentences on who served each call and what disturbed them, and the faults' rows."""
     execution = history.execution
     operations = history.operations
     served: dict[str, list[str]] = {}

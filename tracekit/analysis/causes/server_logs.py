@@ -199,8 +199,9 @@ class ServerLogs:
 
 
 def _drop_repeated_topics(log: pa.Table) -> pa.Table:
-    """Keeps only the first of a series of like complaints about the network, which would crowd out
-    all else.
+    """Keeps only the first of a series of similar complaints about the network.
+
+    They would otherwise crowd out everything else.
     """
     rows = np.flatnonzero(log["topic"].to_numpy() == NETWORK)
     if len(rows) < 2:

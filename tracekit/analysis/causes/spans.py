@@ -51,9 +51,7 @@ class Spans:
         return [self._sighting(span, Stage.RECEIVED) for span in spans if span["kind"] in HANDLES]
 
     def shows(self, server: str, write: Call, stage: Stage | None = None) -> bool:
-        """Spans may be sampled, or lose their context in a queue, so a missing one proves
-        nothing.
-        """
+        """A missing span proves nothing: spans may be sampled or lose their context in a queue."""
         return False
 
     def skew_ns(self, server: str, call: Call) -> int | None:

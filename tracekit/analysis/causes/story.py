@@ -119,9 +119,7 @@ class _Story:
         return writer if trace.kind[write.completion] == Kind.OK and writer != self.server else None
 
     def _describe_disturbances(self, write: Call, has_restarted: bool) -> list[str]:
-        """Adds the faults and elections since the write started, and returns sentences about
-        them.
-        """
+        """Adds the faults and elections since the write began, and returns sentences on them."""
         disturbances = self.execution.derive(Disturbances)
         sentences = []
         election = None
@@ -227,9 +225,7 @@ class _Story:
     def _absence(
         self, source: Evidence, write: Call, everywhere: list[Sighting]
     ) -> tuple[str, str] | None:
-        """Other servers recorded the write, and this one did not, although it records such
-        writes.
-        """
+        """Other servers recorded the write, but this one did not, though it records such writes."""
         sends = [one for one in everywhere if one.stage is Stage.SENT and one.peer == self.server]
         holders = [one for one in everywhere if one.stage in (Stage.RECEIVED, Stage.APPLIED)]
         if not (sends or holders) or not source.shows(self.server, write):
@@ -246,9 +242,7 @@ class _Story:
         return "missing-write", f"{summary} It reached {listed(reached)}."
 
     def _by_participants(self, write: Call) -> tuple[str, str] | None:
-        """No event names the write, but messages show that the two calls had no server in
-        common.
-        """
+        """No event names the write, but messages show that the two calls shared no server."""
         events = Events(self.execution)
         writers = events.participants(write)
         readers = events.participants(self.miss.read)
@@ -315,9 +309,7 @@ class _Story:
         return Order.BEFORE if one.time < read.start - self.skew_ns else Order.UNKNOWN
 
     def _gap(self, one: Sighting) -> str:
-        """``14 ms ``: the time between a record and the read, or nothing if it is unknown or
-        zero.
-        """
+        """The time between a record and the read, as in ``14 ms ``; empty if unknown or zero."""
         is_own = self.served is not None and self.served.log == one.log
         is_after = self._order(one) is Order.AFTER
         if self.served and is_own:
@@ -413,9 +405,7 @@ class _Story:
         )
 
     def cause(self, code: str, summary: str) -> Cause:
-        """Puts the steps among those of the witness: by time if there is one, and else just before
-        the read.
-        """
+        """Inserts the steps into the witness: by time if known, or else just before the read."""
         trace = self.execution.trace
         *witness, culprit = self.violation.events
         write = self.miss.write

@@ -74,9 +74,7 @@ class Written:
         self.is_unique = counts == 1
 
     def find(self, lines: pa.Array) -> tuple[Int64, Int64, pa.Array]:
-        """For each line: its key, its write or -1, and its text with `KEY` and `VALUE` in their
-        places.
-        """
+        """For each line: its key, its write or -1, and its text with `KEY` and `VALUE` put in."""
         key, lines = self._find_keys(pc.replace_substring_regex(lines, f"[{KEY}{VALUE}]", " "))
         has_one_value = ~matching(lines, f"{_LABEL}.*{_LABEL}")
         value = pa.repeat("", len(lines))

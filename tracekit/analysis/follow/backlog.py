@@ -1,6 +1,4 @@
-"""Puts the rows that wait to be judged in the order of time, and finds out how far all logs have
-come.
-"""
+"""Sorts the rows that wait to be judged by time, and finds out how far all logs have come."""
 
 from __future__ import annotations
 
@@ -272,9 +270,7 @@ class Backlog:
 
     @property
     def _margin(self) -> int:
-        """How much later than its effect a cause may be stamped, unless the message between them
-        shows it.
-        """
+        """How much later than its effect a cause may be stamped, unless their message shows it."""
         sample = self.outline.sample
         is_blind = self.clock == "time_ns" and len(self.logs) > 1 and "message" not in sample
         return self.skew or (UNKNOWN_SKEW_NS if is_blind and not client_rows(sample).all() else 0)

@@ -452,17 +452,13 @@ class Checker:
 
 
 def _decides_weaker_models(backlog: Backlog, sample: Execution) -> bool:
-    """Whether windows can show that the run is linearizable, and thereby that the weaker models
-    hold.
-    """
+    """Whether windows can show that the run is linearizable, and so satisfies weaker models."""
     models = comparable_models(backlog.outline, backlog.numbering.in_order, sample)
     return LINEARIZABLE in models and isinstance(best_splitter(LINEARIZABLE, sample), Windower)
 
 
 def _may_have_traitors(sample: Trace) -> bool:
-    """Whether a line that is still to come may declare a process Byzantine, which excuses whatever
-    it did.
-    """
+    """Whether a later line may declare a process Byzantine, which excuses whatever it did."""
     return bool(sample.byzantine) or any(
         name.startswith(BYZANTINE_DOMAINS) for name in (*sample.names, *sample.columns)
     )
@@ -559,8 +555,7 @@ def _with_only(result: CheckResult, violations: Sequence[Violation]) -> CheckRes
 def _confirm(
     group: Group, fresh: Sequence[Violation], later: Mapping[str, CheckResult], window: Trace
 ) -> list[Violation]:
-    """Returns a window's violations that the rows after it do not explain, and takes the others
-    back.
+    """Returns a window's violations that later rows do not explain, and retracts the others.
 
     later: the results of the same window together with those rows.
     """

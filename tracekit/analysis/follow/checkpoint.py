@@ -169,9 +169,7 @@ class CheckpointFile:
 def _split(
     data: bytes, sizes: Sequence[int], checksum: int
 ) -> tuple[list[memoryview], dict[str, str]]:
-    """Returns the sections that `CheckpointFile.save` wrote, and the violations that have been
-    printed since.
-    """
+    """Returns the sections that `CheckpointFile.save` wrote, and the violations printed since."""
     view = memoryview(data)
     ends = np.cumsum(sizes).tolist()
     if zlib.crc32(view[: ends[-1]]) != checksum:

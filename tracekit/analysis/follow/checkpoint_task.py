@@ -1,5 +1,6 @@
-"""Identifies what is being followed, so that a checkpoint is resumed only with the same logs and
-settings.
+"""Identifies what is being followed.
+
+A checkpoint is resumed only with the same logs and settings.
 """
 
 from __future__ import annotations

@@ -240,9 +240,7 @@ class Follower:
             self.display.status(self._status(is_behind))
 
     def _advance(self) -> tuple[list[Violation], bool]:
-        """A name that makes no sense so far may be that of a process whose first line is still to
-        come.
-        """
+        """An unknown name may be that of a process whose first line is still to come."""
         try:
             return self.checker.advance()
         except TracekitError as error:
@@ -255,8 +253,9 @@ class Follower:
             return [], False
 
     def _collect_garbage(self, made_window: bool) -> None:
-        """What is derived from a window refers back to it, and has too few objects for the
-        collector to start.
+        """Frees what is derived from a window, which refers back to the window.
+
+        It has too few objects for the collector to start by itself.
         """
         gc.collect()
         # The first rounds import much, which need not be looked at again.

@@ -91,8 +91,9 @@ class Collected:
             self.findings.setdefault(name, Merged()).doubt(reason, *steps)
 
     def look_ahead(self, chunk: Trace, job: Job) -> dict[str, CheckResult]:
-        """Judges the rows so far and some more as a run that was stopped there, before anything had
-        to be over.
+        """Judges the rows so far, and some more, as a run that was stopped there.
+
+        Nothing had to be over by that point.
         """
         part = self._part([*self.chunks, self._choose(chunk, job)], job)
         coverage = {

@@ -149,9 +149,7 @@ def while_growing(log: Log) -> Log:
 
 
 def require_templates(logs: Sequence[Log], config: Config) -> None:
-    """Raises TracekitError TK212 if a template has matched no line, although all lines were
-    read.
-    """
+    """Raises TracekitError TK212 if all lines were read and a template has matched none."""
     if any(log.state.is_behind or log.state.lost for log in logs):
         return
     read = [log for log in logs if log.summary]
@@ -208,9 +206,7 @@ def sample_of_run(logs: Sequence[Log], config: Config) -> Trace:
 
 
 def whole_run(logs: Sequence[Log], config: Config) -> Trace:
-    """Joins logs of which no row has been handed to the windows, as if they had been read at
-    once.
-    """
+    """Joins logs that have handed no row to the windows, as if they had been read at once."""
 
     def read_at_once(rows: Trace) -> Trace:
         inferred = tuple(

@@ -50,9 +50,7 @@ class Neighbors:
 
     @cached_property
     def rotated(self) -> dict[Path, int]:
-        """The files that are named like rotated files of the log, with their inodes, oldest name
-        first.
-        """
+        """The files named like the log's rotated files, with their inodes, oldest name first."""
         finished = [path for path in self.namesakes if not self._is_being_compressed(path)]
         for live in self._live_names:
             for log in named_alike({str(path): path for path in (*finished, live)}):
@@ -70,9 +68,7 @@ class Neighbors:
         return rotated[rotated.index(own) + 1 :]
 
     def has_gap_after(self, own: Path) -> bool:
-        """Whether the numbers of the rotated files show that one between this file and the live one
-        is gone.
-        """
+        """Whether rotation numbers show that a file between this one and the live one is gone."""
         if own not in self.rotated:
             return False
         # As a number, the live file comes after the newest rotated file.
@@ -81,8 +77,9 @@ class Neighbors:
         return any(log.missing for log in named_alike(later))
 
     def list_similar(self, own: Path) -> list[Path]:
-        """Returns the files that whatever gave a former log this name may have named too, even by
-        an unknown scheme.
+        """Returns the files that may have been named in the same way as a former log.
+
+        The naming scheme may be an unknown one.
 
         They have as many words in their names, and start with the words that it shares with the
         live file.

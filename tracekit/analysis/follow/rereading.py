@@ -1,5 +1,6 @@
-"""Follows a log that cannot be read in chunks: it keeps the lines, and reads them all again when
-there are more.
+"""Follows a log that cannot be read in chunks.
+
+It keeps the lines, and reads them all again when there are more.
 """
 
 from __future__ import annotations

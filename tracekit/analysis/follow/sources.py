@@ -51,8 +51,9 @@ class Chunk:
 
 
 class Tail:
-    """Reads a file, and then the files that take its place. checkpoint: what `checkpoint` has
-    returned.
+    """Reads a file, and then the files that take its place.
+
+    The argument `checkpoint` is what the method `checkpoint` has returned.
 
     When it leaves a file, it must find where that file went. Each newer file of the log there is
     either read or reported as lost.
@@ -98,9 +99,7 @@ class Tail:
         return bool(self._inode or self._mark) or self._file is not None
 
     def describe_loss(self) -> str:
-        """Why lines may be missing after those that were read last; empty if nothing suggests
-        that.
-        """
+        """Why lines may be missing after the last ones read; empty if nothing suggests that."""
         if self._lost or self._is_live():
             return self._lost
         # A file that is being renamed or compressed can slip through one search.
@@ -123,9 +122,7 @@ class Tail:
         return ""
 
     def _explains_empty_file(self, neighbors: Neighbors, later: list[Path]) -> bool:
-        """Whether a file that has no mark to be recognized by is still in place, or is the first of
-        the later ones.
-        """
+        """Whether a file with no identifying mark is still in place, or is the first later file."""
         live = _stat(self.path)
         if not later:
             return not self.exists or (live is not None and live.st_ino == self._inode)
@@ -211,9 +208,7 @@ class Tail:
         return Chunk(has_more=True, file=path, lost=lost)
 
     def _note_older(self, neighbors: Neighbors) -> None:
-        """Remembers the files that were there before the live one, since their names and times may
-        say otherwise.
-        """
+        """Remembers the files that predate the live one, as their names and times may mislead."""
         recent = [path for path, status in neighbors.candidates.items() if self._is_recent(status)]
         prints = {path: fingerprint(path) for path in {*neighbors.rotated, *recent}}
         # A rotation since the listing would have put newer files under these names.
@@ -278,8 +273,9 @@ class Tail:
         return path
 
     def _find_copy(self, neighbors: Neighbors, *more: Path) -> tuple[Path | None, IO[bytes] | None]:
-        """The file that has the bytes which were read last: the same one under another name, or
-        else the oldest.
+        """The file that has the bytes which were read last.
+
+        That is the same file under another name, or else the oldest one.
         """
         same = {
             path: status
@@ -325,9 +321,7 @@ class Tail:
         return [path for path in changed if not self._is_older(path)]
 
     def _list_later(self, neighbors: Neighbors, own: Path | None) -> list[Path]:
-        """Returns the rotated files that are to be read after the open one, whose present name is
-        `own`.
-        """
+        """Returns the rotated files to read after the open one, which is now named `own`."""
         if own is None or own not in neighbors.rotated:
             newer = self._select_newer(neighbors.rotated)
             times = [neighbors.namesakes[path].st_mtime_ns for path in newer]

@@ -87,8 +87,9 @@ def _without_events(logs: Sequence[Log]) -> RunResult:
 
 
 def _as_it_stands(run: Trace, logs: Sequence[Log], is_cut_short: bool) -> Trace:
-    """The run with what it lacks: the rest of logs that go on, and those that have never had a
-    line.
+    """Marks the run with what it lacks.
+
+    That is the rest of the logs that go on, and the logs that have never had a line.
     """
     absent = {
         log.name: {"start": False, "end": False}
@@ -199,8 +200,9 @@ def _summarize_split(group: Group) -> SplitSummary:
 
 
 def _with_certain(check: CheckResult, certain: Mapping[str, CheckResult]) -> CheckResult:
-    """A violation that was certain stands where the end leaves the check undecided, unless a guess
-    is in doubt.
+    """Keeps a violation that was certain if the end leaves the check undecided.
+
+    It is not kept if a guess is in doubt.
     """
     earlier = certain.get(check.check)
     if (

@@ -82,9 +82,7 @@ def analyze_in_parts(
 def comparable_models(
     outline: Outline, in_program_order: bool, sample: Execution
 ) -> frozenset[str]:
-    """As `ladder.comparable`: linearizability implies the others only if each client's calls follow
-    each other.
-    """
+    """Like `ladder.comparable`: linearizability implies the others only for sequential clients."""
     overlap = outline.overlap.get(sample.operations.real_time.column or "", NO_OVERLAP)
     in_turn = in_program_order and overlap < 0 and sample.options.causality == "sessions"
     return ladder.RELATED if in_turn else ladder.RELATED - {LINEARIZABLE}

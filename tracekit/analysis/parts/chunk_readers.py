@@ -1,6 +1,4 @@
-"""Readers for ranges of a log. A task can use one on its own, chunk by chunk, and as often as
-needed.
-"""
+"""Readers for ranges of a log, which a task can use alone, chunk by chunk, and repeatedly."""
 
 from __future__ import annotations
 
@@ -124,9 +122,7 @@ def files_of(log: Path) -> Sequence[Path]:
 
 
 def parquet_readers(path: Path, chunk_rows: int) -> list[RowGroups]:
-    """Divides a Parquet file, or a folder with the parts of one table, among readers of about one
-    chunk.
-    """
+    """Divides a Parquet file, or a folder of one table's parts, among readers of about a chunk."""
     files = files_of(path)
     partitions = (
         partition_columns(files, path) if not isinstance(path, JoinedPath) and path.is_dir() else {}
@@ -149,9 +145,7 @@ def parquet_readers(path: Path, chunk_rows: int) -> list[RowGroups]:
 
 
 def _together(sizes: Sequence[int], rows: int) -> Iterator[range]:
-    """Yields ranges of row groups that have some rows, and not more than `rows` unless one group
-    alone has.
-    """
+    """Yields ranges of row groups with some rows, at most `rows` unless one group has more."""
     start = 0
     total = 0
     for group, size in enumerate(sizes):

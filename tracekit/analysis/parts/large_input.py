@@ -103,9 +103,7 @@ class LargeInput:
     # Reading
 
     def read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:
-        """Does what `read_runs` does, but returns samples in place of the runs that can be read in
-        chunks.
-        """
+        """Like `read_runs`, but returns samples in place of runs that can be read in chunks."""
         self._files = files
         self._config = config
         formats = formats_by_file(files.paths, config)

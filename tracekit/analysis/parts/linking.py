@@ -31,9 +31,7 @@ def is_unlinked(log: Trace) -> bool:
 
 
 def as_one_log(rows: Trace) -> Trace:
-    """Removes from the stacked chunks of a log what they had only in case the whole log would need
-    it.
-    """
+    """Removes from a log's stacked chunks what they had only in case the whole log needed it."""
     if not is_unlinked(rows):
         return rows
     if not has_line_order(rows):
@@ -83,8 +81,9 @@ def has_changed(earlier: Trace, later: Trace, meanings: Meanings) -> bool:
 
 
 def without_open_links(log: Trace) -> Trace:
-    """Removes what cannot be linked before the run has ended: vectors, snapshots, and ids that
-    senders count.
+    """Removes what cannot be linked before the run has ended.
+
+    That is vectors, snapshots, and ids that senders count.
     """
     if not is_unlinked(log):
         return log

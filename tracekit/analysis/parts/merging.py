@@ -22,9 +22,7 @@ MAX_STATEMENTS = 8
 
 
 def identity(violation: Violation) -> tuple[str, str]:
-    """What makes a violation the same in two parts: its anomaly, and the event that breaks the
-    rule.
-    """
+    """What identifies a violation across parts: its anomaly and the event that breaks the rule."""
     return violation.anomaly, violation.events[-1].event if violation.events else violation.summary
 
 

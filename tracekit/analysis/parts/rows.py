@@ -90,8 +90,9 @@ def stack(traces: Sequence[Trace]) -> Trace:
 
 
 def conform(chunk: Trace, sample: Trace, names: Collection[str]) -> Trace:
-    """Returns a chunk with the processes and metadata of its run's sample, and with these columns
-    in their types.
+    """Returns a chunk with the processes and metadata of its run's sample.
+
+    The chunk also has these columns, in their types.
     """
     chunk = _with_processes(chunk, sample.processes, sample.components)
     columns = {

@@ -1,5 +1,4 @@
-"""A few rows that stand for a large run: an example of everything that it records, and an even
-selection.
+"""A few rows that stand for a large run: an example of all that it records, and an even selection.
 
 The examples answer what a run is about, which checks apply, and who records what. The selection
 estimates how many rows a splitter chooses, and how they are spread over time.
@@ -85,9 +84,7 @@ def _examples(trace: Trace) -> Bool:
 
 
 def _returns_to_term_0(trace: Trace) -> Bool:
-    """The rows that show whether a server of Raft starts over, so that the run may have several
-    clusters.
-    """
+    """The rows that show whether a Raft server starts over, which may mean several clusters."""
     term = trace.get("raft.term")
     if term is None or term.texts is not None:
         return np.zeros(len(trace), np.bool_)
@@ -96,8 +93,10 @@ def _returns_to_term_0(trace: Trace) -> Bool:
 
 
 def _first_of_each_sort(trace: Trace) -> Bool:
-    """Events differ in their kind, name and function, and as far as that leaves few, in their
-    fields and process.
+    """Picks the first event of each sort.
+
+    Sorts differ in their kind, name and function, and also in their fields and process as long as
+    that leaves few sorts.
     """
     f = trace.get("f")
     is_named = f is not None and f.texts is not None and len(f.texts) <= FEW_STRINGS

@@ -135,9 +135,7 @@ class Schedule:
             self._in_partitions(first, splitters[first])
 
     def needs_help(self, sample: Execution) -> bool:
-        """Whether a required model does not fit in memory, although it would follow from
-        linearizability.
-        """
+        """Whether a required model that linearizability implies does not fit in memory."""
         weaker = self.job.required & ladder.implied(LINEARIZABLE)
         fits = (
             self._bytes(self._whole(name, sample)) <= self.place.engine.memory for name in weaker
@@ -199,9 +197,7 @@ class Schedule:
         )
 
     def _undecided(self, untried: Mapping[str, list[Splitter]]) -> dict[str, list[Splitter]]:
-        """Draws what follows from the ladder, and returns the checks that are worth another
-        splitter.
-        """
+        """Applies what the ladder implies, and returns the checks worth another splitter."""
         decided = {name: result for name, result in self.results.items() if self._is_decided(name)}
         for name in untried.keys() - decided.keys():
             answer = ladder.follows(name, decided, self.models)

@@ -73,8 +73,9 @@ class Scratch:
         return chunks
 
     def read(self, chunks: Sequence[StoredChunk], like: Trace) -> Trace:
-        """Reads chunks, at least one, that have the same columns. like: a trace with their
-        processes and metadata.
+        """Reads one or more chunks that have the same columns.
+
+        `like` is a trace with their processes and metadata.
 
         Raises TracekitError TK109 if a file is gone or damaged.
         """

@@ -102,8 +102,7 @@ class Labels:
 
 @immutable
 class Partitioner(Splitter):
-    """Splits a run into partitions that are independent of each other, such as the operations on
-    each key.
+    """Splits a run into independent partitions, such as the operations on each key.
 
     Attributes
     ----------

@@ -166,8 +166,7 @@ def by_row(trace: Trace, processes: Sequence[str], numbers: Int64) -> Int64:
 
 
 def sample_of_log(summaries: Sequence[ChunkSummary]) -> tuple[Trace, dict[str, int]]:
-    """Returns the sample of a log, with the last chunk's metadata, and the `client_overlap` of the
-    log.
+    """Returns a log's sample, with the last chunk's metadata, and the log's `client_overlap`.
 
     Each chunk's sample has the first and last row of every process, so it shows what happens
     between the chunks.

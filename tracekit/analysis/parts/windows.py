@@ -1,5 +1,4 @@
-"""Splits a run into windows. Each window is the rows that the last one handed on, followed by the
-next events.
+"""Splits a run into windows: the rows that the last window handed on, then the next events.
 
 The kept rows are no whole run, so they may seem to break rules, and they have been examined before.
 Whatever they show on their own is therefore subtracted from what the window shows.
@@ -112,8 +111,9 @@ class Windows:
             merged.doubt(REUSED_IDS, "keep more events with --horizon")
 
     def confirm_ids(self, distinct: int) -> None:
-        """Replaces the assumption that no id is used again, given how many distinct ones the run
-        sends.
+        """Replaces the assumption that no id is used again.
+
+        `distinct` is the number of distinct ids that the run sends.
         """
         for merged in self.findings.values():
             merged.sums = replace(
@@ -205,9 +205,7 @@ class Windows:
         return findings
 
     def _retract(self, carry: Carry, part: Trace) -> None:
-        """Turns the violations of earlier windows into suspects, if this window may explain them
-        all.
-        """
+        """Turns earlier windows' violations into suspects if this window may explain them all."""
         why = Statement(
             Why.OTHER_PART, "later events show that the recording starts late or is missing events"
         )
@@ -401,8 +399,9 @@ def _postpone(result: CheckResult, part: Trace, still_open: Bool) -> CheckResult
 def _doubt_touch(
     name: str, result: CheckResult, window: Window, forgotten: Forgotten, touching: Bool
 ) -> CheckResult:
-    """Prevents a pass if new rows touch something forgotten, and withdraws the violations that it
-    may explain.
+    """Prevents a pass if new rows touch something forgotten.
+
+    It also withdraws the violations that the forgotten part may explain.
     """
     if not touching.any():
         return result

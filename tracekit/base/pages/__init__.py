@@ -1,6 +1,4 @@
-"""What each check means: one Markdown page per family, shown by ``tracekit explain`` and in
-reports.
-"""
+"""What each check means: a Markdown page per family, shown by ``tracekit explain`` and reports."""
 
 from __future__ import annotations
 
@@ -41,9 +39,7 @@ def page_file(family: str) -> Path:
 
 @cache
 def pages(family: str) -> Mapping[str, Page]:
-    """The page of every check of a family, by the check's name; empty where the family has no
-    file.
-    """
+    """The page of every check of a family, by check name; empty if the family has no file."""
     path = page_file(family)
     if not path.is_file():
         return {}

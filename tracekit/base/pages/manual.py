@@ -32,9 +32,7 @@ def manual() -> Mapping[str, Path]:
 
 
 def find_pages(name: str) -> list[str]:
-    """The full names of the pages whose path ends with this name, those nearest to the top
-    first.
-    """
+    """The full names of the pages whose path ends with this name, nearest to the top first."""
     name = name.removeprefix("docs/").removesuffix(".md").removesuffix("/README")
     if name in ("case-studies", "learn/case-studies"):  # Releases had the page under this name.
         name = "real-anomalies"
@@ -50,8 +48,9 @@ def read_page(name: str) -> str:
 
 
 def linked_pages(text: str, page: Path) -> dict[str, str]:
-    """The other pages that some text of a page links to, in order: the link's text by the page's
-    full name.
+    """The other pages that some text of a page links to, in order.
+
+    The result maps each page's full name to the link's text.
     """
     names = {path: name for name, path in manual().items() if path != page}
     targets = (

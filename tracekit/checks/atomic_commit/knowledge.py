@@ -29,9 +29,7 @@ from tracekit.trace.schema import Kind
 def did_before(
     transactions: Transactions, decisions: Acts, members: Members, act: Act, value: int
 ) -> Answers:
-    """Whether each participant had acted before the decision, in a way that the decider could
-    know.
-    """
+    """Whether each participant acted before the decision, in a way that the decider could know."""
     done = transactions.done[act]
     alike = done[done.value == value]
     answers = transactions.past.did(members, alike, "txn", "process")
@@ -64,9 +62,7 @@ def did_before(
 
 
 def had_yes_vote(transactions: Transactions, decisions: Acts, members: Members) -> Answers:
-    """Whether the decider had each participant's yes vote, either its own or one that it had
-    received.
-    """
+    """Whether the decider had each participant's yes vote, either its own or a received one."""
     made = decisions[members.decision]
     reports = transactions.reports(VOTE, decisions.txn)
     votes = reports[reports.value == YES_VOTE]
@@ -112,9 +108,7 @@ def failed_before(transactions: Transactions, members: Members, up: Bool) -> Ans
 
 
 def _surely_after(transactions: Transactions, later: Int64, earlier: Int64) -> Bool:
-    """Whether each event is known to come after its counterpart, by messages or by a shared
-    clock.
-    """
+    """Whether messages or a shared clock show that each event comes after its counterpart."""
     known: Bool = transactions.past.precedes(earlier, later) & (earlier != later)
     clock = transactions.trace.get("true_time_ns")
     if clock is not None and clock.texts is None:
@@ -172,8 +166,9 @@ def would_record(
     *,
     before: Int64 | None = None,
 ) -> Bool:
-    """Whether each process would have recorded this act for its transaction, at any time or
-    `before` an event.
+    """Whether each process would have recorded this act for its transaction.
+
+    The act may be at any time, or `before` an event.
 
     That takes three things. It records the act, in the same role, at every sort of event
     (`Act.events`) at which any process in that role does (among `acts`, by default all). It records
@@ -201,9 +196,7 @@ def _shows_receipts(transactions: Transactions, name: str) -> Bool:
 
 
 def _records_receipts(transactions: Transactions, name: str) -> Bool:
-    """Like `AssumedWhole.records_receipts`, but the messages in other parts of the run count
-    too.
-    """
+    """Like `AssumedWhole.records_receipts`, but messages in other parts of the run count too."""
     records = transactions.assumed_whole.records_receipts(name)
     if not transactions.by_column:
         return records
@@ -233,8 +226,9 @@ def _role(transactions: Transactions, parties: Parties) -> Int64:
 
 
 def _omits_in_run(transactions: Transactions, act: Act) -> Bool:
-    """Shape (roles, names): which processes lack the act at a sort of event that other parts show
-    for the role.
+    """Shape (roles, names): which processes omit an act that other parts show for the role.
+
+    They lack it at a sort of event at which those parts have it.
     """
     run = transactions.of_run
     recorded = len(transactions.trace.processes)
@@ -252,8 +246,9 @@ def _omits_in_run(transactions: Transactions, act: Act) -> Bool:
 
 
 def _records_in_role(transactions: Transactions, act: Act, acts: Acts) -> Bool:
-    """Shape (roles, names): which processes record the act at every sort of event at which others
-    in the role do.
+    """Shape (roles, names): which processes record the act wherever others in the role do.
+
+    They must record it at every sort of event at which the others do.
     """
     name = transactions.texts("name", at=acts.at)
     kind = transactions.trace.kind[transactions.rows[acts.at]]

@@ -261,9 +261,7 @@ def _reported_refusals(transactions: Transactions, commits: Acts, all_voted_yes:
 
 
 def _all(decisions: Acts, members: Members, answers: Answers) -> Answers:
-    """For each decision, whether all participants answer YES; MAYBE if its participants are not
-    recorded.
-    """
+    """Whether all participants of each decision answer YES; MAYBE if they are not recorded."""
     worst = np.where(isin(np.arange(len(decisions)), members.decision), YES, MAYBE)
     np.minimum.at(worst, members.decision, answers)
     return worst
@@ -395,8 +393,9 @@ def _describe_needless_abort(transactions: Transactions, at: int, txn: int) -> V
 
 
 def _split_messages(transactions: Transactions) -> tuple[Statement, ...]:
-    """A reason if the send of a received message may be in another part, where it excuses an abort
-    as a lost one.
+    """A reason if the send of a received message may be in another part.
+
+    There it would count as a lost message, and excuse an abort.
     """
     lost = transactions.gaps.lost_send if transactions.by_column else None
     return (Statement(Why.OTHER_PART, f"{lost} with the same transaction"),) if lost else ()
@@ -461,8 +460,9 @@ def _describe_stuck(transactions: Transactions, votes: Acts) -> Violation:
 
 
 def _why_unsettled(transactions: Transactions) -> Statement | None:
-    """Why an undecided process may still decide; None if the run is over and all failures are
-    repaired.
+    """Why an undecided process may still decide.
+
+    The result is None if the run is over and all failures are repaired.
     """
     if not transactions.trace.run.quiescent:
         return Statement(
@@ -554,9 +554,7 @@ def _measure_waits(
 
 
 def _durations(transactions: Transactions, clock: str, start: Int64, end: Int64) -> Int64:
-    """The ns from `start` to `end`, where an end of -1 is the process's last event; -1 if
-    unknown.
-    """
+    """The ns from `start` to `end`, or -1 if unknown. An end of -1 is the process's last event."""
     times = transactions.trace.get(clock)
     if times is None:
         return np.full(len(start), -1)
@@ -669,8 +667,9 @@ def _describe_early_commit(transactions: Transactions, commit: Acts, lacking: Me
 
 
 def _describe_uncertainty(process: str, names: Sequence[str]) -> str:
-    """Says what was wrong at the commit: the process was uncertain, or did not know that others
-    were committable.
+    """Says what was wrong at the commit.
+
+    Either the process was uncertain, or it did not know that others were committable.
     """
     faults = ["while it was still uncertain"] if process in names else []
     others = [name for name in names if name != process]

@@ -1,6 +1,4 @@
-"""Distributed transactions in a recording: who voted, became committable and decided, and who told
-whom.
-"""
+"""A recording's distributed transactions: who voted, became committable, decided, and told whom."""
 
 from __future__ import annotations
 
@@ -115,8 +113,9 @@ class Reports(Acts):
 
 @immutable
 class Members(Parties):
-    """Pairs of a decision (`at`, and its row number in `decision`) and a participant of its
-    transaction.
+    """Pairs of a decision and a participant of its transaction.
+
+    The decision is given by `at`, and by its row number in `decision`.
     """
 
     decision: Int64
@@ -216,9 +215,7 @@ class Transactions(Timeline):
         return self.texts(column, lambda text: values.get(text, OTHER), at)
 
     def doubts(self, *acts: Act) -> tuple[Statement, ...]:
-        """Why these acts are missing although their events are recorded, or are recorded in an
-        unusable form.
-        """
+        """Why these acts are missing though their events are recorded, or have an unusable form."""
         present = [
             name
             for name in ("commit.txn", *(act.field for act in acts))
@@ -287,8 +284,9 @@ class Transactions(Timeline):
         return reports
 
     def next_of(self, parties: Parties, others: Parties) -> Int64:
-        """The first of `others` at or after each party's event, in the same process and
-        transaction; -1 if none.
+        """The first of `others` at or after each party's event; -1 if there is none.
+
+        It must be in the same process and transaction.
         """
         which, other = parties.join(others, "txn", "process")
         since = others.at[other] >= parties.at[which]
@@ -342,9 +340,7 @@ class Transactions(Timeline):
         return [self.names[process] for process in dict.fromkeys(parties.process.tolist())]
 
     def began(self, txn: int | np.integer[Any]) -> Int64:
-        """The event that lists the participants of a transaction, as an array that is empty if
-        there is none.
-        """
+        """The event that lists a transaction's participants, as an array; empty if none."""
         return self.participants[self.participants.txn == txn][:1].at
 
     def in_causal_order(self, acts: Acts) -> Acts:

@@ -24,9 +24,7 @@ CLASS_OF = np.array([{Kind.SEND: SEND, Kind.RECEIVE: RECEIVE}.get(kind, INTERNAL
 
 
 def is_convention(follow: Any, broke: Any) -> Any:
-    """Whether enough events follow a convention, and few enough break it, for it to be the
-    recorder's.
-    """
+    """Whether enough events follow a convention, and few enough break it, to be the recorder's."""
     return (follow >= MIN_EVIDENCE) & (follow >= CLEAR_MAJORITY * broke)
 
 
@@ -53,8 +51,9 @@ class Convention:
 
     @classmethod
     def of(cls, counts: Int64, whole: bool) -> Convention:
-        """Infers the convention from how many events of each class kept and advanced their clock:
-        shape (3, 2).
+        """Infers the convention from how many events of each class kept and advanced their clock.
+
+        The counts have shape (3, 2).
 
         A class that clearly keeps the clock does not tick, and one that clearly advances it does.
         Otherwise both are possible, and only what is wrong under both is reported. That doubt is

@@ -1,5 +1,6 @@
-"""``clock.hybrid``: recorded hybrid logical clocks (Kulkarni et al. 2014, "Logical physical
-clocks").
+"""``clock.hybrid``: recorded hybrid logical clocks.
+
+See Kulkarni et al. 2014, "Logical physical clocks".
 """
 
 from __future__ import annotations
@@ -121,17 +122,14 @@ class HybridClocks(LogicalClocks):
         return super().has_same_stamp(rows, others) & same_count
 
     def _compare(self, by_reading: Bool | None = None) -> NDArray[np.int8]:
-        """Shape (n,): each event's `HybridError` under the paper's algorithm; see the attribute
-        `by_reading`.
-        """
+        """Shape (n,): each event's `HybridError` under the paper's algorithm; see `by_reading`."""
         judged = np.zeros(len(self.trace), np.bool_) if by_reading is None else by_reading
         return hybrid_errors(
             self.cause, self.physical, self.logical, self.timed.present, self.reading, judged
         )
 
     def _ticks(self) -> Int64:
-        """Shape (3, 2): how many events of each class kept, and how many advanced, the previous
-        timestamp.
+        """Shape (3, 2): how many events of each class kept, and advanced, the previous timestamp.
 
         An advance counts only if no unknown send and no gap could have caused it. A kept timestamp
         always counts.
@@ -195,8 +193,9 @@ class HybridClocks(LogicalClocks):
         return code
 
     def _link_causes(self, errors: Errors) -> Errors:
-        """Links each error that only appears next to an opposite one (too small against too large)
-        to that one.
+        """Links each error that only appears next to an opposite one to that error.
+
+        Too small and too large are opposites.
         """
         rows = errors.at
         cause = errors.cause.copy()
@@ -344,8 +343,9 @@ def follows_readings(
     reading: Int64,
     readable: Bool,
 ) -> tuple[Bool, list[str]]:
-    """The events whose l must be their recorded reading or one that they heard of, and remarks for
-    the output.
+    """The events whose l must be their recorded reading or one that they heard of.
+
+    It also returns remarks for the output.
 
     The recorder may read the clock again just after computing l. That second reading almost always
     differs on a nanosecond clock, and almost never on a millisecond clock or if l is truncated to

@@ -83,8 +83,9 @@ class LamportClocks(CountingClocks):
         )
 
     def brought(self, rows: Int64) -> Int64:
-        """The timestamp of the message that each event received, as its send or its receive records
-        it, or -1.
+        """The timestamp of the message that each event received, or -1.
+
+        It is taken from the message's send or its receive.
         """
         send = self.messages.send_of[rows]
         brought = np.where((send >= 0) & self.timed.present[send], self.clock[send], -1)
@@ -141,8 +142,9 @@ def _judge(clocks: LamportClocks) -> Finding:
 
 
 def along_recovered_edges(clocks: LamportClocks) -> Finding:
-    """Without message ids, an event must still be stamped later than those that its vector shows it
-    to follow.
+    """Checks that an event is stamped later than those that its vector shows it to follow.
+
+    This must hold even without message ids.
     """
     order = clocks.execution.happens_before
     if order.recovered is None:
@@ -174,8 +176,9 @@ def along_recovered_edges(clocks: LamportClocks) -> Finding:
 
 
 def unmatched(clocks: LamportClocks) -> Finding:
-    """Judges receives that no id, vector, carried timestamp or declared channel matches with a
-    send. O(n log n).
+    """Judges receives that nothing matches with a send. O(n log n).
+
+    No id, vector, carried timestamp or declared channel matches them.
 
     Whichever send it was, at least one candidate must have an earlier timestamp.
     """
@@ -244,8 +247,7 @@ def _violation(clocks: LamportClocks, row: int) -> Violation:
 
 
 def _narrow(clocks: LamportClocks, candidates: Candidates) -> tuple[Int64, Bool]:
-    """How many sends each receive can belong to, and for which receives the exact clock values
-    narrowed that.
+    """How many sends each receive can belong to, and where the exact clock values narrowed that.
 
     If clocks count by one, a receive that jumps further took its timestamp from a send stamped
     exactly one less. That is used only if nothing contradicts it: no other event jumps, and every

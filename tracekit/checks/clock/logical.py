@@ -1,5 +1,6 @@
-"""What Lamport, vector and hybrid clocks share: judging timestamps, and separating root causes from
-consequences.
+"""What Lamport, vector and hybrid clocks share.
+
+That is judging timestamps, and separating root causes from consequences.
 """
 
 from __future__ import annotations
@@ -154,8 +155,7 @@ def among(rows: Int64, wanted: Int64) -> Int64:
 
 
 def merge_systematic(errors: Errors, *ways: tuple[Bool, NDArray[Any], NDArray[Any]]) -> Errors:
-    """Merges unexplained errors that stem from one mistake, if there are at least `MIN_EVIDENCE` of
-    them.
+    """Merges unexplained errors that stem from one mistake, if there are at least `MIN_EVIDENCE`.
 
     The first becomes the cause of the others and of their consequences. Each of `ways` describes
     one possible mistake: a mask of the errors concerned, and two columns in which they agree. The
@@ -184,8 +184,7 @@ def merge_systematic(errors: Errors, *ways: tuple[Bool, NDArray[Any], NDArray[An
 
 
 def link_to_falls(errors: Errors, before: Int64, sends: Int64) -> Errors:
-    """Blames a receive that is not later than its send on the sender, if the sender's next
-    timestamp falls.
+    """Blames the sender for a receive that is not later than its send, if its next timestamp falls.
 
     Either the send was stamped too high, or the sender's clock was lost afterward.
 
@@ -241,8 +240,9 @@ class LogicalClocks(RowView):
 
     @cached_property
     def _repeats(self) -> tuple[Int64, Int64]:
-        """The rows of the sends that continue a multicast, and of those that may but do not record
-        an addressee.
+        """The rows of the sends that continue a multicast.
+
+        It also returns those that may do so but do not record an addressee.
         """
         rows = self.still
         before = self.timed.before[self.still]
@@ -315,9 +315,7 @@ class LogicalClocks(RowView):
         return np.zeros(0, np.int64)
 
     def _gaps(self, declared_whole: bool) -> Int64:
-        """The rows that follow a gap in `seq`, at processes that are declared whole or at those
-        that are not.
-        """
+        """The rows after a gap in `seq`, either at processes declared whole or at the others."""
         rows = self.execution.derive(Gaps).rows_after_gap
         rows = rows[self.execution.program_order.index[rows] > 0]
         if self.execution.deferred is not None:  # An earlier window had the events before these.
@@ -528,8 +526,9 @@ class CountingClocks(LogicalClocks):
         return cls.name in execution.trace
 
     def link(self, present: Bool) -> None:
-        """Sets `timed`, `still`, `printed` and `carrying`, given `clock`, `zero` and the rows with
-        a timestamp.
+        """Sets `timed`, `still`, `printed` and `carrying`.
+
+        It needs `clock`, `zero` and the rows that have a timestamp.
         """
         self.timed = Timed.known(self.execution, present, self.clock, self.zero)
         self.still = self.timed.not_advancing(self.clock)
@@ -584,8 +583,9 @@ class CountingClocks(LogicalClocks):
         return counts
 
     def between(self, before: Int64, rows: Int64, itself: Bool) -> Int64:
-        """The most events that can lie between two timestamps of a process; `UNLIMITED` if the
-        clock does not tell.
+        """The most events that can lie between two timestamps of a process.
+
+        The result is `UNLIMITED` if the clock does not tell.
 
         before: the earlier row, or -1 for the start of the process.
         itself: whether the later event ticked too.

@@ -1,5 +1,6 @@
-"""Pictures a wrong timestamp as a table: the timestamps that it follows from, what it should be,
-and what it is.
+"""Pictures a wrong timestamp as a table.
+
+The table shows the timestamps that it follows from, what it should be, and what it is.
 """
 
 from __future__ import annotations

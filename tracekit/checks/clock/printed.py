@@ -43,8 +43,9 @@ def find_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
 
 
 def may_be_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool:
-    """Shape (n,): the rows of a part that may only print the clock, depending on where the run's
-    logs end. O(n).
+    """Shape (n,): the rows of a part that may only print the clock. O(n).
+
+    Whether they do depends on where the run's logs end.
     """
     ticks, _, _ = _edges(trace, timed, clock, zero)
     idle, _ = _never_ticking(trace, timed, ticks)
@@ -54,9 +55,7 @@ def may_be_printed(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> Bool
 
 
 def _has_fallen(timed: Timed, clock: Int64) -> Bool:
-    """Which rows show a lower clock than the previous one, by more than a race between threads
-    explains.
-    """
+    """Which rows' clock is below the previous one by more than a race between threads explains."""
     has_fallen: Bool = (timed.before >= 0) & (clock < clock[timed.before])
     racing = np.flatnonzero(has_fallen & (timed.program.index >= MIN_RUNNING))
     earlier = timed.before[racing]
@@ -67,9 +66,7 @@ def _has_fallen(timed: Timed, clock: Int64) -> Bool:
 
 
 def _edges(trace: Trace, timed: Timed, clock: Int64, zero: Bool) -> tuple[Bool, Bool, Bool]:
-    """Which rows advance their process's clock, which come before the first that does, and which at
-    the end.
-    """
+    """Which rows advance their process's clock, precede the first that does, or come at the end."""
     ticks = timed.present & np.where(timed.before >= 0, clock > clock[timed.before], ~zero)
     position = timed.program.index
     process = trace.process

@@ -60,8 +60,7 @@ def fresh_starts(clocks: CountingClocks) -> Int64:
 
 
 def may_begin_runs(clocks: CountingClocks, starts: Int64, is_last_part: bool) -> bool:
-    """Whether the fresh starts in a part of a log may begin new runs, so that only the whole log
-    can tell.
+    """Whether a part's fresh starts may begin new runs, so that only the whole log can tell.
 
     The part must have each process's last timestamp and last fresh start from earlier parts.
     """

@@ -1,6 +1,4 @@
-"""The events that have a timestamp, and what lies between each and the previous one at its
-process.
-"""
+"""The events with a timestamp, and what lies between each and the previous one at its process."""
 
 from __future__ import annotations
 
@@ -101,9 +99,7 @@ class Timed:
 
     @property
     def next(self) -> Bool:
-        """Which events directly follow the previous timestamp, with no known gap and no restart in
-        between.
-        """
+        """Which events directly follow the previous timestamp, with no known gap or restart."""
         follows: Bool = self.present & (self.before >= 0) & (self.missed == 0) & ~self.restarted
         return follows
 
@@ -153,8 +149,9 @@ def _absent_zeros(timed: Timed, clock: Int64, zero: Bool, process: NDArray[np.in
 def zeros_between(
     timed: Timed, zero: Bool, process: NDArray[np.int32]
 ) -> tuple[Int64, Int64, Int64]:
-    """The rows of the zeros that lie between other timestamps of their process, and the rows of
-    those two.
+    """The rows of the zeros that lie between two other timestamps of their process.
+
+    It also returns the rows of those two.
     """
     rows = timed.rows
     is_zero = zero[rows]

@@ -1,5 +1,6 @@
-"""Judges receives without message ids by counting: each needs a send of its own that its clock
-shows to be earlier.
+"""Judges receives without message ids by counting.
+
+Each needs a send of its own that its clock shows to be earlier.
 
 This holds in whatever order messages arrive, and if some are lost. A message that arrives twice
 could explain a shortfall, unless the run declares that none does.
@@ -122,7 +123,9 @@ def _describe(
 
 
 def can_count(clocks: LogicalClocks) -> bool:
-    """Whether no message is matched, all have timestamps that are right so far, and the log shows
+    """Whether the receives can be judged by counting.
+
+    They can if no message is matched, all have timestamps that are right so far, and the log shows
     no gap.
     """
     trace = clocks.trace
@@ -141,9 +144,7 @@ def can_count(clocks: LogicalClocks) -> bool:
 
 
 def _counts_from_start(clocks: CountingClocks) -> bool:
-    """Whether the clocks begin at their first tick and advance evenly, so that they skip no
-    send.
-    """
+    """Whether the clocks begin at their first tick and advance evenly, and so skip no send."""
     timed = clocks.timed
     only_ticks = (clocks.trace.kind != Kind.RECEIVE) | (clocks.name == "vclock")
     begins = clocks.clock[timed.first[only_ticks[timed.first]]]

@@ -139,8 +139,9 @@ class VectorClocks(CountingClocks):
         return np.where(self.timed.present[send_of], send_of, -1)
 
     def brought(self, rows: Int64, component: Int64) -> Int64:
-        """One component of the vector that each event received, as its send or else its receive
-        records it; or zero.
+        """One component of the vector that each event received, or zero.
+
+        It is taken from the send, or else from the receive.
         """
         brought = self.entries(self.sends(rows), component)
         by_receive = np.flatnonzero(self._has_only_carried(rows))
@@ -167,8 +168,9 @@ class VectorClocks(CountingClocks):
         return may_know
 
     def _compare_with_carried(self, codes: Int64) -> None:
-        """Adds the errors of receives that are right so far, and record a vector that no send
-        shows. O(r p).
+        """Adds the errors of receives that record a vector which no send shows. O(r p).
+
+        Only receives that are right so far are considered.
         """
         rows = self.carrying[self._has_only_carried(self.carrying) & (codes[self.carrying] == 0)]
         if not len(rows):
@@ -218,8 +220,9 @@ class VectorClocks(CountingClocks):
         return errors + self._stranger_errors(len(errors))
 
     def _prefer_certain(self, errors: Errors) -> None:
-        """Unrecorded events may explain a component that is too high, but not a later one that is
-        too low.
+        """Prefers an error that unrecorded events cannot explain.
+
+        They may explain a component that is too high, but not a later one that is too low.
         """
         doubtful = np.flatnonzero(
             self._right_if_unrecorded(errors) & ~self.timed.restarted[errors.at]
@@ -294,8 +297,7 @@ class VectorClocks(CountingClocks):
 
     @cached_property
     def undescribed_ticks(self) -> Int64:
-        """The rows that follow a gap in their own component, if the user has chosen the lines to
-        read.
+        """The rows after a gap in their own component, if the user has chosen the lines to read.
 
         Such a gap changes no order. All other components must be exact, and the process must go on
         from there.
@@ -355,9 +357,7 @@ class VectorClocks(CountingClocks):
         return self._merge_systematic(errors.caused_by(cause))
 
     def _off(self, rows: Int64, component: Int64) -> tuple[Bool, Bool, Int64]:
-        """Whether each component is certainly too low, whether it is certainly too high, and its
-        right value.
-        """
+        """Whether each component is certainly too low or too high, and its right value."""
         before = self.timed.before[rows]
         missed = self.timed.missed[rows]
         kind = self.trace.kind[rows]
@@ -493,8 +493,9 @@ class VectorClocks(CountingClocks):
     def _corrected(
         self, row: int, component: int, wanted: int
     ) -> tuple[list[int], list[int], bool]:
-        """An event's vector, the nearest right one, and whether the recording rules out larger
-        ones.
+        """An event's vector, and the nearest right one.
+
+        It also returns whether the recording rules out larger ones.
 
         component, wanted: the component that is wrong, and its right value.
         """

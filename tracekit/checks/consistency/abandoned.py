@@ -1,5 +1,6 @@
-"""Weighs a verdict on a history in which a client gave up on a call without a line
-(`tracekit.history.timeouts`).
+"""Weighs a verdict on a history in which a client gave up on a call without logging it.
+
+See `tracekit.history.timeouts`.
 """
 
 from __future__ import annotations
@@ -28,8 +29,9 @@ NUMBER_CALLS = "record an id (op) with each call and its response, or a line for
 def allow_for_late_responses(
     check: str, execution: Execution, options: Options, result: CheckResult, judge: CheckFunction
 ) -> CheckResult:
-    """Keeps the violations that remain if responses belong to earlier calls, and says what the
-    verdict rests on.
+    """Keeps the violations that remain if responses belong to earlier calls.
+
+    It also says what the verdict rests on.
     """
     if result.verdict is Verdict.NOT_APPLICABLE:
         return result

@@ -1,6 +1,4 @@
-"""Says for each violation which single missing line, or which difference between clocks, would
-explain it.
-"""
+"""Says which single missing line, or which clock difference, would explain each violation."""
 
 from __future__ import annotations
 
@@ -56,9 +54,7 @@ def _operation_at(execution: Execution, event: str) -> int:
 
 
 def _missing_line(execution: Execution, violation: Violation) -> str:
-    """The call whose invocation, if it were recorded, could make the last response right; empty if
-    there is none.
-    """
+    """The call whose missing invocation could make the last response right; empty if none."""
     if transactional(execution) or (history := execution.derive(history_of)).choice is None:
         return "a transaction that wrote what was read" if violation.anomaly in UNWRITTEN else ""
     actions = history.actions
@@ -78,8 +74,9 @@ def _missing_line(execution: Execution, violation: Violation) -> str:
 
 
 def _clocks(execution: Execution, violation: Violation) -> str:
-    """The sentence about the smallest skew that would explain a violation; empty if clocks play no
-    part in it.
+    """The sentence about the smallest skew that would explain a violation.
+
+    It is empty if clocks play no part in the violation.
     """
     real_time = execution.operations.real_time
     if (
@@ -101,9 +98,7 @@ def _clocks(execution: Execution, violation: Violation) -> str:
 
 
 def _smallest_margin(execution: Execution, violation: Violation) -> int | None:
-    """The shortest time between two operations of different clients that the witness orders by the
-    clock.
-    """
+    """The shortest time between two clients' operations that the witness orders by the clock."""
     operations = execution.operations
     margins = []
     for edge in violation.edges:

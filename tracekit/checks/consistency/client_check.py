@@ -1,6 +1,4 @@
-"""Registers a check of client operations, and applies what all of them share: gaps, clocks and
-caveats.
-"""
+"""Registers a check of client operations, and applies what all share: gaps, clocks and caveats."""
 
 from __future__ import annotations
 
@@ -35,9 +33,7 @@ def client_check(
     """
 
     def fits(execution: Execution) -> bool:
-        """Checks of single operations do not apply to transactions, whose writes they would not
-        see.
-        """
+        """Checks of single operations skip transactions, whose writes they would not see."""
         return (applies is transactional or not transactional(execution)) and applies(execution)
 
     def register(function: CheckFunction) -> CheckFunction:

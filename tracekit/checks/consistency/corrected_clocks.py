@@ -1,5 +1,4 @@
-"""Judges a history whose messages refute one shared clock, within the bounds that those messages
-give.
+"""Judges a history whose messages refute one shared clock, within the bounds that they give.
 
 Each client's times are corrected by its estimated offset. What is left is an error of at most
 `slack` between any two clients, about the shortest round trip. A verdict counts only if no such
@@ -64,8 +63,9 @@ def judge_with_corrected_clocks(
 
 
 def correct_clocks(execution: Execution) -> tuple[Execution, Execution | None, int] | None:
-    """The run with corrected times, first with the slack as its skew, then with shortened calls;
-    and the slack.
+    """Returns two versions of the run with corrected times, and the slack.
+
+    The first has the slack as its skew, and the second has shortened calls.
     """
     trace = execution.trace
     operations = execution.operations
@@ -97,7 +97,9 @@ def correct_clocks(execution: Execution) -> tuple[Execution, Execution | None, i
 
 
 def _can_shorten(operations: Operations, slack: int) -> bool:
-    """Whether no call that is shorter than the slack may precede another client's call that began
+    """Whether the calls can be shortened by the slack.
+
+    They can if no call that is shorter than the slack may precede another client's call that began
     no later than it.
     """
     order = order_by(operations.start)

@@ -167,8 +167,9 @@ def _last_times(trace: Trace, time: Int64) -> Int64:
 
 
 def _skipped_rows_are_halves(execution: Execution) -> bool:
-    """Whether each skipped row is accounted for by an operation that lacks its invocation or its
-    completion.
+    """Whether each skipped row is accounted for by an incomplete operation.
+
+    Such an operation lacks its invocation or its completion.
     """
     trace = execution.trace
     operations = execution.operations
@@ -198,9 +199,7 @@ def _skips_fields(trace: Trace) -> bool:
 
 
 def _first_seen_in_a_call(execution: Execution) -> list[str]:
-    """The clients whose first recorded operation lacks its invocation, although they record the
-    later ones.
-    """
+    """The clients whose first recorded operation lacks its invocation, unlike their later ones."""
     trace = execution.trace
     operations = execution.operations
     headless = np.flatnonzero(operations.invoke < 0)
@@ -251,9 +250,7 @@ def _gaps_with_room(execution: Execution) -> Int64:
 
 
 def _time_of_first_gap(execution: Execution, rows: Int64, time: Int64) -> int:
-    """The earliest time at which an event can have happened that is left out of `seq` before one of
-    these rows.
-    """
+    """The earliest possible time of an event that is left out of `seq` before one of these rows."""
     order = execution.program_order
     before = order.rows[
         np.maximum(order.starts[execution.trace.process[rows]] + order.index[rows] - 1, 0)
@@ -264,8 +261,7 @@ def _time_of_first_gap(execution: Execution, rows: Int64, time: Int64) -> int:
 
 
 def _unclosed_log(execution: Execution) -> Statement | None:
-    """Says so if a client may have gone on after its last line, because a log of its own lacks the
-    end marker.
+    """Says if a client may have gone on after its last line, as its own log lacks the end marker.
 
     One file without times is no such log: its lines are taken to be in the order of their events.
     """
@@ -343,9 +339,7 @@ def _absent_clients(execution: Execution) -> list[str]:
 
 
 def _prefix_before_gaps(execution: Execution, since: int) -> Trace | None:
-    """The part of the trace before the first gap; None if the times do not tell which part that
-    is.
-    """
+    """The part of the trace before the first gap; None if the times do not identify that part."""
     trace = execution.trace
     time = _event_times(execution)
     skew = execution.derive(history_of).skew
@@ -363,8 +357,9 @@ def _prefix_before_gaps(execution: Execution, since: int) -> Trace | None:
 
 
 def _writes_new_values(history: History) -> bool:
-    """Whether the objects are registers, and no write repeats a value of its key or restores the
-    initial one.
+    """Whether the objects are registers, and every write stores a new value.
+
+    No write may repeat a value of its key or restore the initial one.
     """
     actions = history.actions
     if (
@@ -394,15 +389,14 @@ def _writes_new_values(history: History) -> bool:
 
 
 class _WithUnknownWrites(History):
-    """A history of registers without the responses that an unrecorded write of a new value could
-    explain.
+    """A history of registers without the responses that a missing write could explain.
+
+    That write would be an unrecorded one of a new value.
     """
 
     @cached_property
     def actions(self) -> Actions:
-        """What each operation does, except that it expects only values which recorded operations
-        tried to write.
-        """
+        """What each operation does, but expecting only values that recorded ones tried to write."""
         a = History(self.execution, self.choice, self.undeclared).actions
         key = self.keys[0]
         assert a.given is not None, "registers are guarded assignments"
@@ -442,8 +436,9 @@ def _with_open(execution: Execution, unclear: Bool) -> Execution:
 def _certain_anywhere(
     execution: Execution, options: Options, judge: CheckFunction
 ) -> CheckResult | None:
-    """The result without everything that is unclear, and that missing operations could explain, if
-    that can be told.
+    """The result without whatever is unclear and could be explained by missing operations.
+
+    It is None if that cannot be determined.
     """
     history = execution.derive(history_of)
     unclear = execution.operations.doubtful
@@ -467,9 +462,7 @@ def _certain_anywhere(
 def _certain_before_gaps(
     execution: Execution, options: Options, result: CheckResult, judge: CheckFunction
 ) -> CheckResult | None:
-    """The result for the part of the recording before the first gap, if the times tell which part
-    that is.
-    """
+    """The result for the recording before the first gap, if the times identify that part."""
     whole = _prefix_before_gaps(
         execution, min(since for _, since in execution.derive(doubts_of).missing)
     )
@@ -487,8 +480,9 @@ def _certain_before_gaps(
 
 
 def _certain_by_kind(execution: Execution, result: CheckResult) -> CheckResult | None:
-    """The violations of objects other than registers that no missing call of the recorded kinds
-    could explain.
+    """The violations that no missing call of the recorded kinds could explain.
+
+    This is for objects other than registers.
     """
     history = execution.derive(history_of)
     if (
@@ -524,8 +518,9 @@ def only(result: CheckResult, kept: Sequence[Violation]) -> CheckResult:
 def allow_for_gaps(
     execution: Execution, options: Options, result: CheckResult, judge: CheckFunction
 ) -> CheckResult:
-    """Removes the violations that missing events may explain, and finds those that unclear
-    operations hide.
+    """Removes the violations that missing events may explain.
+
+    It also finds those that unclear operations hide.
     """
     doubts = execution.derive(doubts_of)
     if (

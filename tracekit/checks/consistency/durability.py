@@ -1,5 +1,6 @@
-"""Durability: every acknowledged update of a set, counter or queue is there in the end, however
-late it arrives.
+"""Durability: every acknowledged update of a set, counter or queue is there in the end.
+
+It does not matter how late it arrives.
 
 Jepsen's workloads set-full, broadcast, g-set and g-counter promise this. Only final reads are
 judged: those that the recording marks as final, or else the one that began last. The workload
@@ -180,9 +181,7 @@ def _are(subhistories: Subhistories, name: str) -> Bool:
 
 
 def _allow_for_skew(subhistories: Subhistories, entry: int) -> Subhistories:
-    """Widens the operations of all other clients by the skew, so that they can be compared with one
-    operation.
-    """
+    """Widens all other clients' operations by the skew, to compare them with one operation."""
     actions = subhistories.actions
     skew = subhistories.history.skew
     process = subhistories.history.operations.process
@@ -341,9 +340,7 @@ class _Set:
         return {element: np.array(reads) for element, reads in readers.items()}
 
     def last_seen(self, element: str, chosen: Bool) -> list[int]:
-        """The last of the chosen operations that is a read of an absent element, if there is
-        one.
-        """
+        """The last of the chosen operations that is a read of an absent element, if any."""
         if element not in self.readers:
             return []
         reads = self.readers[element]

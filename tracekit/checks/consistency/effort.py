@@ -1,5 +1,4 @@
-"""Estimates how long each consistency check takes, so that optional checks never delay a verdict
-much.
+"""Estimates how long each consistency check takes, so optional checks never delay a verdict much.
 
 The estimate depends only on sizes. The same history therefore gets the same checks however busy the
 machine is.
@@ -37,8 +36,9 @@ nothing."""
 
 
 def allowance(required: Iterable[str], execution: Execution, share: float = 1.0) -> float:
-    """The total seconds for optional checks: as many as the required ones take, and at least
-    `MIN_ALLOWANCE_S`.
+    """The total seconds for optional checks.
+
+    They get as many as the required ones take, and at least `MIN_ALLOWANCE_S`.
 
     share: how much of its run the execution is.
     """

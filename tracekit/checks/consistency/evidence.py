@@ -186,9 +186,7 @@ class _Response:
         return operations[order_by(self.history.operations.start[operations])]
 
     def _stored(self, chosen: Bool) -> list[tuple[int, str]]:
-        """Some operations in the order of their starts, each with the value that it tries to
-        store.
-        """
+        """Some operations in order of their starts, each with the value that it tries to store."""
         operations = self._in_order(chosen)
         codes, code_index = factorize(self.given[operations])
         texts = [
@@ -380,9 +378,7 @@ class _Response:
         return lost
 
     def _lost_pieces(self, appends: Bool) -> list[tuple[int, str]]:
-        """The appends that are not part of the string, although nothing can have overwritten
-        them.
-        """
+        """The appends missing from the string, although nothing can have overwritten them."""
         operations = self.history.operations
         skew = self.history.skew
         overwrites = self._are("write", "cas", "setnx", "delete") & self.begun & ~self.failed
@@ -399,9 +395,7 @@ class _Response:
         return [(one, value) for one, value in self._stored(appends) if value[1:-1] not in shown]
 
     def _last_changes_of_members(self) -> _Evidence:
-        """For the members about which the response is wrong, the last add or remove before the
-        call.
-        """
+        """The last add or remove before the call, for each member that the response gets wrong."""
         is_add = self._are("add")
         members = set(self._members)
         last = {
@@ -421,8 +415,9 @@ class _Response:
         return _Evidence(tuple(wrong[:MAX_ADDED]))
 
     def _unbalanced_member(self) -> _Evidence | None:
-        """The inserts of a value that a response of nil overlooks, or of one that was taken more
-        often than put in.
+        """The inserts of a value that a response of nil overlooks.
+
+        The value may also be one that was taken more often than it was put in.
         """
         operations = self.history.operations
         inserts = self._are(*INSERTS)
@@ -496,9 +491,7 @@ class _Response:
         ]
 
     def _last_writes_of_fields(self) -> _Evidence:
-        """For the registers whose value is not the last one acknowledged, that write and the one
-        that was read.
-        """
+        """The last acknowledged write and the one read, for registers where they differ."""
         writes = self._fields_written(self.finished_before)
         read = dict(self._fields)
         last = {name: (one, value) for one, (name, value) in writes}

@@ -95,9 +95,7 @@ class History:
 
     @property
     def skew(self) -> int | None:
-        """How far the clocks that order the operations may differ, in nanoseconds; None if nothing
-        bounds that.
-        """
+        """How far the clocks that order the operations may differ, in ns; None if unbounded."""
         return self.operations.real_time.skew_ns
 
     def row(self, operation: Operation, completed: bool = False) -> int:
@@ -148,9 +146,7 @@ class History:
 
     @cached_property
     def keys(self) -> tuple[NDArray[np.int64], list[str | int | None]]:
-        """Like `Operations.keys`, except that a model that is not `keyed` treats the history as one
-        object.
-        """
+        """Like `Operations.keys`, but the history is one object if the model is not `keyed`."""
         if self.model.by_answer and self.operations.returned is not None:
             return replace(self.operations, key=self.operations.returned).keys
         if self.model.make is not None and not self.model.keyed:
@@ -345,8 +341,9 @@ class History:
         ties: Iterable[Tie],
         facts: Mapping[str, Any],
     ) -> Violation:
-        """Builds a violation from the few operations that prove it, in real-time order with the
-        culprit last.
+        """Builds a violation from the few operations that prove it.
+
+        They are in real-time order, with the culprit last.
 
         An operation that ended no later than the culprit is shown at its completion. One that was
         still open is shown at its invocation, and so is a write that was read before it completed.
@@ -402,9 +399,7 @@ def _text(column: Column | None, at: Operation) -> str:
 
 
 def contradiction(clauses: Sequence[str], why: str) -> str:
-    """Two sentences: the clauses, which may themselves contain "and", and then why they cannot all
-    be true.
-    """
+    """Two sentences: the clauses, which may contain "and", then why they cannot all be true."""
     if len(clauses) > 1:
         facts = f"{', '.join(clauses[:-1])}, and {clauses[-1]}"
     else:

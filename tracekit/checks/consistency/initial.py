@@ -78,9 +78,7 @@ class FirstReads:
         )
 
     def _are_read_early(self, chosen: Bool) -> bool:
-        """Whether each key showed its value to a read that began before the key's first update had
-        finished.
-        """
+        """Whether each key showed its value to a read that began before its first update ended."""
         actions = self.subhistories.actions
         key = self.subhistories.key
         early = (actions.equals == self.values[key]) & (
@@ -114,9 +112,7 @@ def _began_empty(subhistories: Subhistories, keys: Bool) -> bool:
 
 
 def assumed_empty(choice: Choice) -> tuple[Guess, ...]:
-    """The default as a guess; nothing if the initial value is declared, or if the model has no such
-    default.
-    """
+    """The default as a guess; nothing if the initial value is declared or has no such default."""
     if choice.initial is not None or not choice.model.empty:
         return ()
     empty = choice.model.empty
@@ -141,8 +137,7 @@ def inferred(choice: Choice, value: str | None) -> Guess:
 
 
 def doubtful(choice: Choice, objects: str, value: str | None, written: bool = False) -> Guess:
-    """The guess that some objects began with whatever was read first, although they may well have
-    begun empty.
+    """The guess that some objects began with what was read first, though they may have begun empty.
 
     value: what all objects began with, if that is one value. written: whether the run writes such a
         value too.
@@ -166,8 +161,9 @@ def doubtful(choice: Choice, objects: str, value: str | None, written: bool = Fa
 
 
 def empty_or_first_read(choice: Choice, objects: str, values: Sequence[str]) -> Guess:
-    """The default as a guess, for a violation that is gone if some objects began with what was read
-    first.
+    """The default as a guess, if the first reads would explain a violation.
+
+    The violation is gone if some objects began with what was read first.
     """
     value = values[0] if len(set(values)) == 1 else None
     other = Alternative(
@@ -181,8 +177,9 @@ def empty_or_first_read(choice: Choice, objects: str, values: Sequence[str]) -> 
 
 
 def empty_or_occupied(choice: Choice, objects: str) -> Guess:
-    """The default as a guess, for a violation that is gone if some objects began with a value that
-    nobody read.
+    """The default as a guess, if an unread initial value would explain a violation.
+
+    The violation is gone if some objects began with a value that nobody read.
     """
     evidence = f"a call found a value in {objects} before any was written"
     declare = choice.option(initial="VALUE")

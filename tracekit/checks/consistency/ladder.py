@@ -106,8 +106,7 @@ def ruled_out(anomaly: str) -> tuple[str, ...]:
 
 
 def in_turn(names: Iterable[str]) -> list[str]:
-    """Sorts checks into the order in which to run them: other checks by name, then models from
-    strong to weak.
+    """Sorts checks into running order: other checks by name, then models from strong to weak.
 
     A strong model that holds settles the weaker ones. Causal consistency is the exception and runs
     early: it costs no more than the models that imply it, fails just as often, and then settles

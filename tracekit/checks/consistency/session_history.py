@@ -1,6 +1,4 @@
-"""Each client's reads and writes in program order, and the frame that all checks of sessions
-share.
-"""
+"""Each client's reads and writes in program order, and the frame that all session checks share."""
 
 from __future__ import annotations
 
@@ -225,9 +223,7 @@ def _describe_unclear(history: History, sessions: Sessions) -> Statement | None:
 
 
 def reads_of_initial_values(history: SessionHistory) -> Int64:
-    """The reads that may have seen an undeclared initial value, although the run writes that value
-    too.
-    """
+    """The reads that may have seen an undeclared initial value that the run also writes."""
     first = history.first
     sessions = history.sessions
     if first is None or not first.written.any():
@@ -426,8 +422,9 @@ def session_check(
 
 
 def _without_reads(execution: Execution, unread: Int64) -> SessionHistory:
-    """The sessions without some reads, in a copy of the execution that derives everything else from
-    them.
+    """The sessions without some reads.
+
+    They are in a copy of the execution that derives everything else from them.
     """
     history = session_history(execution, unread)
     assumed = execution.assuming(session_history, lambda copy: replace(history, execution=copy))
@@ -435,8 +432,9 @@ def _without_reads(execution: Execution, unread: Int64) -> SessionHistory:
 
 
 def doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResult:
-    """Adds the other reading to a violation that is gone if some keys began with the values that
-    were read first.
+    """Adds the other interpretation to a violation that depends on an empty start.
+
+    Such a violation is gone if some keys began with the values that were read first.
     """
     assert history.first is not None, "some value was read first"
     subhistories = history.first.subhistories
@@ -471,8 +469,9 @@ def _add_guess(result: CheckResult, history: SessionHistory, other: SessionHisto
 
 
 def guess_reads_from(execution: Execution) -> SessionHistory:
-    """The history in which each ambiguous read saw the last write of its value that was recorded
-    before its response.
+    """The history with a guessed write for each ambiguous read.
+
+    The read saw the last write of its value that was recorded before its response.
 
     This is like giving every write a unique value, so any order that explains the guess explains
     the real history. Trying every choice would be NP-hard. A read of a value that was not yet

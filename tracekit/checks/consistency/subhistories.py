@@ -167,8 +167,9 @@ def _compare_with_first_writes(
 
 
 def expect_failed_writes(subhistories: Subhistories) -> Bool:
-    """Shape (k,): operations that expect a value which a failed write had begun to store in their
-    register.
+    """Shape (k,): operations that expect a value which a failed write had begun to store.
+
+    The write must be to their register.
     """
     actions = subhistories.actions
     history = subhistories.history

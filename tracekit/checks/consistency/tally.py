@@ -37,8 +37,9 @@ def describe_tally(lost: int, acknowledged: int, is_exact: bool) -> str:
 
 
 def add_tallies(total: CheckResult, parts: Sequence[CheckResult]) -> CheckResult:
-    """Leaves only the first violation in the sum of some parts' results, and lets it count the
-    losses of all.
+    """Keeps only the first violation in the sum of some parts' results.
+
+    That violation then counts the losses of all parts.
     """
     first = total.violations[0]
     lost = sum(violation.facts["lost"] for part in parts for violation in part.violations)

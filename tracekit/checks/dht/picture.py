@@ -1,6 +1,4 @@
-"""Pictures the ring at each step of a violation: its nodes, their successors, and who holds the
-key.
-"""
+"""Pictures the ring at each step of a violation: nodes, successors, and who holds the key."""
 
 from __future__ import annotations
 

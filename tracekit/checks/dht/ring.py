@@ -1,5 +1,6 @@
-"""What a recording says about a distributed hash table: when nodes were on the ring, and who holds
-which keys.
+"""What a recording says about a distributed hash table.
+
+That is when nodes were on the ring, and who holds which keys.
 
 In this package, "position" means a position on the ring. An index into the timeline is `at`.
 """
@@ -52,8 +53,9 @@ class States(Facts):
 
 @immutable
 class Spans(Facts):
-    """Intervals from event `at` to event `until` in which a node was certainly on or certainly off
-    the ring.
+    """Intervals in which a node was certainly on or certainly off the ring.
+
+    Each lasts from the event `at` to the event `until`.
     """
 
     until: Int64
@@ -185,8 +187,9 @@ class Ring(Timeline):
         return incarnation
 
     def _next_stop(self, at: Int64) -> Int64:
-        """The next stop or start after each event, at any process; the length of the timeline if
-        there is none.
+        """The next stop or start after each event, at any process.
+
+        It is the length of the timeline if there is none.
         """
         stops = np.append(np.flatnonzero(self.stops), len(self.rows))
         return stops[np.searchsorted(stops, at, "right")]
@@ -245,8 +248,9 @@ class Ring(Timeline):
 
     @cached_property
     def outside(self) -> Spans:
-        """When nodes were off the ring: from leaving or stopping until the next state, or the
-        process's last event.
+        """When nodes were off the ring.
+
+        That is from leaving or stopping until the next state, or the process's last event.
         """
         states = self.states
         left = states.member == OUT
@@ -419,9 +423,7 @@ class Ring(Timeline):
 
     @cached_property
     def failed(self) -> Int64:
-        """Shape (copies,): the event at which the host lost the copy in a failure; -1 if it did
-        not.
-        """
+        """Shape (copies,): the event at which the host lost the copy in a failure, or else -1."""
         copies = self.copies
         resets = np.append(self.resets, len(self.rows))
         after = resets[np.searchsorted(resets, copies.at)]
@@ -491,9 +493,7 @@ class Ring(Timeline):
 
     @cached_property
     def unsettled(self) -> Statement | None:
-        """Why the ring may still have been changing at the end; None if the run is declared
-        settled.
-        """
+        """Why the ring may still have been changing at the end; None if declared settled."""
         if not self.trace.run.quiescent:
             return Statement(
                 Why.NOT_SETTLED,

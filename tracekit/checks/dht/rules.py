@@ -42,8 +42,9 @@ def occurs(name: str) -> Callable[[Execution], bool]:
 
 
 def on_the_way(nodes: Stays, start: Int64, end: Int64) -> tuple[Int64, Int64]:
-    """The nodes in each arc [start, end), as a range of indices into `nodes`, which are in ring
-    order.
+    """The nodes in each arc [start, end), as a range of indices into `nodes`.
+
+    `nodes` is in ring order.
 
     Indices past the last node wrap around to the first.
     """
@@ -99,8 +100,9 @@ def lookup(ring: Ring) -> Finding:
 
 
 def _absence_of_result(ring: Ring, lookups: Lookups) -> Int64:
-    """For each lookup, the row of `Ring.outside` that has its result off the ring throughout; -1 if
-    there is none.
+    """For each lookup, the row of `Ring.outside` that has its result off the ring throughout.
+
+    It is -1 if there is none.
     """
     absences = ring.outside
     case, span = lookups.join(absences, "node")
@@ -276,8 +278,7 @@ def _latest(ring: Ring, cases: int, case: Int64, at: Int64) -> Int64:
 
 
 def _surviving_node(ring: Ring, start: Int64, end: Int64) -> tuple[Answers, Int64]:
-    """Whether some node stayed on the ring for each interval, so that its host could have kept a
-    key.
+    """Whether some node stayed on the ring in each interval, so its host could have kept a key.
 
     Also returns that node, as a row of `Ring.inside`.
     """

@@ -1,6 +1,4 @@
-"""Collects the writes and the final reads of a history, in one form for plain operations and for
-transactions.
-"""
+"""Collects a history's writes and final reads, in one form for operations and transactions."""
 
 from __future__ import annotations
 

@@ -140,9 +140,7 @@ class _Audit:
         )
 
     def judge_elements(self, allows_lost_updates: bool) -> Losses:
-        """Elements are missing if they were put into a list or a queue more often than they were
-        seen.
-        """
+        """Elements are missing if they were put into a list or queue more often than seen."""
         is_judged = self.is_read
         if allows_lost_updates:
             is_judged = is_judged & ~self._may_be_overwritten()
@@ -166,9 +164,7 @@ class _Audit:
         return len(self._find_unseen(self.writes[chosen])[0])
 
     def _find_unseen(self, writes: Accesses) -> tuple[Int64, Bool]:
-        """Returns the key of each element that was not seen, and which writes have the value of
-        such an element.
-        """
+        """Returns the key of each unseen element, and which writes have such an element's value."""
         seen = self.objects.seen
         pair, seen_pair = _pair_jointly(writes, seen)
         if self.objects.sort is Sort.QUEUE:
@@ -181,9 +177,7 @@ class _Audit:
         return np.repeat(writes.key[first], shortfall[first]), shortfall > 0
 
     def _count_missing(self, chosen: Bool) -> tuple[int, Accesses]:
-        """Returns how many of the chosen writes are missing, and the writes among which they
-        are.
-        """
+        """Returns how many of the chosen writes are missing, and the writes that include them."""
         writes = self.writes[chosen]
         unseen_keys, is_short = self._find_unseen(writes)
         keys, missing = np.unique(unseen_keys, return_counts=True)
@@ -192,8 +186,9 @@ class _Audit:
         return int(missing.sum()), writes[is_short & isin(writes.key, keys[missing > 0])]
 
     def _may_be_overwritten(self) -> Bool:
-        """Which appends overlap a surviving one to their list, which may have written back an older
-        list.
+        """Which appends overlap a surviving append to their list.
+
+        That one may have written back an older list.
         """
         writes = self.writes
         pair, seen_pair = _pair_jointly(self.objects.writes, self.objects.seen)

@@ -80,8 +80,9 @@ def _why_not(execution: Execution) -> str:
 
 
 def default_level(check: str) -> Guess:
-    """The assumption that a history of transactions is meant to have this level, because nobody
-    named one.
+    """The assumption that a history of transactions is meant to have this level.
+
+    It is made because nobody named a level.
     """
     level = check.removeprefix("isolation.")
     return Guess(

@@ -74,8 +74,9 @@ class Counters:
             self.reads = self.reads[~preloaded]
 
     def _preloaded(self, txns: Transactions) -> Bool:
-        """The reads of counters that nobody set, and whose first read cannot be reached from 0 by
-        increments.
+        """The reads of counters that nobody set, but that did not start at 0.
+
+        Their first read cannot be reached from 0 by increments.
         """
         first = self.reads[order_by(txns.end[self.reads.txn])].first("key")
         read, change = first.join(self.changes, "key")
@@ -97,9 +98,7 @@ class Counters:
 
 
 def sums(amounts: Int64, since: Int64) -> Int64:
-    """For each position, the sum of the amounts from the position `since` up to and including
-    it.
-    """
+    """For each position, the sum of the amounts from position `since` up to and including it."""
     total = np.cumsum(amounts)
     partial_sums: Int64 = total - (total - amounts)[since]
     return partial_sums

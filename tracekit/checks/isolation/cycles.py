@@ -1,5 +1,4 @@
-"""Picks the cycles to report: the shortest of each kind, with the paths that justify its inferred
-edges.
+"""Picks the cycles to report: the shortest of each kind, with paths that justify inferred edges.
 
 A cycle's kind depends on its read-write edges. In this write skew, both transactions read x and y
 as empty::
@@ -147,8 +146,9 @@ def _repeats(cycle: Cycle, other: Cycle) -> bool:
 
 
 def _candidates(graph: Graph, allowed: Bool, place: Int64) -> Iterator[Int64]:
-    """Yields short cycles with more and more kinds of edges, through the edges that point furthest
-    back in time.
+    """Yields short cycles with more and more kinds of edges.
+
+    They go through the edges that point furthest back in time.
     """
     searches = [(Kind.WW, False), (Kind.WR, False), (Kind.RW, True)]
     if not graph.nodes.split:
@@ -178,9 +178,7 @@ def _length_mask(graph: Graph) -> Bool:
 
 
 def _simplify(all_edges: Edges, cycle: Int64) -> Int64:
-    """Shortens a cycle that visits both the commit and, elsewhere, the snapshot of one
-    transaction.
-    """
+    """Shortens a cycle that visits both a transaction's commit and, elsewhere, its snapshot."""
     met: dict[int, int] = {}
     for second, txn in enumerate(all_edges.tail[cycle].tolist()):
         first = met.setdefault(txn, second)
@@ -194,9 +192,7 @@ def _simplify(all_edges: Edges, cycle: Int64) -> Int64:
 
 
 def _begins(path: Edges) -> Bool:
-    """Which edges start a new dependency, as opposed to continuing a stretch of session order or
-    real time.
-    """
+    """Which edges start a new dependency, rather than continue session order or real time."""
     return np.append(True, (path.kind[1:] <= Kind.RW) | (path.kind[1:] != path.kind[:-1]))[
         : len(path)
     ]

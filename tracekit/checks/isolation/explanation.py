@@ -205,9 +205,7 @@ class _WitnessBuilder:
 
 
 def of_steps(txns: Transactions, anomaly: str, at: int, other: int) -> Violation:
-    """The violation for one of `SENTENCES`, from the wrong step and the step that proves it
-    wrong.
-    """
+    """The violation for one of `SENTENCES`, from the wrong step and the step that refutes it."""
     steps = np.array([at if other == NONE else other, at])
     same_key = np.flatnonzero(
         isin(txns.steps.txn, txns.steps.txn[steps]) & (txns.steps.key == txns.steps.key[at])
@@ -324,9 +322,7 @@ def of_conflict(txns: Transactions, steps: Int64) -> Violation:
 
 
 def _seen_and_missed(ring: Edges) -> str:
-    """The entry of `PATTERNS` that says how the reader saw the transaction whose write it
-    missed.
-    """
+    """The entry of `PATTERNS` for how the reader saw the transaction whose write it missed."""
     if len(ring) > 2:
         return "causality violation"
     return "missed own write" if ring.kind[0] == Kind.SESSION else "fractured read"

@@ -29,8 +29,9 @@ Ends = tuple[Int64, Int64]
 
 @immutable_value
 class Nodes:
-    """The numbering of nodes: transactions (including the initial one), then points in real time,
-    then commits.
+    """The numbering of nodes: transactions, then points in real time, then commits.
+
+    The transactions include the initial one.
 
     Under snapshot isolation (`split`), a transaction has two nodes: its snapshot and its commit. A
     read-write edge leads from a snapshot to a commit, and every other edge from a commit to a
@@ -67,8 +68,9 @@ class Nodes:
         return _join_ends(*map(self.ends, dependencies), (snapshots, self.commit(snapshots)))
 
     def in_order(self, txns: Int64) -> Int64:
-        """Extends an order of transactions to all nodes: each snapshot right before its commit, and
-        time nodes last.
+        """Extends an order of transactions to all nodes.
+
+        Each snapshot comes right before its commit, and time nodes come last.
         """
         own = np.stack([txns, self.commit(txns)], axis=1).ravel() if self.split else txns
         return np.append(own, self.txns + np.arange(self.time_nodes))
@@ -137,8 +139,9 @@ class Graph:
         return adjacency(len(self.nodes), *self._skeleton, self._work)
 
     def sorted(self, hint: Int64) -> Int64 | None:
-        """A topological order that follows the hint, moving nodes earlier where edges require it;
-        None on a cycle.
+        """A topological order that follows the hint; None if there is a cycle.
+
+        Nodes move earlier where edges require it.
         """
         return topological_order(*self._skeleton, hint, self._work)
 
@@ -166,9 +169,7 @@ class Graph:
 
     @cached_property
     def scc_of_edge(self) -> Int64:
-        """The strongly connected component of each edge, or `NONE` for edges that are on no
-        cycle.
-        """
+        """The strongly connected component of each edge, or `NONE` for edges on no cycle."""
         component: Any = np.empty(len(self.nodes), np.int32)
         self._run.components(*self.forward, component)
         of_tail = component[self.tail]
@@ -277,8 +278,9 @@ def without_implied(txns: Transactions, nodes: Nodes, dependencies: Edges) -> En
 
 
 def real_time(txns: Transactions) -> tuple[Edges, int]:
-    """Edges that put each transaction before all that began after it ended, and the number of time
-    nodes they use.
+    """Edges that put each transaction before all that began after it ended.
+
+    It also returns the number of time nodes that they use.
 
     The end times form a chain of nodes, so there are at most three edges per transaction.
     """
@@ -294,8 +296,9 @@ def real_time(txns: Transactions) -> tuple[Edges, int]:
 
 @immutable
 class Decision:
-    """The outcome of a method: an order, a graph with a cycle, conflicting steps, or a reason for
-    none of these.
+    """The outcome of a method.
+
+    It is an order, a graph with a cycle, conflicting steps, or a reason for none of these.
 
     Attributes
     ----------

@@ -117,8 +117,7 @@ def _first_reads(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Micro
 
 
 def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int64:
-    """For each read, the earliest start of a transaction that wrote its value to its key, or
-    `NEVER`.
+    """For each read, the earliest start of a transaction that wrote its key and value, or `NEVER`.
 
     A failed transaction counts only if it began before the read had ended.
     """

@@ -20,9 +20,7 @@ from tracekit.history.operations import NEVER
 
 @immutable
 class _Successions(Facts):
-    """The step `at` shows the version of `head`, after the step `before` has shown that of
-    `tail`.
-    """
+    """The step `at` shows the version of `head`, after the step `before` showed that of `tail`."""
 
     before: Int64
     key: Int64

@@ -98,8 +98,9 @@ class Lists:
         return steps[~is_not_list & ~on_unusable_key & ~was_retried]
 
     def _committed(self, lists: MicroOps) -> tuple[Int64, Int64]:
-        """The elements of some lists as (list, append) pairs, without those that no committed
-        transaction appended.
+        """The elements of some lists, as (list, append) pairs.
+
+        Those that no committed transaction appended are left out.
         """
         owner, value = _elements(self.txns, lists.value)
         append = lookup(self._names(self._appends), paired(lists.key[owner], value, self._width))[0]

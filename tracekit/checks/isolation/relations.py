@@ -99,8 +99,9 @@ class Anomalies(Facts):
 
 @immutable
 class Inferred:
-    """What the steps on one type of object reveal: reads-from, the version `order`, and `anomalies`
-    by name.
+    """What the steps on one type of object reveal.
+
+    That is reads-from, the version `order`, and `anomalies` by name.
     """
 
     reads: Reads
@@ -116,17 +117,16 @@ def begins_run(steps: MicroOps | Reads) -> Bool:
 
 
 def run_starts(steps: MicroOps | Reads) -> Ints:
-    """For steps sorted by key and `at`, the index of the first step with the same transaction and
-    key.
+    """The index of the first step with the same transaction and key as each step.
+
+    The steps must be sorted by key and `at`.
     """
     starts: Ints = np.maximum.accumulate(np.arange(len(steps), dtype=np.int32) * begins_run(steps))
     return starts
 
 
 def own_last(steps: MicroOps, chosen: Bool) -> Ints:
-    """For each step, the last chosen step of its transaction and key up to and including it, or
-    `NONE`.
-    """
+    """For each step, the last chosen step of its transaction and key at or before it, or `NONE`."""
     last = np.maximum.accumulate(np.arange(1, len(steps) + 1, dtype=np.int32) * chosen) - 1
     return np.where(last >= run_starts(steps), last, NONE)
 

@@ -1,6 +1,4 @@
-"""Replays the transactions in a given order, and says for each wrong read what would have to
-change.
-"""
+"""Replays the transactions in a given order, and says what each wrong read would need changed."""
 
 from __future__ import annotations
 
@@ -148,8 +146,7 @@ class _Store:
 
 
 def _overwritten(reads: Reads, writes: MicroOps, initial: int) -> Iterator[Choices]:
-    """Choices for a write between a read and its source: it must come after the read, or before the
-    source.
+    """Choices for a write between a read and its source: after the read, or before the source.
 
     If there are several such writes, only the first and the last get a choice. The others usually
     move with them.
@@ -164,9 +161,7 @@ def _overwritten(reads: Reads, writes: MicroOps, initial: int) -> Iterator[Choic
 def _unexplained(
     versions: Versions, store: _Store, reads: Reads, alternatives: tuple[Int64, Reads]
 ) -> Iterator[Choices]:
-    """Choices for an ambiguous read: the wrong write moves after it, or a right write moves between
-    the two.
-    """
+    """Choices for an ambiguous read: move the wrong write after it, or a right one between them."""
     last = store.visible(reads)
     value = np.where(
         last == NONE, versions.initial.values[reads.key], at_or(store.writes.value, last)

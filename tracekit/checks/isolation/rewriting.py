@@ -1,5 +1,4 @@
-"""Reduces micro-operations to the four kinds that the checks know: read, write, append and
-increment.
+"""Reduces micro-operations to the four kinds the checks know: read, write, append and increment.
 
 A cas is a read and a write. An insert reads nil and writes, and a delete writes nil. Each element
 of a set becomes a register of its own, and a read of the set reads them all. Scans are handled in
@@ -67,8 +66,9 @@ def without_unknown(txns: Transactions, steps: MicroOps) -> MicroOps:
 def expand_steps(
     txns: Transactions, steps: MicroOps, chosen: Bool, expand: Callable[..., Iterable[MicroOp]]
 ) -> MicroOps:
-    """Replaces each chosen step by ``expand(at, f, key, value)``, which raises an error if the step
-    is malformed.
+    """Replaces each chosen step by ``expand(at, f, key, value)``.
+
+    That function raises an error if the step is malformed.
     """
     old = steps[chosen]
     made = array("i")

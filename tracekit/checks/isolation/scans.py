@@ -1,6 +1,4 @@
-"""Expands a scan into reads of the keys in its range that it returned, or that ever have a matching
-value.
-"""
+"""Expands a scan into reads of the keys in its range that it returned or that ever match it."""
 
 from __future__ import annotations
 
@@ -151,8 +149,9 @@ class Scans:
         return tuple(map(bounds.get, names))
 
     def _split_values(self, key: int, low: Any, high: Any) -> tuple[list[int], list[int], int]:
-        """A key's values that a scan would return, those that it would not, and the earliest time
-        of a matching one.
+        """Splits a key's values into those that a scan would return and those that it would not.
+
+        It also returns the earliest time of a matching value.
         """
         if key in self._no_registers:
             raise TypeError("only registers are scanned")
@@ -168,9 +167,7 @@ class Scans:
         )
 
     def _values_since(self, key: int) -> dict[int, int]:
-        """The values that are written to a key, each with the earliest time at which the key can
-        have it.
-        """
+        """The values written to a key, each with the earliest time at which the key can have it."""
         writes = self._writes[slice(*self._first_write[key : key + 2])]
         since: dict[int, int] = {}
         for value, start in zip(

@@ -1,5 +1,6 @@
-"""Decides the choices that `repair` cannot satisfy, with a SAT solver that learns about a cycle
-after creating it.
+"""Decides the choices that `repair` cannot satisfy, with a SAT solver.
+
+The solver learns about a cycle after creating it.
 """
 
 from __future__ import annotations
@@ -149,8 +150,9 @@ class Solver:
         return False
 
     def order(self, known: Graph) -> Int64 | None:
-        """An order of the nodes that satisfies all choices; None if there is none or the budget is
-        spent.
+        """An order of the nodes that satisfies all choices.
+
+        The result is None if there is none or the budget is spent.
         """
         while self._solve():
             self.budget.take(4 * len(self._of_edge))

@@ -1,5 +1,4 @@
-"""Snapshot isolation and serializability: is there an order of the transactions in which every read
-is right?
+"""Snapshot isolation and serializability: does some order of transactions make every read right?
 
 The problem is NP-complete (Papadimitriou 1979; Biswas & Enea 2019), but the order of completion is
 usually almost right. So that order is replayed, and only its errors become constraints. Cobra (Tan
@@ -163,9 +162,7 @@ def decide(versions: Versions, reads: Reads, graph: Graph, first: Int64) -> Deci
 def _explain_conflict(
     solver: Solver, choices: Choices, graph: Graph, hint: Int64, evident: int
 ) -> Decision:
-    """Prunes once more with all choices, because a cycle is easier to understand than a solver's
-    proof.
-    """
+    """Prunes again with all choices, since a cycle is easier to follow than a solver's proof."""
     while (order := graph.sorted(hint)) is not None:
         forced, choices = choices.pruned(graph.contradicts(choices.edges, order))
         if not len(forced):

@@ -42,8 +42,9 @@ class F(IntEnum):
 
 @immutable
 class MicroOps(Relation):
-    """Micro-operations. `at` is the index of the recorded step and rises within a transaction. Keys
-    and values are codes.
+    """Micro-operations, whose keys and values are codes.
+
+    `at` is the index of the recorded step, and rises within a transaction.
     """
 
     txn: Ints
@@ -293,9 +294,7 @@ class Transactions:
 
     @staticmethod
     def _differ(name: str, column: Column, first: Int64, second: Int64) -> Bool:
-        """Whether a field of some steps still differs from that of others once its spelling is
-        ignored.
-        """
+        """Whether a field of some steps still differs from that of others, ignoring spelling."""
         codes, texts = encode(
             (_unquote(column) if name == "key" else column, np.append(first, second)),
             json=name == "value",

@@ -1,6 +1,4 @@
-"""Decides one level: first the anomalies of single steps, then cycles, then the search for a commit
-order.
-"""
+"""Decides one level: anomalies of single steps, then cycles, then the search for a commit order."""
 
 from __future__ import annotations
 

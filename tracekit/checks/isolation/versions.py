@@ -1,6 +1,4 @@
-"""What each transaction wrote, which write each read saw, and what is known about the version
-order.
-"""
+"""What each transaction wrote, which write each read saw, and the version order as far as known."""
 
 from __future__ import annotations
 
@@ -177,8 +175,9 @@ class Versions:
         )
 
     def _committed(self, reads: Reads) -> Bool:
-        """Shape (n + 1,): the transactions that say they committed, or that a committed transaction
-        read from.
+        """Shape (n + 1,): the transactions that count as committed.
+
+        They say that they committed, or a committed transaction read from them.
         """
         committed = np.append(self.txns.ok, True)
         committed[self.lists.order.txn] = True
@@ -206,8 +205,9 @@ class Versions:
         return between(Kind.WW, writes[earlier], writes[later])
 
     def _order_by_assumption(self, keys: str | None) -> tuple[Edges, dict[str, Anomalies]]:
-        """The version order that follows from the user's assumption about single keys, and the
-        reads that break it.
+        """The version order that follows from the user's assumption about single keys.
+
+        It also returns the reads that break it.
         """
         if keys == "sequential":
             self._assume_order(
@@ -229,17 +229,16 @@ class Versions:
         self.assumes.append(Statement(Assumed.ORDER, f"order of versions: {source}"))
 
     def write_of(self, txn: Int64, key: Int64) -> Int64:
-        """The row in `writes` for each transaction and key, or `NONE` if it does not write that
-        key.
-        """
+        """The row in `writes` for each transaction and key; `NONE` if there is no such write."""
         wanted = paired(key, txn, len(self.txns) + 1)
         row = np.searchsorted(self._write_codes[:-1], wanted)
         return np.where(self._write_codes[row] == wanted, row, NONE)
 
     @cached_property
     def _write_codes(self) -> Int64:
-        """The key and transaction of each write as one ascending number, and a last one that
-        matches nothing.
+        """The key and transaction of each write, as one ascending number.
+
+        A last number is appended that matches nothing.
         """
         return np.append(paired(self.writes.key, self.writes.txn, len(self.txns) + 1), NEVER)
 
@@ -266,9 +265,7 @@ class Versions:
 
 
 def lost_updates(versions: Versions, reads: Reads) -> Anomalies:
-    """The reads of transactions that overwrite a version which another transaction also read and
-    overwrote.
-    """
+    """The reads of transactions that overwrite a version that another also read and overwrote."""
     reads = reads[(reads.writer != NONE) & (versions.write_of(reads.txn, reads.key) != NONE)]
     reads = reads.first("key", "writer", "txn")
     return Anomalies(reads.at[1:], reads.at[:-1])[np.diff(reads.codes("key", "writer")) == 0]

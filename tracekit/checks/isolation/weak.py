@@ -206,8 +206,9 @@ class _Sweep:
         return np.where(self.txns.in_session & self.txns.ok, client, alone)
 
     def direct(self, seen: Edges, atomic: bool) -> Pairs:
-        """A transaction has seen those that it read from: from that read on or, if atomic, from its
-        start.
+        """A transaction has seen those that it read from.
+
+        It has seen them from that read on or, if atomic, from its start.
         """
         reads = self.reads
         writes = self.writes

@@ -78,9 +78,7 @@ def _terms(view: Timeline, at: Int64, term: Int64) -> _Terms:
 
 
 def failed_candidacies(roles: Roles, reigns: Reigns) -> Candidacies:
-    """The candidacies for terms that no known process led, and the pre-votes that had to be
-    repeated. O(n).
-    """
+    """The candidacies for terms that no known process led, and the repeated pre-votes. O(n)."""
     view = roles.view
     at = np.flatnonzero(roles.stands)
     stop = next_stop(roles.campaigns & ~roles.stands & ~view.first, at)
@@ -159,9 +157,7 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
 
 
 def _contacts(view: Timeline, failed: Candidacies, names: tuple[str, ...], kind: Kind) -> _Contacts:
-    """The first of these messages that each candidate exchanged with each peer during its
-    candidacy.
-    """
+    """The first of these messages between each candidate and each peer during the candidacy."""
     at = np.flatnonzero(view.named(*names) & view.kind(kind))
     candidacy = np.searchsorted(failed.at, at, side="right") - 1
     during = (candidacy >= 0) & (at <= failed.until[candidacy])
@@ -176,8 +172,9 @@ def _contacts(view: Timeline, failed: Candidacies, names: tuple[str, ...], kind:
 
 
 def _refusals(raft: ServerStates, failed: Candidacies, asked: _Contacts) -> Int64:
-    """For each request, why the voter's recorded state did not let it vote: `STALE_LOG`,
-    `SPLIT_VOTE` or neither.
+    """For each request, why the voter's recorded state did not let it vote.
+
+    The reason is `STALE_LOG`, `SPLIT_VOTE` or neither.
     """
     term = raft.numbers("raft.message_term")
     is_pre_vote = raft.named("raft.pre_vote")

@@ -146,8 +146,7 @@ def _describe(
 
 
 def outages(execution: Execution) -> Int64:
-    """The lengths, in ns and in time order, of periods in which clients kept trying without
-    success.
+    """The lengths in ns of the periods in which clients kept trying without success, in time order.
 
     Idle periods do not count.
     """

@@ -114,8 +114,9 @@ def next_stop(goes_on: Bool, at: Int64) -> Int64:
 
 
 def reigns_of(roles: Roles, time: Int64) -> Reigns:
-    """The reigns of each section in the order of their terms, or of their times if some have no
-    term. O(n).
+    """The reigns of each section, in the order of their terms. O(n).
+
+    If some have no term, they are in the order of their times.
     """
     view = roles.view
     leads = roles.leads

@@ -1,5 +1,6 @@
-"""Reads from the events of each protocol who leads and who campaigns, so that the rest need not
-know the protocol.
+"""Reads who leads and who campaigns from each protocol's events.
+
+The other modules then need not know the protocol.
 """
 
 from __future__ import annotations

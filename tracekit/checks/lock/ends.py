@@ -1,6 +1,4 @@
-"""When holdings end: at an event, or when a lease runs out by the clock of the process that
-recorded it.
-"""
+"""When holdings end: at an event, or when a lease runs out by its recording process's clock."""
 
 from __future__ import annotations
 
@@ -145,9 +143,7 @@ def _locate_ends(locks: Locks, time: RealTime, ends: Ends, length: Int64) -> End
 
 
 def _around(locks: Locks, timed: Int64, own: Int64, at: Int64, end: Int64) -> tuple[Int64, Int64]:
-    """For each end, the process's last event before its clock reached the end, and its first one
-    after, or -1.
-    """
+    """For each end, the process's events just before and after its clock reached it, or -1."""
     since = at.copy()
     until = np.full(len(at), -1)
     starts = locks.execution.program_order.starts
@@ -165,9 +161,7 @@ def _around(locks: Locks, timed: Int64, own: Int64, at: Int64, end: Int64) -> tu
 
 
 def _shortest(span: Int64, drift: int) -> Int64:
-    """The least true time in which a clock advances by `span`, with `drift` in parts per
-    million.
-    """
+    """The least true time in which a clock advances by `span`; `drift` is in parts per million."""
     return np.floor(span * (MILLION / (MILLION + drift))).astype(np.int64) if drift else span
 
 

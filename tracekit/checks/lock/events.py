@@ -1,6 +1,4 @@
-"""Who holds which lock, as recorded by the lock service, by the holders, or as client
-operations.
-"""
+"""Who holds which lock, as recorded by the lock service or the holders, or as client operations."""
 
 from __future__ import annotations
 
@@ -105,8 +103,9 @@ class Locks(Timeline):
 
     @cached_property
     def mode(self) -> Int64:
-        """The mode that each event or its request states; `UNCLEAR` if it is not in `MODES`, -1 if
-        absent.
+        """The mode that each event or its request states.
+
+        It is `UNCLEAR` if it is not in `MODES`, and -1 if it is absent.
         """
         mode = self.texts("lock.mode", lambda text: MODES.get(text.lower(), UNCLEAR))
         if "lock.mode" in self.trace and "f" in self.trace:
@@ -121,8 +120,9 @@ class Locks(Timeline):
         return unnamed
 
     def doubt(self, vague: Int64) -> Statement | None:
-        """Why these events, which name no lock or no holder, leave the verdict open; None if there
-        are none.
+        """Why these events, which name no lock or no holder, leave the verdict open.
+
+        The result is None if there are no such events.
         """
         if not len(vague):
             return None
@@ -227,9 +227,7 @@ class Locks(Timeline):
         return f"is told that it holds {self.lock_name(at)}" if got else self.text(at)
 
     def lock_name(self, at: int, unnamed: str = "the lock") -> str:
-        """The lock of an event, for use in a sentence: ``l1``, or `unnamed` if locks have no
-        names.
-        """
+        """An event's lock, for use in a sentence: ``l1``, or `unnamed` if locks have no names."""
         fields = self.trace.fields(int(self.rows[at]))
         name = fields.get("lock.name", fields.get("key"))
         return unnamed if name is None or name == "" else str(name)

@@ -1,5 +1,4 @@
-"""The sign that processes which use one name for their lock are in several groups, each with a lock
-of its own.
+"""The sign that processes using one lock name are in several groups, each with a lock of its own.
 
 Patroni with Citus is such a system. Processes that lack one lock agree on its holder, at least most
 of the time.

@@ -126,8 +126,9 @@ class Holdings:
         return sure[:-1]
 
     def _stops(self, holders: bool) -> Ends:
-        """The next crash or restart of each holder's process, if `holders` says that these end a
-        holding.
+        """The next crash or restart of each holder's process.
+
+        This applies only if `holders` says that these end a holding.
         """
         stops = np.flatnonzero(self.locks.kind(Kind.CRASH, Kind.RESTART) & holders)
         following = np.searchsorted(stops, self.all.at)
@@ -151,9 +152,7 @@ class Holdings:
 
     @cached_property
     def claims(self) -> Events:
-        """The events at which a holder itself says that it has the lock, by holding and in program
-        order.
-        """
+        """The events where a holder itself claims the lock, by holding and in program order."""
         events = self.events[self.events.holding >= 0]
         return events[isin(events.what, (GRANT, KEEP)) & (events.holder == events.process)].by(
             "holding", "at"
@@ -161,9 +160,7 @@ class Holdings:
 
     @cached_property
     def repeated(self) -> Bool:
-        """Holdings whose holder reports its state, as in "I am the leader", and not only its
-        changes.
-        """
+        """Holdings whose holder reports its state ("I am the leader"), not only its changes."""
         mask: Bool = isin(np.arange(len(self)), self.claims.holding[self.claims.what == KEEP])
         return mask
 
@@ -200,8 +197,9 @@ class Holdings:
 
     @cached_property
     def ended_by_mode(self) -> Bool:
-        """Holdings whose end states their mode, which shows that no grant of the other mode had
-        replaced them.
+        """Holdings whose end states their mode.
+
+        This shows that no grant of the other mode had replaced them.
         """
         ends = self.events[(self.events.what == END) & (self.locks.mode[self.events.at] >= 0)]
         return isin(np.arange(len(self)), ends.holding)
@@ -217,16 +215,18 @@ class Holdings:
 
     @cached_property
     def duplicated(self) -> Bool:
-        """Holdings that several processes record without tokens, so that one grant may appear more
-        than once.
+        """Holdings that several processes record without tokens.
+
+        One grant may then appear more than once.
         """
         alike = self.events[~identified(self.events)].per("lock", "holder")
         return self.all.among(alike.where(alike.differ("process")).facts, "lock", "holder")
 
     @cached_property
     def by_holder(self) -> tuple[Int64, Int64]:
-        """A code for each holding's lock and holder, which is a multiple of h + 1, and the order
-        that sorts by it.
+        """A code for each holding's lock and holder, and the order that sorts by it.
+
+        The code is a multiple of h + 1.
         """
         whose = factorize(self.all.codes("lock", "holder"))[1] * (len(self) + 1)
         return whose, order_by(whose)
@@ -241,8 +241,9 @@ class Holdings:
         return ends
 
     def lasts(self, which: int, at: int) -> int:
-        """How long a holding certainly lasted after an event, in ns by the common clock; 0 if
-        unknown.
+        """How long a holding certainly lasted after an event; 0 if unknown.
+
+        The time is in ns by the common clock.
         """
         ends = self.ends[self.ends.holding == which]
         ends = ends[(ends.renewed < 0) | self.time.before(np.full(len(ends), at), ends.renewed)]
@@ -264,8 +265,9 @@ class Holdings:
 
     @cached_property
     def vague(self) -> Bool:
-        """Events that name no lock although others do, and grants by a lock service that name no
-        holder.
+        """Events that name no lock although others do, and grants that name no holder.
+
+        Only grants by a lock service count.
         """
         events = self.events
         locks = self.locks
@@ -318,16 +320,13 @@ class Holdings:
 
 
 def identified(events: Events) -> Bool:
-    """Which events are about a lock whose events all have tokens, so that equal tokens group
-    them.
-    """
+    """Which events are about a lock whose events all have tokens, so equal tokens group them."""
     named: Bool = ~isin(events.lock, events.lock[events.token < 0])
     return named
 
 
 def _assign_holdings(events: Events, mode: Int64) -> Events:
-    """Assigns each event to a holding: by token, or else by matching grants with ends like
-    brackets.
+    """Assigns each event to a holding: by token, or else by pairing grants and ends like brackets.
 
     events: in the order in which they happened.
     mode: see `Locks.mode`.
@@ -364,9 +363,7 @@ def _assign_holdings(events: Events, mode: Int64) -> Events:
 
 
 def decided(execution: Execution) -> Holdings:
-    """Holdings as those who decide record them; where nobody does, as clients' operations show
-    them.
-    """
+    """Holdings as the deciders record them, or where none do, as clients' operations show them."""
     locks = execution.derive(Locks)
     events = locks.events(DECIDED)
     if not (events.what == GRANT).any() and "f" in locks.trace:

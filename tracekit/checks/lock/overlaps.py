@@ -168,8 +168,9 @@ def overlaps(holdings: Holdings) -> Overlaps:
 def _apart(
     holdings: Holdings, first: Int64, second: Int64, ended_before: Answers
 ) -> tuple[Answers, Int64, Bool]:
-    """Whether each pair of holdings is disjoint, why that is undecided, and whether `first` needs
-    more comparisons.
+    """Whether each pair of holdings is disjoint, and why that is undecided.
+
+    It also returns whether `first` needs more comparisons.
     """
     at = holdings.all.at
     sure = holdings.all.sure
@@ -239,8 +240,9 @@ def _fell_silent(holdings: Holdings, which: Int64, at: Int64) -> Bool:
 
 
 def _lease_is_fresh(holdings: Holdings, which: Int64, at: Int64) -> Bool:
-    """Whether each event comes so soon after its grant that even a much shorter lease would outlast
-    a killed holder.
+    """Whether each event comes very soon after its grant.
+
+    It must be so soon that even a much shorter lease would outlast a killed holder.
     """
     periods = holdings.all[which]
     time = holdings.time
@@ -263,9 +265,7 @@ def _last_events(holdings: Holdings, which: Int64) -> Int64:
 
 
 def _claims_throughout(holdings: Holdings, which: Int64, at: Int64) -> Bool:
-    """Whether each holder says on both sides of its event that it has the lock, without an unusual
-    pause.
-    """
+    """Whether each holder claims the lock on both sides of its event, without an unusual pause."""
     claims = holdings.claims
     time = holdings.time
     throughout = np.zeros(len(which), np.bool_)
@@ -282,8 +282,7 @@ def _claims_throughout(holdings: Holdings, which: Int64, at: Int64) -> Bool:
 
 
 def granted_again(holdings: Holdings, which: Int64, at: Int64, until: Int64 | int) -> Bool:
-    """Whether each holder was granted the lock again, and may have lost that grant before its
-    event.
+    """Whether each holder was granted the lock again, and may have lost it before its event.
 
     Nothing records whether a second grant replaces the first or adds to it. Cases that would need
     more than `MAX_PAIRS` comparisons count as true.
@@ -359,8 +358,9 @@ def _ended_unrecorded(holdings: Holdings, which: Int64, at: Int64, other: Int64)
 def may_have_missed(
     holdings: Holdings, name: str, process: Int64, holder: Int64, at: Int64
 ) -> Bool:
-    """Whether an unrecorded event with this name, about each holder, may have happened before each
-    event.
+    """Whether an unrecorded event with this name may have happened before each event.
+
+    The unrecorded event would be about the corresponding holder.
 
     It may have if the deciding process records no such events at all, or if its last events are
     missing.
@@ -401,8 +401,9 @@ def _recorded_twice(holdings: Holdings, which: Int64, at: Int64, other: Int64) -
 
 
 def _log_ends_first(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> Bool:
-    """Whether a holder that is the only one to record its holding logs nothing after the other got
-    the lock.
+    """Whether a holder logs nothing after the other got the lock.
+
+    This applies only to a holder that is the only one to record its holding.
 
     Neither a crash nor a lease that expires at the service leaves a line in the holder's log.
     """
@@ -426,8 +427,9 @@ def _mode_unclear(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> 
 
 
 def _downgraded(holdings: Holdings, which: Int64, at: Int64, other: Int64) -> Bool:
-    """Whether a writer's shared grant may have replaced its exclusive one before a reader came, as
-    with flock.
+    """Whether a writer's shared grant may have replaced its exclusive one before a reader came.
+
+    This happens with flock, for example.
     """
     all = holdings.all
     shared = holdings.mode == SHARED

@@ -40,8 +40,9 @@ def lock_violation(
 
 
 def holdings_around(locks: Locks, positions: Sequence[int]) -> dict[str, Any] | None:
-    """The holdings around a violation, and its other events as instants; None if nothing orders
-    them all.
+    """The holdings around a violation, and its other events as instants.
+
+    The result is None if nothing orders them all.
     """
     readings = [locks.execution.derive(decided), locks.execution.derive(held)]
     holdings = max(readings, key=lambda one: int(isin(positions, one.all.at).sum()))

@@ -37,9 +37,7 @@ class Releases(Facts):
 
 
 def returns(holdings: Holdings) -> Releases:
-    """The lock.release events or, if the holdings come from operations, the releases that
-    succeeded.
-    """
+    """The lock.release events or, if the holdings come from operations, the successful releases."""
     locks = holdings.locks
     events = holdings.events
     if holdings.given_back:
@@ -60,8 +58,9 @@ def returns(holdings: Holdings) -> Releases:
 
 
 def judge_releases(holdings: Holdings, given: Releases) -> tuple[Answers, Int64]:
-    """Whether each release was by the holder or took the lock from nobody, and otherwise whose
-    holding it ended.
+    """Whether each release was by the holder or took the lock from nobody.
+
+    For the other releases, it returns whose holding they ended.
     """
     answers = np.full(len(given), YES)
     victim = given.holding.copy()
@@ -99,9 +98,7 @@ def judge_releases(holdings: Holdings, given: Releases) -> tuple[Answers, Int64]
 
 
 def _may_have(holdings: Holdings, given: Releases) -> Bool:
-    """Which releases follow an acquire by the same client that may have succeeded, even without a
-    response.
-    """
+    """Which releases follow their client's acquire that may have succeeded, even if unanswered."""
     if holdings.given_back:
         return np.zeros(len(given), np.bool_)
     calls = holdings.locks.calls

@@ -302,9 +302,7 @@ def fencing(locks: Locks) -> Finding:
 
 
 def _grants_without_token(holdings: Holdings, with_token: Numbered) -> Int64:
-    """The positions of the exclusive grants that lack a token, though others of their lock have
-    one.
-    """
+    """The positions of the exclusive grants that lack a token, unlike others of their lock."""
     grants = exclusive_grants(holdings)
     return grants.at[isin(grants.lock, with_token.sequence) & ~isin(grants.at, with_token.at)]
 

@@ -117,9 +117,7 @@ class _VotingHistory:
 
 
 def _known_since(proposals: PaxosSteps, ballots: PaxosSteps) -> Int64:
-    """For each ballot, the start of the unbroken run of ballots up to it whose values are all
-    known.
-    """
+    """For each ballot, the start of the unbroken run of ballots with known values up to it."""
     known = proposals.first("instance", "ballot")
     follows_gap = (np.diff(known.instance) != 0) | (np.diff(known.ballot) != 1)
     starts_run = np.append(True, follows_gap)[: len(known)]

@@ -1,6 +1,4 @@
-"""The steps of Paxos proposers, acceptors and learners in a recording, and which processes record
-which steps.
-"""
+"""The steps of Paxos proposers, acceptors and learners, and which processes record which steps."""
 
 from __future__ import annotations
 
@@ -222,8 +220,9 @@ class Paxos(Timeline):
         return PaxosSteps(at, who[at], self.instance[at], ballot[at], value[at])
 
     def _announced(self, name: str, state: Int64) -> PaxosSteps:
-        """The steps shown by events with this name, at both ends of a message, unless the local
-        state shows them.
+        """The steps shown by events with this name, at both ends of a message.
+
+        Steps that the local state shows are left out.
         """
         events = self.named(name) & (self.ballot >= 0) & (self.actor >= 0)
         return self._steps(
@@ -279,9 +278,7 @@ class Paxos(Timeline):
 
     @cached_property
     def proposals(self) -> PaxosSteps:
-        """Each proposal once: where it is sent, else where it is received, else where it is
-        accepted.
-        """
+        """Each proposal once: where it is sent, or else received, or else accepted."""
         key = ("instance", "ballot", "value")
         accepted = self.acceptances[self.acceptances.value >= 0]
         return (self.requests.first(*key) + accepted.first(*key)).first(*key)
@@ -400,8 +397,9 @@ class Paxos(Timeline):
 
     @cached_property
     def acceptors(self) -> Acceptors:
-        """Those that the run names; else those that promise, accept or are asked to, padded to the
-        run's `n`.
+        """The acceptors that the run names, or else those that its steps show.
+
+        The latter are those that promise, accept or are asked to, padded to the run's `n`.
         """
         lists = [] if self._unreadable else self.groups("paxos.acceptors")[1]
         if lists:
@@ -436,9 +434,7 @@ class Paxos(Timeline):
         return Past(self, unique(self.process), {}, messages_only=True)
 
     def happened(self, first: Int64, second: Int64) -> Bool:
-        """Whether each event of `first` is its counterpart or came before it, even if no message
-        links them.
-        """
+        """Whether each event of `first` is or precedes its counterpart, even without a message."""
         if not len(self.time_rank):
             return self.known.precedes(first, second)
         before: Bool = self.time_rank[first] <= self.time_rank[second]
@@ -450,8 +446,9 @@ class Paxos(Timeline):
         return self.starts_with("paxos.init", "smr.init")
 
     def records_until(self, at: Int64, records: Bool) -> Bool:
-        """Shape (events, names): the processes that recorded every event of a sort that came before
-        each event.
+        """Shape (events, names): the processes that recorded every event of a sort.
+
+        Only the events that came before each given event count.
 
         Such a log has its start (paxos.init) and continues past the event, so nothing relevant was
         cut.

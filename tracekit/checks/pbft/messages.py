@@ -1,6 +1,4 @@
-"""The signed messages of PBFT in a recording, how many replicas there are, and which of them are
-Byzantine.
-"""
+"""PBFT's signed messages in a recording, the number of replicas, and which are Byzantine."""
 
 from __future__ import annotations
 
@@ -55,8 +53,9 @@ class Messages(Facts):
 
 @immutable
 class Entries(Facts):
-    """The entries that new views list: a request, its sequence number, and the view in which it was
-    prepared or 0.
+    """The entries that new views list.
+
+    Each has a request, its sequence number, and the view in which it was prepared or 0.
     """
 
     view: Int64
@@ -66,8 +65,9 @@ class Entries(Facts):
 
 @immutable
 class Contradictions(Facts):
-    """Pairs of messages of one phase, view and sequence number that one replica signed for
-    different requests.
+    """Pairs of messages that one replica signed for different requests.
+
+    Both have the same phase, view and sequence number.
 
     `first_at` and `before` are the position and digest of the first message; `at` and `digest` are
     those of the second.
@@ -215,8 +215,9 @@ class Pbft(Timeline):
         return executions[self.honest[executions.process]]
 
     def listed_in(self, at: Int64, what: str) -> tuple[Entries, Bool]:
-        """The `prepared` or `new` entries of view changes and new views, and which of these events
-        record them.
+        """The `prepared` or `new` entries of view changes and new views.
+
+        It also returns which of these events record them.
         """
         names = [f"pbft.{what}_{name}" for name in LISTS[what]]
         lists = [column for name in names if (column := self.trace.lists(name)) is not None]
@@ -251,9 +252,7 @@ class Pbft(Timeline):
 
     @cached_property
     def n(self) -> int:
-        """The number of replicas: as declared, or else the number that vote, which is a lower
-        bound.
-        """
+        """The number of replicas: as declared, or else the number that vote (a lower bound)."""
         return self.trace.run.n or int(self.in_run(Pbft._voters).sum())
 
     def _voters(self) -> Bool:
@@ -261,9 +260,7 @@ class Pbft(Timeline):
 
     @cached_property
     def f(self) -> int:
-        """How many replicas may be Byzantine: as declared, or else as many as n replicas
-        tolerate.
-        """
+        """How many replicas may be Byzantine: as declared, or else as many as n can tolerate."""
         return (self.n - 1) // 3 if self.trace.run.f is None else self.trace.run.f
 
     @property
@@ -301,9 +298,7 @@ class Pbft(Timeline):
         return np.where(replicas >= self.quorum, YES, answers)
 
     def quorum_proof(self, at: Int64) -> Answers:
-        """Whether a quorum signed each event's claim; MAYBE if the event does not list its
-        signers.
-        """
+        """Whether a quorum signed each event's claim; MAYBE if the event lists no signers."""
         who, position = self.listed("pbft.signers")
         positions = np.unique(np.stack([position, who]), axis=1)[0]
         signers = np.searchsorted(positions, at, "right") - np.searchsorted(positions, at, "left")

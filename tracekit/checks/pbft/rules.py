@@ -331,8 +331,7 @@ def _quorum_signed(
     others: int = 0,
     excluded: Int64 | None = None,
 ) -> Answers:
-    """Whether each claim's process held matching messages from a quorum of different replicas at
-    that time.
+    """Whether each claim's process then held matching messages from a quorum of distinct replicas.
 
     votes, name: the messages that count, and the name of their events.
     others: how many replicas count without a message.

@@ -96,9 +96,7 @@ def _new_views(p: Pbft) -> Messages:
 
 
 def _mistakes(p: Pbft, at: Int64) -> tuple[Entries, Entries, Bool]:
-    """The requests that new views drop, those that they invent, and which new views record enough
-    to tell.
-    """
+    """The requests that new views drop or invent, and which new views record enough to tell."""
     stable = p.numbers("pbft.stable")
     prepared, reported = p.listed_in(at, "prepared")
     new, begun = p.listed_in(at, "new")

@@ -1,5 +1,7 @@
-"""Raft (Ongaro & Ousterhout, "In Search of an Understandable Consensus Algorithm", extended
-version, 2014).
+"""The checks of Raft.
+
+See Ongaro & Ousterhout, "In Search of an Understandable Consensus Algorithm", extended version,
+2014.
 
 Start with `rules`, which follows the paper's order. The other modules build on each other: `state`
 has each server's term, role, vote and commit index after every event, and `logs` has its log.

@@ -1,5 +1,4 @@
-"""Puts many Raft groups into one view, because building a view costs far more than judging a small
-group.
+"""Puts many Raft groups into one view, since a view costs far more than judging a small group.
 
 Each group becomes a section of the batch's trace (`tracekit.checks.rules.sections`), with processes
 and messages of its own. Only groups that record the same sorts of things share a batch, and a batch
@@ -183,9 +182,7 @@ def _first_batches(execution: Execution, groups: list[Group]) -> Iterator[Batch]
 
 
 def _sorts_of_events(trace: Trace) -> Iterator[Bool]:
-    """The events about which rules ask the trace itself, rather than its sections, whether there
-    are any.
-    """
+    """The events whose presence rules look up in the trace itself, rather than in its sections."""
     is_receive = trace.is_kind(Kind.RECEIVE)
     yield is_receive
     for name in sorted(trace.names.intersection(MESSAGES)):
@@ -229,9 +226,7 @@ def _rows_of_cells(column: AnyColumn) -> Int64:
 
 
 def _has_order_without_ids(trace: Trace) -> bool:
-    """Whether vector clocks or declared channels order the events of a group that has no message
-    ids.
-    """
+    """Whether vector clocks or declared channels order a group that has no message ids."""
     channels = trace.run.channels
     return "vclock" in trace or bool(channels.get("fifo") and channels.get("reliable"))
 

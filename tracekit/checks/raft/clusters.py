@@ -1,5 +1,4 @@
-"""The law of clusters: all servers of a Raft group are one cluster, unless the log gives a sign of
-several.
+"""Treats all servers of a Raft group as one cluster, unless the log gives a sign of several.
 
 The signs are another cluster id, configurations that nothing connects, and every server starting
 afresh. A test runner's header arrives here as a cluster id (`tracekit.mappings.separate_tests`).
@@ -102,8 +101,9 @@ def _by_ids(trace: Trace, lives: Cluster) -> Iterator[Sign]:
 
 
 def _doubt_new_id(lives: Cluster) -> str:
-    """Why a server with a new id may only have been wiped: most of its configuration keeps the old
-    one.
+    """Why a server with a new id may only have been wiped.
+
+    The sign is that most of its configuration keeps the old id.
     """
     last_ids = {life.server: life.cluster for life in lives}
     for old, new in pairwise(lives):
@@ -118,8 +118,9 @@ def _doubt_new_id(lives: Cluster) -> str:
 
 
 def _continued_ids(lives: Cluster) -> dict[str, set[str]]:
-    """By id, the earlier ids whose terms its servers all carry on, as when several tests share a
-    cluster.
+    """By id, the earlier ids whose terms all its servers carry on.
+
+    This happens when several tests share a cluster.
     """
     earlier: dict[str, set[str]] = {}
     starts_over = {life.cluster for life in lives if life.starts_empty or life.first_term == 1}
@@ -210,8 +211,9 @@ def _founds_anew(life: Life, new: Cluster) -> bool:
 
 
 def _has_old_life(new: Cluster, returned: Cluster) -> bool:
-    """Whether the cut is too early: a server is active before any returns, and is then wiped like
-    them.
+    """Whether the cut is too early.
+
+    It is if a server is active before any server returns, and is then wiped like those that do.
     """
     first_return = min(life.born for life in returned)
     early = {life.server for life in new if life.since < first_return}

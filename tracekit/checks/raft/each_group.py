@@ -96,9 +96,7 @@ def _withdraw(finding: Finding, clusters: Sequence[Group]) -> Finding:
 
 
 def _judge_batches(batches: Batches, judge: Callable[[Raft], Finding]) -> Findings:
-    """Singles out the groups that break the rule, and the first group that has each sort of
-    reason.
-    """
+    """Singles out the groups that break the rule, and the first group with each sort of reason."""
     known_reasons: set[object] = set()
 
     def judge_batch(batch: Batch) -> Finding:
@@ -183,9 +181,7 @@ def _explain_split(groups: Sequence[Group]) -> Iterator[Statement]:
 
 
 def _undecided(whole: Raft, findings: Findings) -> tuple[Int64, Statement | None]:
-    """The positions of the undecided cases in the run, group by group, and what is missing at the
-    first.
-    """
+    """The positions of the run's undecided cases, group by group, and what the first one lacks."""
     findings = [(batch, finding) for batch, finding in findings if len(finding.undecided)]
     if not findings:
         return np.empty(0, np.int64), None

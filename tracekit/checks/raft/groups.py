@@ -78,8 +78,9 @@ def clusters_of(execution: Execution) -> list[Group]:
 
 @transient
 def groups_of(execution: Execution) -> list[Group]:
-    """Like `clusters_of`, but what a wiped server does in terms that it had been through is a group
-    of its own.
+    """Like `clusters_of`, but with additional groups for wiped servers.
+
+    What a wiped server does in terms that it had been through is a group of its own.
     """
     return set_wipes_apart(execution.trace, execution.derive(clusters_of))
 
@@ -185,8 +186,9 @@ def _rows_by_group(trace: Trace) -> Iterator[tuple[str, Int64]]:
 
 
 def set_wipes_apart(trace: Trace, clusters: list[Group]) -> list[Group]:
-    """Splits each cluster where servers start again without their state, so that their terms and
-    logs may start over.
+    """Splits each cluster where servers start again without their state.
+
+    Their terms and logs may start over there.
 
     clusters: as `clusters_of` returns them.
     """
@@ -203,9 +205,7 @@ def set_wipes_apart(trace: Trace, clusters: list[Group]) -> list[Group]:
 
 
 def _rows_by_generation(trace: Trace, rows: Int64, is_wipe: Bool, term: Int64) -> list[Int64]:
-    """A wiped server is back with the others once it reaches its old term, unless all of them are
-    wiped.
-    """
+    """A wiped server rejoins the others once it reaches its old term, unless all are wiped."""
     if not is_wipe[rows].any():
         return [rows]
     rows = rows[order_by(trace.process[rows], trace.seq[rows])]

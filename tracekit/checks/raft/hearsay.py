@@ -15,9 +15,7 @@ NO_LEADER = ("", "0", "-1", "none", "nil", "null", "unknown")
 
 
 def known_leaders(raft: ServerStates) -> Leaders:
-    """Each leader of each term once: at its own event if there is one, or else where a process
-    first names it.
-    """
+    """Each leader of each term once: at its own event, or else where a process first names it."""
     if "raft.leader" not in raft.trace:
         return raft.leaders
     return (raft.leaders + _resolve_aliases(raft, _named_leaders(raft))).first("process", "term")
@@ -51,8 +49,9 @@ def _named_leaders(raft: ServerStates) -> Leaders:
 
 
 def _resolve_aliases(raft: ServerStates, named: Leaders) -> Leaders:
-    """Takes a name that no process has for the term's recorded leader, if no other calls that one
-    by its own.
+    """Treats a name that no process has as an alias of the term's recorded leader.
+
+    It does so only if no other process calls that leader by its own name.
 
     A log may name leaders by their addresses, and processes by their files. But a follower never
     means itself, and names that differ only in a number or a last letter are of one kind.

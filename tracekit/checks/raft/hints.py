@@ -70,8 +70,9 @@ def _lack_common_member(trace: Trace, group: Int64) -> list[int]:
 
 
 def _fresh_starts(trace: Trace, group: Int64, *, weakly: bool) -> Bool:
-    """The rows at which a server starts empty after it has been in a term, or `weakly` after others
-    have.
+    """The rows at which a server starts empty after it has been in a term.
+
+    With `weakly`, it is enough that other servers have been in one.
     """
     term = terms_of(trace)
     is_bootstrap = trace.named(BOOTSTRAP)

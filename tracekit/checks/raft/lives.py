@@ -1,5 +1,6 @@
-"""Cuts the events of each Raft server into *lives*: a new one begins where it loses its state or
-its cluster id.
+"""Cuts the events of each Raft server into *lives*.
+
+A new life begins where the server loses its state or its cluster id.
 
 A life never spans two clusters, so `clusters` has only to sort whole lives.
 """
@@ -285,9 +286,7 @@ def _cut_observers(trace: Trace, reports: Bool) -> list[Int64]:
 
 
 def _split_rows(trace: Trace, chosen: Bool, *fields: str) -> list[Int64]:
-    """Puts some rows in program order, and cuts them where the process or one of some fields
-    changes.
-    """
+    """Puts some rows in program order, and cuts them where the process or a given field changes."""
     rows = np.flatnonzero(chosen)
     rows = rows[order_by(trace.process[rows], trace.seq[rows])]
     changes = np.diff(trace.process[rows]) != 0
@@ -322,8 +321,9 @@ def _find_cuts(term: Int64, starts: Bool, cluster: Int64) -> list[int]:
 
 
 def _count_stragglers(previous: Life, life: Life, term: Int64) -> int:
-    """How many events go on in the terms of the previous cluster, before the server falls back to
-    an early term.
+    """How many events go on in the terms of the previous cluster.
+
+    The count ends where the server falls back to an early term.
 
     The servers of a finished test often write a few more lines.
     """

@@ -165,9 +165,7 @@ class Logs:
     # Entries
 
     def entries(self, at: Any, index: Any) -> Int64:
-        """The entry at each index of the log after each event; `SHORT` if the log ends before
-        it.
-        """
+        """The entry at each index of the log after each event; `SHORT` if the log ends earlier."""
         at, index = np.broadcast_arrays(np.atleast_1d(at), np.atleast_1d(index).astype(np.int64))
         out = np.empty(len(at), np.int64)
         self.loops.entries_at(self.nodes, self.log[at], self.floor[at], index.copy(), out)
@@ -199,8 +197,9 @@ class Logs:
         return [int(p) for p in at[first if process is None else first[holders == process]]]
 
     def rewritten(self, at: int, index: int) -> tuple[int, str, str]:
-        """What a change did at an index: the old entry (-1 if unknown), its description, and that
-        of the new entry.
+        """What a change did at an index.
+
+        The result is the old entry (-1 if unknown), its description, and that of the new entry.
 
         The last is empty if the entry was removed.
         """
@@ -254,9 +253,7 @@ class Logs:
 
     @property
     def ends(self) -> tuple[Int64, Int64]:
-        """The index and term of the last entry, where an event records them or requests votes; -1
-        elsewhere.
-        """
+        """The last entry's index and term, where an event records them or requests votes, or -1."""
         return expanded(self._ends[0]), expanded(self._ends[1])
 
     @cached_property
@@ -270,9 +267,7 @@ class Logs:
 
     @cached_property
     def _receipts_unrecorded_from(self) -> Int64:
-        """Shape (names,): the position from which a process may have received entries without
-        recording them.
-        """
+        """Shape (names,): the position from which a process may have unrecorded entry receipts."""
         return np.minimum(
             *(
                 self.raft.assumed_whole.receipts_unrecorded_from(name, f"{name}_response")
@@ -282,9 +277,7 @@ class Logs:
 
     @cached_property
     def _unrecorded_installs(self) -> Bool:
-        """Receipts of snapshots at processes that never record what a snapshot does to their
-        log.
-        """
+        """Receipts of snapshots at processes that never record a snapshot's effect on their log."""
         raft = self.raft
         installs = raft.named("raft.install_snapshot") & raft.kind(Kind.RECEIVE)
         records = raft.records_in_run(lambda view: view.numbers("raft.snapshot_index") >= 1)
@@ -293,8 +286,7 @@ class Logs:
 
     @cached_property
     def stale(self) -> Bool:
-        """By position, whether unrecorded entries may have arrived since an event last stated the
-        whole log.
+        """By position, whether unrecorded entries may have arrived since the whole log was stated.
 
         A process receives no entries while it campaigns within one term.
         """
@@ -326,8 +318,9 @@ class Logs:
 
     @cached_property
     def _next_confirmation(self) -> Int64:
-        """By position, whether the next event that mentions the log confirms it as rebuilt: 1 yes,
-        -1 no, 0 silent.
+        """By position, whether the next event that mentions the log confirms it as rebuilt.
+
+        The value is 1 for yes, -1 for no, and 0 if it does not say.
 
         An event refutes the log itself if it commits or applies entries that the rebuilt log lacks.
         """
@@ -370,8 +363,9 @@ class Logs:
 
     @cached_property
     def settled(self) -> Bool:
-        """By position, whether the log also stayed as rebuilt until the process's next event, or
-        its end.
+        """By position, whether the log also stayed as rebuilt until the process's next event.
+
+        If there is no next event, it must have stayed so until the process's end.
         """
         may_omit_receipts = self._receipts_unrecorded_from <= len(self.log)
         may_go_on = may_omit_receipts | self.raft.assumed_whole.may_end_early
@@ -383,9 +377,7 @@ class Logs:
         return settled
 
     def is_refuted(self, at: Int64) -> Bool:
-        """Whether an event shows that the log was not as rebuilt, although its process records
-        changes.
-        """
+        """Whether an event refutes the rebuilt log, although its process records changes."""
         refuted: Bool = (self._next_confirmation[at] < 0) & self._records[at]
         return refuted
 
@@ -423,8 +415,9 @@ class Logs:
 
     @cached_property
     def still_leads(self) -> Bool:
-        """`ServerStates.still_leads`, except where an entry of a later term shows that the leader
-        had stepped down.
+        """Like `ServerStates.still_leads`, but also uses the logs.
+
+        It is false where an entry of a later term shows that the leader had stepped down.
         """
         return self.raft.still_leads & (self.last_term <= self.raft.term)
 
@@ -432,17 +425,14 @@ class Logs:
 
     @cached_property
     def ahead(self) -> Bool:
-        """Where the commit index rises past the end of the log, which cannot happen in Raft's own
-        state.
-        """
+        """Where the commit index rises past the log's end, which Raft's own state never allows."""
         commit = self.raft.commit
         rises = (commit > self.raft.before(commit)) & ~self.raft.restart
         return rises & (self.log >= 0) & (commit > self.index_of(self.log))
 
     @cached_property
     def lag(self) -> bool:
-        """Whether log changes are recorded late, as by programs that log them when they reach the
-        disk.
+        """Whether log changes are recorded late, as when programs log them once they are on disk.
 
         An entry at or below the commit index may then be an old one that the next change replaces,
         so a commit only counts from that change on.
@@ -460,9 +450,7 @@ class Logs:
 
     @property
     def reached(self) -> Int64:
-        """The highest term that the process may have reached, judging by what it received and
-        stored.
-        """
+        """The highest term that the process may have reached, given what it received and stored."""
         return np.maximum(self.raft.highest_seen, self.last_term)
 
     @cached_property
@@ -597,8 +585,9 @@ class Logs:
         )
 
     def stored_before(self, commits: Commits, past: Past) -> Answers:
-        """Shape (commits, names): whether each process held the entry in its last state before the
-        commit.
+        """Shape (commits, names): whether each process held the entry before the commit.
+
+        Its last state before the commit decides.
         """
         raft = self.raft
         bounds = self.raft.execution.program_order.starts
@@ -636,8 +625,9 @@ class Logs:
             np.maximum.at(held[case], self.raft.process[cut], np.where(entry < 0, NO, had))
 
     def add_acknowledgements(self, held: Answers, commits: Commits, doubtful: Bool) -> Answers:
-        """Raises `held` by one step, NO to MAYBE or MAYBE to YES, for voters that acknowledged the
-        entry.
+        """Raises `held` by one step for voters that acknowledged the entry.
+
+        NO becomes MAYBE, and MAYBE becomes YES.
         """
         raft = self.raft
         cases = np.flatnonzero(doubtful)

@@ -1,6 +1,4 @@
-"""Who votes: the configuration that each server uses, the configurations in the logs, and what
-makes a quorum.
-"""
+"""Who votes: each server's configuration, the configurations in the logs, and what is a quorum."""
 
 from __future__ import annotations
 
@@ -52,8 +50,9 @@ class Configuration(NamedTuple):
         return _quorums([self], np.zeros(len(did), np.int64), did)
 
     def needs(self, names: Sequence[str]) -> str:
-        """Describes a quorum: ``2 of 3``, or in joint consensus
-        ``2 of n1, n2 and n3, and 2 of n2, n3 and n4``.
+        """Describes a quorum, such as ``2 of 3``.
+
+        In joint consensus, it reads ``2 of n1, n2 and n3, and 2 of n2, n3 and n4``.
         """
         if not self.outgoing:
             return f"{self.needed} of {len(self.voters) + self.unnamed}"
@@ -277,8 +276,9 @@ class Members:
 
     @cached_property
     def latest(self) -> Int64:
-        """For each node, the node of the latest configuration in its log; `ROOT` for the initial
-        one, -1 if unknown.
+        """For each node, the node of the latest configuration in its log.
+
+        It is `ROOT` for the initial configuration, and -1 if unknown.
         """
         latest = np.empty(len(self.of_entry), np.int64)
         self.logs.loops.latest_marked(self.logs.nodes, self.of_entry >= 0, latest)
@@ -328,9 +328,7 @@ class Members:
 
     @cached_property
     def late(self) -> bool:
-        """Whether a configuration takes effect when it is applied, rather than when it enters the
-        log.
-        """
+        """Whether a configuration takes effect when it is applied, not when it enters the log."""
         column = self.raft.trace.whole.get("raft.effective")
         return (
             column is not None
@@ -381,9 +379,7 @@ class Members:
         return answers
 
     def _used_since(self, node: int, applied: int, process: Int64, used: int) -> np.int8:
-        """Whether `used` is the configuration of `node` or an earlier one, back to the last one
-        applied.
-        """
+        """Whether `used` is `node`'s configuration or an earlier one, back to the last applied."""
         codes: set[int] = set()
         while node >= 0:
             codes.add(int(self.of(np.array([node]), process)[0]))
@@ -397,8 +393,9 @@ class Members:
         return MAYBE
 
     def text(self, code: int | np.integer[Any]) -> str:
-        """Describes a configuration: ``n1, n2 and n3``, or
-        ``n1, n2 and n3 jointly with n3, n4 and n5``.
+        """Describes a configuration, such as ``n1, n2 and n3``.
+
+        A joint one reads ``n1, n2 and n3 jointly with n3, n4 and n5``.
         """
         if code < 0:
             return "(not recorded)"

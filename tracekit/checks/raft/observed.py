@@ -1,5 +1,4 @@
-"""The order of events where servers record their whole state after each step that changes it
-(`raft.observed`).
+"""The order of events where servers record their whole state after each change (`raft.observed`).
 
 Such an event comes after the change that it shows, and maybe after the response that announced the
 change. So its position can show that a server acted in time, but does not by itself show that it
@@ -27,8 +26,9 @@ ENTRIES_ACKNOWLEDGED = Statement(
 
 
 class PastOfSteps(Past):
-    """A past in which an observed state counts from the sends directly before it, which are part of
-    the same step.
+    """A past in which an observed state counts from the sends directly before it.
+
+    Those sends are part of the same step.
     """
 
     @cached_property
@@ -54,8 +54,9 @@ class PastOfSteps(Past):
 
 
 class PastByValue(Past):
-    """A past that holds each process's events until a value, such as the time or the term, exceeds
-    the event's own.
+    """A past that holds each process's events until a value exceeds the event's own.
+
+    The value may be the time or the term, for example.
     """
 
     def __init__(self, raft: ServerStates, values: Int64) -> None:
@@ -85,8 +86,9 @@ def are_logs_observed(raft: ServerStates) -> bool:
 
 
 def is_seen_leaving_term(raft: ServerStates, at: Int64) -> Bool:
-    """Shape (cases, names): who recorded all that it did in the term of each event, and then
-    entered a later term.
+    """Shape (cases, names): who is seen leaving the term of each event.
+
+    Such a process recorded all that it did in that term, and then entered a later one.
     """
     exits = _find_exits(raft, at)
     is_seen: Bool = (exits >= 0) & ~raft.restart[exits] & raft.assumed_whole.intact
@@ -94,8 +96,9 @@ def is_seen_leaving_term(raft: ServerStates, at: Int64) -> Bool:
 
 
 def may_have_died_unobserved(raft: ServerStates, at: Int64) -> Bool:
-    """Shape (cases, names): who may have acted in the term of each event, and was killed before it
-    recorded that.
+    """Shape (cases, names): who may have acted in the term of each event without a record.
+
+    Such a process was killed before it recorded what it did.
 
     Its state after the restart would show the action, unless that state is already in a later term.
     """
@@ -105,8 +108,9 @@ def may_have_died_unobserved(raft: ServerStates, at: Int64) -> Bool:
 
 
 def is_seen_through_election(raft: ServerStates, at: Int64) -> Bool:
-    """Shape (cases, names): whose states begin before each election's term, and go on to hold an
-    entry of that term.
+    """Shape (cases, names): whose states span each election.
+
+    They begin before the election's term, and go on to hold an entry of that term.
     """
     term = raft.term[at][:, None]
     states = np.flatnonzero(raft.flags(OBSERVED))
@@ -119,9 +123,7 @@ def is_seen_through_election(raft: ServerStates, at: Int64) -> Bool:
 
 
 def _find_exits(raft: ServerStates, at: Int64) -> Int64:
-    """Shape (cases, names): each process's first event in a later term than each event's; -1 if it
-    has none.
-    """
+    """Shape (cases, names): each process's first event in a later term than each event's, or -1."""
     ends = raft.execution.program_order.starts[1:]
     until = PastByValue(raft, raft.term).until(at)
     exits = np.full((len(at), len(raft.names)), -1)

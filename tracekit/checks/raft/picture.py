@@ -24,9 +24,7 @@ ELECTION_FACTS = {"leaders", "candidates", "votes"}
 def votes_in(
     raft: ServerStates, votes: Votes, positions: Sequence[int], facts: Mapping[str, Any]
 ) -> Mapping[str, Any] | None:
-    """Who voted for whom in the term, and who led it; None if the violation is not about an
-    election.
-    """
+    """Who voted for whom in the term, and who led it; None unless an election is at issue."""
     if not facts.keys() & ELECTION_FACTS:
         return None
     table = PictureTable(raft, positions)

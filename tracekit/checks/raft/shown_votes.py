@@ -29,9 +29,7 @@ VOTES_ARRIVED = Statement(
 
 
 def records_vote_messages(raft: ServerStates) -> bool:
-    """Whether the run records a response to a request for votes, or the receipt of such a
-    request.
-    """
+    """Whether the run records a response to a vote request, or the receipt of such a request."""
 
     def are_vote_messages(view: ServerStates) -> Bool:
         return view.named(RESPONSE) | (view.named(REQUEST) & view.kind(Kind.RECEIVE))
@@ -57,8 +55,9 @@ def voted_by_states(raft: ServerStates, won: Leaders, votes: Votes) -> Answers:
 
 
 def _voted_for_alias(raft: ServerStates, won: Leaders, votes: Votes) -> Bool:
-    """Shape (elections, names): who voted in that term for what may be another name of the winner,
-    such as its id.
+    """Shape (elections, names): who voted in that term for a possible alias of the winner.
+
+    An example of an alias is the winner's id.
     """
     has_log = raft.shows(raft.first)
     for_strangers = votes[~has_log[votes.candidate]]
@@ -72,8 +71,9 @@ def _voted_for_alias(raft: ServerStates, won: Leaders, votes: Votes) -> Bool:
 
 
 def _is_seen_long_enough(raft: ServerStates, won: Leaders) -> Bool:
-    """Shape (elections, names): whose vote, if it came in time, would not lie beyond the last line
-    that is here.
+    """Shape (elections, names): whose log goes on long enough to show its vote.
+
+    The vote, if it came in time, would not lie beyond the last line that is here.
 
     Logs that nothing orders may cover different periods, and a part of a run ends where it was cut.
     """

@@ -16,8 +16,9 @@ from tracekit.trace.schema import Kind
 
 @immutable
 class Snapshots(Facts):
-    """Snapshots that a process takes (`taken`) or installs, with their last entry and a digest of
-    their state.
+    """Snapshots that a process takes (`taken`) or installs.
+
+    Each has its last entry and a digest of its state.
     """
 
     group: Int64
@@ -62,9 +63,7 @@ def recorded_snapshots(raft: ServerStates) -> Snapshots:
 
 
 def last_entries(logs: Logs, snapshots: Snapshots) -> LastEntry:
-    """What snapshots, applied entries and committed logs say about the entries at which snapshots
-    end.
-    """
+    """What snapshots, applied entries and committed logs say about the snapshots' last entries."""
     raft = logs.raft
     wanted = snapshots.first("group", "index")
     applied = raft.applied[raft.applied.among(wanted, "group", "index") & (raft.applied.term >= 0)]

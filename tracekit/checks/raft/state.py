@@ -1,5 +1,6 @@
-"""Every Raft server's term, role, vote and commit index after every event, and from these who led
-and applied what.
+"""Every Raft server's term, role, vote and commit index after every event.
+
+These show who led and who applied what.
 """
 
 from __future__ import annotations
@@ -49,9 +50,7 @@ MESSAGES = (*REQUESTS, *(f"{name}_response" for name in REQUESTS), "raft.timeout
 
 
 def occurs(fields: tuple[str, ...], event: str) -> Callable[[Execution], bool]:
-    """A test for whether a trace has one of these fields, or an event whose name starts with
-    `event`.
-    """
+    """A test for whether a trace has one of these fields, or an event with the prefix `event`."""
     return lambda execution: (
         any(name in execution.trace.columns for name in fields)
         or any(name.startswith(event) for name in execution.trace.names)
@@ -130,9 +129,7 @@ class ServerStates(Timeline):
         )
 
     def shows_in_run(self, events: Callable[[ServerStates], Bool]) -> Bool:
-        """Shape (names,): which processes have one of these events, here or in another part of the
-        run.
-        """
+        """Shape (names,): which processes have one of these events, in any part of the run."""
         shows = self.shows(events(self))
         sample = self.sample
         if not sample:
@@ -149,15 +146,14 @@ class ServerStates(Timeline):
         return self.assumed_whole.intact & shows
 
     def unless_deferred(self, at: Int64, answers: Answers) -> Answers:
-        """Turns NO into MAYBE at the events that another part of the run judges, since their past
-        is not all here.
-        """
+        """Turns NO into MAYBE at events that another part judges, as their past is not all here."""
         deferred = self.execution.deferred
         return answers if deferred is None else unless(deferred[self.rows[at]], answers)
 
     def integer_type(self, column: str) -> type[Any]:
-        """Raft keeps some twenty arrays of terms, indexes and codes, so they are as narrow as the
-        run allows.
+        """The narrowest type that the run allows for terms, indexes and codes.
+
+        Raft keeps some twenty arrays of them.
         """
         if column == "raft.role":
             return np.int8
@@ -165,9 +161,7 @@ class ServerStates(Timeline):
 
     @cached_property
     def narrow(self) -> type[Any]:
-        """The integer type that holds every term, index and position of the run, and the sum of any
-        two.
-        """
+        """The integer type that holds every term, index and position, and the sum of any two."""
         largest: float = len(self.rows)
         for name, column in self.trace.columns.items():
             data = column.items if isinstance(column, ListColumn) else column
@@ -222,9 +216,7 @@ class ServerStates(Timeline):
 
     @packed_property
     def known_commit(self) -> Int64:
-        """The commit index, raised to cover what the process has applied or announced to its
-        followers.
-        """
+        """The commit index, raised to cover what the process applied or announced to followers."""
         announced = np.where(self.kind(Kind.SEND), self.numbers("raft.message_commit"), -1)
         return np.maximum(
             self.commit, self.running_max(np.maximum(self.numbers("raft.apply_index"), announced))

@@ -49,9 +49,7 @@ class Candidacy(Facts):
 
 @immutable
 class _UnclearResponse(Facts):
-    """A response to a candidate that may be a vote, but whose sender, term or outcome is not
-    recorded.
-    """
+    """A response to a candidate that may be a vote, but lacks its sender, term or outcome."""
 
     process: Int64
     term: Int64
@@ -72,8 +70,9 @@ def recorded_votes(raft: ServerStates) -> Votes:
 
 
 def unrecorded_own_votes(raft: ServerStates, votes: Votes) -> tuple[Votes, Int64]:
-    """The votes that candidates cast for themselves without a record, in terms in which they also
-    vote for another.
+    """The votes that candidates cast for themselves without a record.
+
+    Only the terms in which they also vote for another candidate count.
 
     Some logs call a pre-candidate a candidate, or name the term that a new candidate is leaving. So
     its own vote is certain only if it entered the term as a candidate or went on to lead it. Also
@@ -144,17 +143,16 @@ def may_have_voted(raft: ServerStates, won: Leaders) -> Bool:
 
 
 def _log_reaches_election(raft: ServerStates, won: Leaders) -> Bool:
-    """Shape (elections, names): who cannot have voted for the winner after the last line of its
-    log.
-    """
+    """Shape (elections, names): who cannot have voted for the winner after its log's last line."""
     policy = raft.assumed_whole
     everyone = np.arange(len(raft.names))
     return policy.reaches(everyone, won.at[:, None]) | ends_unable_to_vote(raft, won)
 
 
 def ends_unable_to_vote(raft: ServerStates, won: Leaders) -> Bool:
-    """Shape (elections, names): whose log ends in a later term, or with a vote for another
-    candidate in this one.
+    """Shape (elections, names): who could no longer vote for the winner when its log ends.
+
+    Its log ends in a later term, or with a vote for another candidate in this one.
     """
     last = raft.assumed_whole.last
     term = np.where(last >= 0, raft.term[last], -1)
@@ -164,8 +162,9 @@ def ends_unable_to_vote(raft: ServerStates, won: Leaders) -> Bool:
 
 
 def _may_repeat_its_vote(raft: ServerStates, won: Leaders) -> Bool:
-    """Shape (elections, names): who entered the winner's term without a vote, and had last voted
-    for the winner.
+    """Shape (elections, names): who may have repeated its vote for the winner.
+
+    Such a server entered the winner's term without a vote, and had last voted for the winner.
 
     Some logs show a vote only where it differs from the one before.
     """
@@ -179,8 +178,9 @@ def _may_repeat_its_vote(raft: ServerStates, won: Leaders) -> Bool:
 
 
 def _all_votes_recorded(raft: ServerStates, won: Leaders) -> Bool:
-    """Whether every vote that the winner received since it became a candidate is recorded with
-    sender and term.
+    """Whether every vote that the winner received is recorded with its sender and term.
+
+    Only the votes since it became a candidate count.
     """
     term = raft.numbers("raft.message_term")
     reject = raft.numbers("raft.message_reject")

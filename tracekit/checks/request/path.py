@@ -14,9 +14,7 @@ from tracekit.base.immutable import immutable_value
 
 @immutable_value
 class Timed:
-    """When a span began and ended, and whether it serves a call whose client waits for the
-    response.
-    """
+    """When a span began and ended, and whether it serves a call whose client waits for it."""
 
     start: int
     end: int
@@ -25,8 +23,10 @@ class Timed:
 
 @immutable_value
 class Share:
-    """A span's part of the path: when it was on it, by its caller's clock, and how much of that
-    time was its own.
+    """A span's part of the path.
+
+    It says when the span was on the path, by its caller's clock, and how much of that time was its
+    own.
     """
 
     start: int

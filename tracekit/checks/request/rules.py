@@ -1,6 +1,4 @@
-"""What an operator asks about requests: which were slow or failed and why, and what was odd about
-them.
-"""
+"""What an operator asks about requests: which were slow or failed and why, and what was odd."""
 
 from __future__ import annotations
 

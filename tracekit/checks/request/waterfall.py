@@ -1,6 +1,4 @@
-"""Pictures one request: the spans on its critical path, when each was on it, and how much time was
-its own.
-"""
+"""Pictures one request: the spans on its critical path, when each was on it, and its own time."""
 
 from __future__ import annotations
 

@@ -30,9 +30,7 @@ def equal(first: Int64, second: Int64) -> Answers:
 
 
 def unless(doubt: Any, answers: Answers) -> Answers:
-    """Turns NO into MAYBE where `doubt` is true, because what was not recorded may still have
-    happened.
-    """
+    """Turns NO into MAYBE where `doubt` is true, since something unrecorded may have happened."""
     return np.where(doubt, np.maximum(answers, MAYBE), answers)
 
 

@@ -84,9 +84,7 @@ class AssumedWhole:
 
     @cached_property
     def intact(self) -> Bool:
-        """Processes that have events, and of which nothing shows that an event before their last
-        one is missing.
-        """
+        """Processes that have events, with no sign that one before their last is missing."""
         timeline = self.timeline
         suspect = are_among(timeline.names, self.gaps.late_starts) | self.lost_sends
         return timeline.shows(timeline.first) & ~suspect
@@ -104,8 +102,9 @@ class AssumedWhole:
         )
 
     def reaches(self, process: Int64, at: Int64) -> Bool:
-        """Whether each process's log does not end before an event, so that nothing after its last
-        line came earlier.
+        """Whether each process's log reaches an event.
+
+        If so, nothing after its last line came before the event.
         """
         process, at = np.broadcast_arrays(process, at)
         reaches: Bool = ~self.may_end_early[process]
@@ -113,8 +112,9 @@ class AssumedWhole:
         return reaches
 
     def goes_past(self, process: Int64, at: Int64) -> Bool:
-        """Whether each process's last line is known not to precede an event, by messages or by one
-        clock.
+        """Whether each process's last line is known not to precede an event.
+
+        Messages or a single clock may show that.
         """
         process, at = np.broadcast_arrays(process, at)
         timeline = self.timeline
@@ -150,8 +150,7 @@ class AssumedWhole:
 
     @cached_property
     def sent_after_end(self) -> Bool:
-        """By position, the receives whose send is missing because it followed the last line of its
-        sender's log.
+        """By position, the receives whose send is missing because the sender's log had ended.
 
         That takes a log that may end early and has no room for the send anywhere else.
         """
@@ -180,8 +179,9 @@ class AssumedWhole:
         return counts_all & (self.last >= 0) & trace.numbered
 
     def _follows_all_matched(self, at: Int64) -> Bool:
-        """Whether each receive has earlier ones from the same sender whose sends are recorded, and
-        no later ones.
+        """Whether each receive follows all matched ones from its sender, of which there are some.
+
+        A receive is matched if its send is recorded.
         """
         timeline = self.timeline
         matched = np.flatnonzero(self.execution.messages.send_of[timeline.rows] >= 0)
@@ -196,8 +196,9 @@ class AssumedWhole:
 
     @cached_property
     def lost_sends(self) -> Bool:
-        """Processes that lack a send before their last line but record others of that name, so they
-        may lack more.
+        """Processes that lack a send before their last line but record others of that name.
+
+        They may lack more.
         """
         timeline = self.timeline
         name = timeline.texts("name")
@@ -210,8 +211,7 @@ class AssumedWhole:
         return isin(np.arange(len(timeline.names)), sender[records_others])
 
     def records(self, events: Bool) -> Bool:
-        """Processes that are `intact` and have one of these events, which shows that they record
-        that sort.
+        """Processes that are `intact` and have one of these events, and so record that sort.
 
         A process that is declared to leave out nothing counts if any process has one.
         """
@@ -221,16 +221,16 @@ class AssumedWhole:
         return self.intact & shows
 
     def records_receipts(self, message: str, response: str = "") -> Bool:
-        """Processes that appear to record every receipt of messages with this name, up to their
-        last line.
+        """Processes that appear to record every receipt of messages with this name.
+
+        This holds up to their last line.
         """
         return self.intact & (
             self.receipts_unrecorded_from(message, response) > len(self.timeline.rows)
         )
 
     def receipts_unrecorded_from(self, message: str, response: str = "") -> Int64:
-        """The position from which each process may have received such messages without recording
-        them.
+        """The position from which each process may have received such messages without a record.
 
         It lies beyond the end of the timeline if the process records some receipts, if no such
         message was sent to it, or if it never sends the `response` that a receipt would cause.

@@ -76,8 +76,9 @@ class Check:
 
     @property
     def reference(self) -> str:
-        """The paper that the check follows: the first sentence of its page's Reference, which fits
-        on a line.
+        """The paper that the check follows.
+
+        This is the first sentence of its page's Reference, which fits on a line.
         """
         text = " ".join(self.page.get("Reference", "").split())
         return re.split(r"(?<!et al)\. ", text)[0].rstrip(".")

@@ -92,8 +92,7 @@ class Facts:
         return isin(own_codes, others)
 
     def join(self, other: Facts, *names: str, **renamed: str) -> tuple[Int64, Int64]:
-        """The row numbers of every pair of facts, one from each relation, that agree in these
-        columns.
+        """The row numbers of all pairs of facts, one per relation, that agree in these columns.
 
         `renamed` matches columns whose names differ, as ``mine="theirs"``. Pairs are sorted by this
         relation's row, then by the other's. O(n log n + pairs).
@@ -142,9 +141,7 @@ class Groups(Sequence[FactsT], Generic[FactsT]):
         return np.repeat(np.arange(len(self)), np.diff(self.bounds))
 
     def differ(self, *names: str) -> Bool:
-        """Shape (groups,): whether a group has two different known values in any of these
-        columns.
-        """
+        """Shape (groups,): whether a group has two different known values in any given column."""
         differs = np.zeros(len(self), np.bool_)
         if len(differs):
             for values in (self.facts.columns[name] for name in names):
@@ -181,8 +178,9 @@ def first_difference(facts: FactsT, *names: str) -> tuple[str, FactsT]:
 
 
 def expand_ranges(low: Int64, high: Int64) -> tuple[Int64, Int64]:
-    """Expands each range [low, high). Returns, for every number in them, the index of its range and
-    the number.
+    """Expands each range [low, high).
+
+    For every number in the ranges, it returns the index of its range and the number.
     """
     counts = np.maximum(high - low, 0)
     within = np.arange(int(counts.sum())) - np.repeat(np.cumsum(counts) - counts, counts)

@@ -24,9 +24,7 @@ def domain_occurs(execution: Execution, domain: str) -> bool:
 
 
 def is_recorded(execution: Execution, name: str) -> bool:
-    """Whether any row has a value in a domain's column, of the type that the vocabulary gives
-    it.
-    """
+    """Whether any row has a value in a domain's column, of the type that the vocabulary gives."""
     column = execution.trace.whole.columns.get(name)
     return (
         column is not None
@@ -36,8 +34,9 @@ def is_recorded(execution: Execution, name: str) -> bool:
 
 
 def missing_fields(execution: Execution, *names: str) -> tuple[Statement, ...]:
-    """One reason for each of these fields that no event has, or whose type differs from the
-    vocabulary's.
+    """One reason for each of these fields that no event has, or that has the wrong type.
+
+    The vocabulary gives the right type.
     """
     absent = [name for name in names if not is_recorded(execution, name)]
     return tuple(Statement(Why.FIELD_MISSING, _why_missing(execution, name)) for name in absent)
@@ -52,8 +51,9 @@ def _why_missing(execution: Execution, name: str) -> str:
 
 
 def _spelling_hint(name: str, columns: Iterable[str]) -> str:
-    """A hint such as `` (raft.lastIndex is)`` if a column differs from the name only in case and
-    separators.
+    """A hint if a column differs from the name only in case and separators.
+
+    An example is `` (raft.lastIndex is)``.
     """
     normalized = _normalize(name)
     near = [column for column in columns if column != name and _normalize(column) == normalized]

@@ -135,9 +135,7 @@ class Gaps:
     # Skipped rows
 
     def skipped(self, matters: Callable[[str], bool]) -> Statement | None:
-        """Describes the skipped rows, and the skipped values of the fields for which `matters` is
-        true.
-        """
+        """Describes the skipped rows, and the skipped values of fields that satisfy `matters`."""
         sentence = self.trace.set_aside.describe_relevant(matters)
         return Statement(Why.INPUT_SKIPPED, sentence) if sentence else self._not_understood(matters)
 
@@ -221,8 +219,7 @@ class Gaps:
 
     @cached_property
     def cut_file(self) -> Statement | None:
-        """Why a process's last events may be missing although later events of other processes are
-        there.
+        """Why a process's last events may be missing although other processes have later ones.
 
         Any file without an end marker may be truncated. That is harmless if it was written as
         things happened, because no recorded event depends on a lost one. It is not harmless for
@@ -276,8 +273,9 @@ class Gaps:
 
     @cached_property
     def absent_processes(self) -> frozenset[str]:
-        """Processes that the run names and that have no event, unless their coverage says that they
-        were idle.
+        """Processes that the run names and that have no event.
+
+        Those whose coverage says that they were idle are left out.
         """
         trace = self.trace.whole
         coverage = self.trace.run.coverage
@@ -298,8 +296,9 @@ class Gaps:
 
     @property
     def lost_send(self) -> Statement | None:
-        """Describes a receive without a send, if other sends of that name are recorded: the sign of
-        a missing log.
+        """Describes a receive without a send, if other sends of that name are recorded.
+
+        This is the sign of a missing log.
 
         Requests from clients that record nothing do not count.
         """
@@ -367,8 +366,9 @@ class Gaps:
 
     @property
     def could_hide_a_line(self) -> bool:
-        """Whether a line could be missing unnoticed, because the events are neither numbered nor
-        declared whole.
+        """Whether a line could be missing unnoticed.
+
+        It could if the events are neither numbered nor declared whole.
         """
         return not self.trace.numbered and not self.declared_whole >= set(self.trace.processes) - {
             NEMESIS
@@ -390,9 +390,7 @@ class DeclaredWhole:
 
     @cached_property
     def nothing_skipped(self) -> Bool:
-        """Shape (processes,): which are declared whole, in a complete file of which no row was
-        skipped.
-        """
+        """Shape (processes,): which are declared whole, in a complete file with no skipped row."""
         intact = (
             self.gaps.marked_complete
             and not self.gaps.skipped(lambda field: False)
@@ -407,8 +405,7 @@ class DeclaredWhole:
     def may_be_missing(
         self, kind: Kind, process: Int64, name: Int64
     ) -> tuple[Bool, Statement | None]:
-        """Which of some unrecorded events may have happened anyway, and the reason for the first
-        one that may have.
+        """Which of some unrecorded events may have happened anyway, and the reason for the first.
 
         process: where each event would be, or `ANY_PROCESS`.
         name: the code of each event's name, or -1 if it has none.
@@ -512,8 +509,9 @@ def visible_gap(execution: Execution, unreadable: Statement | None) -> Statement
 
 
 def gap_or_open_end(execution: Execution) -> Statement | None:
-    """Why some event may be missing, even after the last recorded one; None if the file is complete
-    and has no gap.
+    """Why some event may be missing, even after the last recorded one.
+
+    The result is None if the file is complete and has no gap.
     """
     gaps = execution.derive(Gaps)
     if gaps.in_transport:

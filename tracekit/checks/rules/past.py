@@ -35,8 +35,7 @@ from tracekit.trace.schema import Kind
 
 
 class Past:
-    """Decides which events precede which: by happens-before if the messages are recorded, else by
-    `index`.
+    """Decides which events precede which: by happens-before if messages are recorded, else `index`.
 
     NO only means that the recording shows no such order. Weaken it wherever a log may be cut,
     either with ``unless(~timeline.records(...), answers)`` or with `assuming_whole`.
@@ -121,8 +120,9 @@ class Past:
             self.why_no_order = Statement(Why.ORDER_UNKNOWN, sentence)
 
     def _only_from_cut_ends(self, unclear: Int64) -> Int64:
-        """The positions of the unclear rows, if all are receives whose sends followed the end of a
-        log; else none.
+        """The positions of the unclear rows, if logs that ended early explain them all.
+
+        All must be receives whose sends followed the end of a log. Otherwise the result is empty.
         """
         timeline = self.timeline
         at = timeline.positions[unclear]
@@ -167,9 +167,7 @@ class Past:
 
     @property
     def responses_clause(self) -> str:
-        """A clause to append to the reason for an undecided case; empty if responses are
-        recorded.
-        """
+        """A clause to add to the reason for an undecided case; empty if responses are recorded."""
         names = ", ".join(self.unrecorded_responses)
         return f"; nor are receipts of responses ({names})" if self.unrecorded_responses else ""
 
@@ -212,9 +210,7 @@ class Past:
         return included
 
     def precedes(self, first: Int64, second: Int64) -> Bool:
-        """Whether each event of `first` is in the past of its counterpart in `second`, or is the
-        same event.
-        """
+        """Whether each event of `first` is its counterpart in `second`, or is in its past."""
         rows = self.timeline.rows
         indexed = self._by_index(second)
         before: Bool = (
@@ -226,8 +222,9 @@ class Past:
         return before
 
     def did(self, cases: Facts, facts: Facts, *on: str, **renamed: str) -> Answers:
-        """Whether each case has a fact in its past that agrees with it in these columns (see
-        `Facts.join`).
+        """Whether each case has a fact in its past that agrees with it in these columns.
+
+        See `Facts.join`.
         """
         answers = np.full(len(cases), NO)
         case, fact = cases.join(facts, *on, **renamed)
@@ -235,8 +232,9 @@ class Past:
         return answers
 
     def who_did(self, cases: Facts, facts: Facts, who: str, *on: str, **renamed: str) -> Answers:
-        """Like `did`, but with shape (cases, names): one answer for each process in the facts'
-        column `who`.
+        """Like `did`, but with one answer for each process in the facts' column `who`.
+
+        The result has shape (cases, names).
         """
         answers = np.full((len(cases), len(self.timeline.names)), NO)
         case, fact = cases.join(facts, *on, **renamed)

@@ -121,8 +121,9 @@ class RealTime:
         return causal | (timed & ~precedes(rows[second], rows[first]))
 
     def _ahead(self, first: Int64, second: Int64) -> tuple[Int64, Bool]:
-        """The most by which each second process's clock is ahead of the first's, and whether
-        anything bounds that.
+        """At most how far each second process's clock is ahead of the first's.
+
+        It also returns whether anything bounds that.
         """
         if self._offsets is None:
             gap = self.skew[first, second]
@@ -133,9 +134,7 @@ class RealTime:
         return np.where(bounded, gap, 0), bounded
 
     def moments(self, at: Int64) -> tuple[Int64, int] | None:
-        """The times of some events and the largest skew between them; None if they cannot be
-        compared.
-        """
+        """The times of some events and the largest skew between them; None if not comparable."""
         among = unique(self.timeline.process[at.ravel()])
         skew = 0 if self.total else self.skew.largest(among)
         return None if self._time is None or skew >= UNDECLARED else (self._time[at], skew)
@@ -152,8 +151,7 @@ class RealTime:
         return np.where(come, YES, np.where((since == at) | self.before(at, since), NO, MAYBE))
 
     def excuse(self, *pairs: tuple[int, int]) -> dict[str, int]:
-        """The smallest skew that could reverse one of some pairs of events, as a fact for a
-        violation.
+        """The smallest skew that could reverse one of some pairs of events, as a violation's fact.
 
         It is empty unless their order rests on the assumption of one shared clock.
         """
@@ -168,9 +166,7 @@ class RealTime:
         return {}
 
     def shows(self, time: Int64, process: Int64, at: Int64) -> Answers:
-        """Whether each time on the clock of a process had been reached at the corresponding
-        event.
-        """
+        """Whether each time on a process's clock had been reached at the corresponding event."""
         there = self.reading[at]
         here = self.timeline.process[at]
         ahead, capped = self._ahead(process, here)

@@ -1,6 +1,4 @@
-"""A view of a trace in file order, for checks that scan every event of a long recording and need no
-sorting.
-"""
+"""A view of a trace in file order, for checks that scan all of a long recording without sorting."""
 
 from __future__ import annotations
 
@@ -35,8 +33,9 @@ class RowView:
 
     @cached_property
     def peer(self) -> Codes:
-        """The process at the other end of each message; -1 if not recorded, -2 if it is not in the
-        trace.
+        """The process at the other end of each message.
+
+        It is -1 if it is not recorded, and -2 if it is not in the trace.
         """
         column = self.trace.get("peer")
         unknown = np.broadcast_to(np.int32(-1), len(self.trace))  # A view that takes no memory.

@@ -159,8 +159,9 @@ def one(
     among: tuple[Int64, str] | None = None,
     **more: Any,
 ) -> Finding:
-    """The rule that facts which agree in some columns also agree in others, as in "a term has one
-    leader".
+    """The rule that facts which agree in some columns also agree in others.
+
+    An example is "a term has one leader".
 
     Parameters
     ----------

@@ -1,5 +1,4 @@
-"""Independent runs that lie one after another in one trace, so that a rule can judge them all in
-one pass.
+"""Independent runs that follow each other in one trace, so that a rule can judge them in one pass.
 
 Each run is a *section*. Sections share no process and no message, so what a rule derives for one
 process is the same as if its section stood alone. Two things need care:

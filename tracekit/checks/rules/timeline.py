@@ -1,5 +1,4 @@
-"""A trace as a timeline: one process after another, each in program order, with the state after
-every event.
+"""A trace as a timeline: process by process, in program order, with the state after every event.
 
 An index into the timeline is a *position*, usually called `at`. It is not a row of the trace. A
 value that an event does not record is unchanged since the previous event of its process.
@@ -79,8 +78,9 @@ class Timeline:
 
     @property
     def of_run(self) -> Self:
-        """This view itself, or the same view of the run's sample, which has every sort of event at
-        every process.
+        """This view itself, or the same view of the run's sample.
+
+        The sample has every sort of event at every process.
         """
         return self if self.trace.outline is None else whole_run(self.execution).derive(type(self))
 
@@ -93,8 +93,9 @@ class Timeline:
         return self.trace.outline is not None and self.trace.outline.by_column
 
     def in_run(self, processes: Callable[[Self], Bool]) -> Bool:
-        """Shape (names,): the processes that a function of a view chooses here, or in the run's
-        sample.
+        """Shape (names,): the processes that a function of a view chooses.
+
+        It may choose them here or in the run's sample.
         """
         whole = self.of_run
         if whole is self:
@@ -189,9 +190,7 @@ class Timeline:
 
     @cached_property
     def one_recorder(self) -> bool:
-        """Whether the column `index` is a total order of all events that agrees with each process's
-        own order.
-        """
+        """Whether the column `index` totally orders all events and keeps each process's order."""
         data = self.trace.get("index")
         if data is None or data.texts is not None or not self._everywhere("index"):
             return False
@@ -206,8 +205,9 @@ class Timeline:
 
     @cached_property
     def time_rank(self) -> Int64:
-        """Each event's rank in real time, if one recorder or the simulator's clock saw them all;
-        otherwise empty.
+        """Each event's rank in real time.
+
+        The result is empty unless one recorder or the simulator's clock saw all events.
         """
         column = "index" if self.one_recorder else "true_time_ns"
         data = self.trace.get(column)
@@ -255,8 +255,9 @@ class Timeline:
 
     @cached_property
     def peer(self) -> Int64:
-        """The process at the other end of each message, as recorded or else as matched; -1 if
-        unknown.
+        """The process at the other end of each message; -1 if unknown.
+
+        It is the recorded one, or else the matched one.
         """
         peer = self.texts("peer", lambda name: self.codes.get(name, -1))
         if not (self.kind(Kind.SEND, Kind.RECEIVE) & (peer < 0)).any():
@@ -359,8 +360,9 @@ class Timeline:
     # happen.
 
     def records(self, events: Bool) -> Bool:
-        """Shape (names,): processes that record every event of this sort, so that an absent one did
-        not happen.
+        """Shape (names,): processes that record every event of this sort.
+
+        At these, an absent event did not happen.
 
         These have at least one of `events`, and their logs are declared whole (see
         `tracekit.checks.rules.gaps`).
@@ -393,8 +395,9 @@ class Timeline:
         return np.bincount(self.process[events], minlength=len(self.names)) > 0
 
     def merely_counts(self, command: str, index: str) -> tuple[Statement, ...]:
-        """A reason if every command is spelled like its index, so that no two commands at an index
-        can differ.
+        """A reason if every command is spelled like its index.
+
+        In that case, no two commands at an index can differ.
         """
         commands = self.trace.get(command)
         indices = self.trace.get(index)
@@ -425,8 +428,9 @@ class Timeline:
         )
 
     def partly_recorded(self, events: Bool, column: str) -> tuple[Statement, ...]:
-        """A reason if some of these events lack a column that others have, so that they cannot be
-        grouped.
+        """A reason if some of these events lack a column that others have.
+
+        Such events cannot be grouped.
         """
         present = self.present(column)
         lacking = np.flatnonzero(events & ~present)
@@ -440,8 +444,9 @@ class Timeline:
         )
 
     def starts_with(self, *names: str) -> Bool:
-        """Shape (names,): processes whose first event of the domain is one of these, such as
-        ``raft.init``.
+        """Shape (names,): processes whose first event of the domain is one of these.
+
+        An example of such an event is ``raft.init``.
 
         A start event elsewhere in the log proves nothing, because a log that begins late may
         contain a later restart.
@@ -541,8 +546,9 @@ class Timeline:
     def picture(
         self, positions: Sequence[int], facts: Mapping[str, Any]
     ) -> Mapping[str, Any] | None:
-        """The data for the family's picture of a violation (`Violation.moment`), or None if it has
-        no picture.
+        """The data for the family's picture of a violation (`Violation.moment`), or None.
+
+        It is None if the violation has no picture.
 
         positions: the violation's events, in the order of its steps.
         facts: the violation's facts.

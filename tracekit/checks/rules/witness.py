@@ -64,9 +64,7 @@ def _to_json(value: Any) -> Any:
 
 
 def clock_at(trace: Trace, rows: Int64) -> Int64:
-    """The times of some rows by the best clock that all of them have; 0 for all if there is
-    none.
-    """
+    """The times of some rows by the best clock that they all have; 0 for all if there is none."""
     for name in ("true_time_ns", "index", "time_ns"):
         column = trace.get(name)
         if column is not None and column.texts is None and bool(column.has(rows).all()):
@@ -91,9 +89,7 @@ def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:
 
 
 def edges(execution: Execution, rows: Sequence[int]) -> tuple[Edge, ...]:
-    """Links each event to the nearest earlier one that happens before it, and each receive to its
-    send.
-    """
+    """Links each event to the nearest one that happens before it, and each receive to its send."""
     links = []
     order = execution.happens_before
     for i, row in enumerate(rows):

@@ -1,5 +1,6 @@
-"""The conserved quantity of a system: what messages and recorded states hold of it, and its
-total.
+"""The conserved quantity of a system.
+
+This covers how much of it messages and recorded states hold, and its total.
 """
 
 from __future__ import annotations
@@ -74,9 +75,7 @@ class Amounts:
 
     @cached_property
     def never_negative(self) -> bool:
-        """Whether no amount is negative, so that a part that is not logged can only add to a
-        sum.
-        """
+        """Whether no amount is negative, so that an unlogged part can only add to a sum."""
         return bool((self.s.numbers("snapshot.value")[self.s.present("snapshot.value")] >= 0).all())
 
     def why_no_total(self) -> Iterator[Statement]:
@@ -108,8 +107,9 @@ class Amounts:
 
     @property
     def unexplained(self) -> int | None:
-        """A process whose balances do not follow from its messages, if that leaves the total
-        unknown.
+        """A process whose balances do not follow from its messages.
+
+        It is returned only if that leaves the total unknown.
         """
         if len(self.totals) or self._initial is None:
             return None
@@ -118,8 +118,9 @@ class Amounts:
 
     @cached_property
     def _initial(self) -> tuple[Int64, Int64] | None:
-        """Each process with each initial balance that its events imply; None unless all members
-        have one.
+        """Each process with each initial balance that its events imply.
+
+        The result is None unless all members have one.
         """
         s = self.s
         messages = self.s.computation

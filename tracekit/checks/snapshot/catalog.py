@@ -1,6 +1,4 @@
-"""Lists the snapshots of a run, and splits the verdicts of the checks into one verdict for each
-snapshot.
-"""
+"""Lists a run's snapshots, and splits the checks' verdicts into one for each snapshot."""
 
 from __future__ import annotations
 
@@ -32,8 +30,7 @@ JUDGES: dict[str, Callable[[Recorded], Finding]] = {
 
 
 class Catalog:
-    """Every snapshot that the run mentions, including those that `Recorded` leaves out of its
-    tables.
+    """Every snapshot that the run mentions, even those that `Recorded` leaves out of its tables.
 
     Attributes
     ----------
@@ -211,9 +208,7 @@ class Verdicts:
             )
 
     def _locate(self, check: CheckResult, finding: Finding, cases: Sequence[Any]) -> Int64:
-        """Returns the snapshot of each broken case, or -1 if the run does not otherwise mention
-        it.
-        """
+        """Returns each broken case's snapshot, or -1 if the run does not otherwise mention it."""
         catalog = self.catalog
         number_of_id = {id: number for number, id in enumerate(catalog.id.tolist())}
         if check.check != RESULTS:

@@ -99,8 +99,9 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
 
 
 def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
-    """Section 3: if q has not recorded its state when it receives a marker, q records it then,
-    before it goes on.
+    """Section 3: if q has not recorded its state when it receives a marker, q records it then.
+
+    It does so before it goes on.
     """
     c = c[order_by(c.marker_received)].first("snapshot", "receiver")
     state = c.receiver_recorded

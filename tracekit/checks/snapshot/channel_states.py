@@ -24,8 +24,9 @@ def with_listed_messages(s: Snapshots, c: Channels) -> Channels:
 
 
 def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
-    """A channel state that gives only an amount has the sum of what arrived between the recording
-    and the marker.
+    """Checks the channel states that give only an amount.
+
+    The amount must be the sum of what arrived between the recording and the marker.
     """
     amounts = s.execution.derive(Amounts)
     value, stated = amounts.recorded

@@ -95,9 +95,7 @@ def _has_evidence(r: Recorded) -> bool:
 
 
 def _recorded_once(r: Recorded) -> Finding:
-    """A process does not give two different amounts for one snapshot, unless it has started again
-    in between.
-    """
+    """A process gives only one amount per snapshot, unless it has started again in between."""
     s = r.s
     value, stated = r.execution.derive(Amounts).recorded
     states = r.states[isin(r.states.snapshot, r.ambiguous)]

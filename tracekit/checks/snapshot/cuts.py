@@ -1,6 +1,4 @@
-"""Whether the recorded states of a snapshot form a consistent cut, by message ids or by their
-vector clocks.
-"""
+"""Whether a snapshot's recorded states form a consistent cut, by message ids or vector clocks."""
 
 from __future__ import annotations
 
@@ -60,8 +58,9 @@ def judge_cuts(r: Recorded) -> Finding | None:
 
 
 def are_logged_last(s: Snapshots, states: Int64) -> bool:
-    """Whether no process sends or receives after its first state, as when it prints all of them at
-    its exit.
+    """Whether no process sends or receives after its first state.
+
+    This happens when it prints all of its states at its exit.
     """
     first_state = np.full(len(s.names), UNRECORDED)
     np.minimum.at(first_state, s.process[states], states)
@@ -203,8 +202,7 @@ def _by_vectors(r: Recorded) -> Finding:
 
 
 def _may_count_markers(s: Snapshots, ahead: int, states: int) -> bool:
-    """Whether clocks may count markers, so that only a message of the computation proves a
-    violation.
+    """Whether clocks may count markers, so that only the computation's messages prove a violation.
 
     They may if they stamp other events too. Counting markers also puts all states but the
     initiators' ahead of another.
@@ -238,8 +236,9 @@ def _component(s: Snapshots, at: Int64, process: Int64) -> Int64:
 
 
 def _last_receipt(s: Snapshots, states: Int64) -> Int64:
-    """The last receipt of the computation that each state includes and that has a vector clock, or
-    `UNRECORDED`.
+    """The last receipt of the computation that each state includes, or `UNRECORDED`.
+
+    Only receipts that have a vector clock count.
     """
     receipts = np.flatnonzero(
         s.kind(Kind.RECEIVE) & s.present("vclock") & ~s.own & ~possible_triggers(s)

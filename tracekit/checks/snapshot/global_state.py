@@ -1,5 +1,6 @@
-"""The global state that a snapshot records, whatever the algorithm: its consistency, its total and
-its certificate.
+"""The global state that a snapshot records, whatever the algorithm.
+
+This covers its consistency, its total and its certificate.
 """
 
 from __future__ import annotations
@@ -59,8 +60,9 @@ ONCE = {
 
 
 def once(s: Snapshots, c: Channels) -> Iterator[Finding]:
-    """In each snapshot, a process records its state once, and each channel has one marker and one
-    recorded state.
+    """In each snapshot, a process records its state once.
+
+    Likewise, each channel has one marker and one recorded state.
     """
     return (_once(s, c, sort) for sort in ONCE)
 
@@ -83,9 +85,7 @@ def _once(s: Snapshots, c: Channels, sort: str) -> Finding:
 
 
 def consistent(s: Snapshots, c: Channels) -> Finding:
-    """No recorded state includes the receipt of a message whose send is missing from the sender's
-    state.
-    """
+    """No recorded state includes a receipt whose send is missing from the sender's state."""
     c = c[(c.sender_recorded < UNRECORDED) & (c.receiver_recorded < UNRECORDED)]
     return forbid_crossings(s, c, s.traffic.early(c, *s.cut(c)))
 
@@ -153,9 +153,7 @@ def wrong_total(held: int, total: int) -> str:
 
 
 def _parts(c: Channels) -> Int64:
-    """The positions of the recorded states of these channels, and of the processes at their
-    ends.
-    """
+    """The positions of the recorded states of these channels and of the processes at their ends."""
     at = unique(np.concatenate([c.sender_recorded, c.receiver_recorded, c.channel_recorded]))
     return at[at < UNRECORDED]
 

@@ -72,8 +72,9 @@ def _not_recorded(s: Snapshots) -> Iterator[Statement]:
 
 @immutable
 class Colored(Notes):
-    """Messages with the wrong color for a snapshot, and where their sender and receiver recorded
-    their states.
+    """Messages with the wrong color for a snapshot.
+
+    It also says where their sender and receiver recorded their states.
     """
 
     sender_recorded: Int64
@@ -81,9 +82,7 @@ class Colored(Notes):
 
 
 def colors(s: Snapshots) -> Iterator[Finding]:
-    """A message has the color of its sender, and a process turns red before it takes a red
-    message.
-    """
+    """A message has its sender's color, and a process turns red before taking a red message."""
     color = s.colors
     sender_color, receiver_color = _colors_at_ends(s)
     yield _forbid_messages(

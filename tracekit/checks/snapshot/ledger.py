@@ -1,5 +1,6 @@
-"""The ledger of a snapshot: what it recorded for each process and channel, beside the messages that
-cross its cut.
+"""The ledger of a snapshot: what it recorded for each process and channel.
+
+The messages that cross its cut are shown alongside.
 """
 
 from __future__ import annotations
@@ -105,8 +106,9 @@ class Ledgers:
         self._is_placed = ~s.present("snapshot.process") & (not is_printed_at_exit)
 
     def find_cut(self, states: Parts) -> Int64:
-        """Shape (names,): the first event that each process's state excludes, or `UNRECORDED` if
-        that is unknown.
+        """Shape (names,): the first event that each process's state excludes.
+
+        It is `UNRECORDED` if that is unknown.
         """
         placed = states[self._is_placed[states.at]].by("at").first("sender")
         cut = np.full(len(self.s.names), UNRECORDED)
@@ -161,9 +163,7 @@ class Ledgers:
                 yield replace(channel, flawed=tuple(flawed))
 
     def _find_crossings(self, cut: Int64) -> tuple[Int64, Int64]:
-        """Returns the messages that are in flight at a cut, and those that it has as received but
-        not sent.
-        """
+        """Returns the messages in flight at a cut, and those it has as received but not sent."""
         s = self.s
         sender, receiver = s.channel_ends
         c = Notes(sender, sender, sender, receiver)[
@@ -200,9 +200,7 @@ class Ledgers:
         )
 
     def _is_comparable(self, channel: Channel, receiver: int, in_flight: Int64) -> bool:
-        """Whether a channel's state is empty, or calls its messages by the names that the run gives
-        them.
-        """
+        """Whether a channel's state is empty, or names its messages as the run does."""
         if not channel.is_listed:
             return channel.amount == 0 and bool((self.sums.amounts.carried[in_flight] > 0).all())
         return not channel.messages or bool(

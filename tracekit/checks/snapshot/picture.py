@@ -55,8 +55,9 @@ def _find_crossing_markers(s: Snapshots, cut: Int64) -> Int64:
 
 
 def _list_markers(execution: Execution) -> tuple[Int64, Int64, Int64]:
-    """Returns the positions of both ends of the algorithm's messages, and of its sends that were
-    never received.
+    """Returns the positions of both ends of the algorithm's messages.
+
+    It also returns those of its sends that were never received.
     """
     s = execution.derive(Snapshots)
     edges = execution.happens_before.edges()

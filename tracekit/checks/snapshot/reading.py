@@ -29,8 +29,9 @@ INIT, RECORD, MARKER, CHANNEL_STATE = (
 
 
 class Event(NamedTuple):
-    """A sort of snapshot event: its name, its kind (None for any), and the end of the channel that
-    records it.
+    """A sort of snapshot event.
+
+    It has a name, a kind (None for any), and the end of the channel that records it.
 
     first: whether it may be a process's first event, so that a log that starts late lacks it.
     line: what its line would say, with the placeholders of `forbid`.
@@ -147,8 +148,9 @@ class Snapshots(Timeline):
 
     @cached_property
     def describes_sums(self) -> bool:
-        """Whether the user describes only the sum of each process's channels, which
-        `snapshot.consistent` checks.
+        """Whether the user describes only the sum of each process's channels.
+
+        `snapshot.consistent` checks that sum.
         """
         run = self.trace.run
         return (
@@ -158,8 +160,9 @@ class Snapshots(Timeline):
         )
 
     def last_step(self, c: Channels) -> Int64:
-        """The event that completes each channel: its recorded state, or else its marker if the run
-        logs no states.
+        """The event that completes each channel.
+
+        That is its recorded state, or else its marker if the run logs no states.
         """
         if self.logs_each_channel:
             return c.channel_recorded
@@ -217,8 +220,9 @@ class Snapshots(Timeline):
         )
 
     def first_position(self, c: Notes, sort: str) -> Int64:
-        """The position of the first event of a sort for each channel or its end; `UNRECORDED` if
-        there is none.
+        """The position of the first event of a sort for each channel or its end.
+
+        It is `UNRECORDED` if there is none.
         """
         first = np.full(len(c), UNRECORDED)
         notes = self.notes[sort]
@@ -230,14 +234,16 @@ class Snapshots(Timeline):
         return first
 
     def cut(self, c: Channels) -> tuple[Int64, Int64]:
-        """For each channel, the first event of its sender and of its receiver that their recorded
-        states exclude.
+        """For each channel, the first event that is excluded at its sender and at its receiver.
+
+        An event is excluded if the process's recorded state does not include it.
         """
         return self.end_of_state(c.sender_recorded), self.end_of_state(c.receiver_recorded)
 
     def end_of_state(self, recorded: Int64) -> Int64:
-        """The first event that a recorded state excludes: the recording itself, or the receipt that
-        triggered it.
+        """The first event that a recorded state excludes.
+
+        That is the recording itself, or the receipt that triggered it.
         """
         states = self.notes["sender_recorded"].at
         return np.append(np.where(self._trigger >= 0, self._trigger, states), UNRECORDED)[
@@ -246,9 +252,7 @@ class Snapshots(Timeline):
 
     @cached_property
     def _trigger(self) -> Int64:
-        """For each recorded state, the receipt of the red message that triggered it; -1 if none
-        did.
-        """
+        """For each recorded state, the receipt of the red message that triggered it, or -1."""
         states = self.notes["sender_recorded"]
         received = np.append(self.computation.received, UNRECORDED)
         receipts = np.append(np.flatnonzero(self.kind(Kind.RECEIVE)), -1)
@@ -273,9 +277,7 @@ class Snapshots(Timeline):
     def picture(
         self, positions: Sequence[int], facts: Mapping[str, Any]
     ) -> Mapping[str, Any] | None:
-        """The cut: how many events each process's recorded state includes, for the processes that
-        have one.
-        """
+        """The cut: how many events each process's recorded state includes, if it has one."""
         states = self.notes["sender_recorded"]
         column = self.trace.get("snapshot.id")
         name = facts.get("snapshot")
@@ -386,9 +388,7 @@ class Snapshots(Timeline):
         return Traffic(self.computation, len(self.names), len(self.rows))
 
     def received_between(self, c: Channels, since: Int64, before: Int64) -> Pairs:
-        """The messages of each channel that were received at or after `since` and before
-        `before`.
-        """
+        """Each channel's messages that were received at or after `since` and before `before`."""
         channel, message = expand_ranges(
             *(np.searchsorted(self.computation.received, position) for position in (since, before))
         )
@@ -476,9 +476,7 @@ class Snapshots(Timeline):
 
     @cached_property
     def ended(self) -> bool:
-        """Whether the run was quiescent at its end with no message in flight, so that nothing more
-        would come.
-        """
+        """Whether the run ended quiescent with no message in flight, so no more would come."""
         under_way = self.positions[self.execution.messages.undelivered]
         member = np.append(self.members, True)
         moves = bool((member[self.process[under_way]] & member[self.peer[under_way]]).any())
@@ -491,8 +489,9 @@ class Snapshots(Timeline):
         return starts | self.among(self.gaps.declared_all)
 
     def records_sort(self, sort: str) -> Bool:
-        """Shape (names,): processes that record events of this sort, always with their snapshot and
-        channel.
+        """Shape (names,): processes that record events of this sort.
+
+        They must always record them with their snapshot and channel.
         """
         event = EVENTS[sort]
         happened = self.named(event.name) & (True if event.kind is None else self.kind(event.kind))
@@ -508,8 +507,9 @@ class Snapshots(Timeline):
 
     @cached_property
     def lost(self) -> Int64:
-        """The messages that were evidently never received, because their receivers record others of
-        that name.
+        """The messages that were evidently never received.
+
+        The evidence is that their receivers record others of that name.
         """
         sent = self.computation
         names = self.texts("name")
@@ -525,9 +525,7 @@ class Snapshots(Timeline):
         return lost
 
     def unreceived_before(self, c: Notes, sent: Int64) -> Pairs:
-        """The messages of each channel that were sent before `sent`, and whose receipt is not
-        recorded.
-        """
+        """Each channel's messages that were sent before `sent` and have no recorded receipt."""
         numbers = np.flatnonzero(self.computation.received == UNRECORDED)
         unreceived = self.computation[numbers]
         channel, message = c.join(unreceived, "sender", "receiver")
@@ -535,9 +533,7 @@ class Snapshots(Timeline):
         return channel[before], numbers[message[before]]
 
     def whole(self, c: Channels) -> Bool:
-        """The channels whose senders record their sends and whose receivers record their
-        receipts.
-        """
+        """The channels whose senders record their sends and whose receivers record receipts."""
         sent = self.computation
         under_way = self.computation.received == UNRECORDED
         received = ~under_way
@@ -602,9 +598,7 @@ class Snapshots(Timeline):
         return tuple(reasons)
 
     def why_presumed(self) -> tuple[Statement, ...]:
-        """A reason if a state is only presumed to be the one before the red message that triggered
-        it.
-        """
+        """A reason if a state is only presumed to precede the red message that triggered it."""
         states = self.notes["sender_recorded"].at
         presumed = states[
             (self.end_of_state(states) < states) & ~self.flags("snapshot.before_receive")[states]

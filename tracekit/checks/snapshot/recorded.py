@@ -1,6 +1,4 @@
-"""What each snapshot recorded, whatever the algorithm: a table of states, and a table of channel
-states.
-"""
+"""What each snapshot recorded, whatever the algorithm: tables of states and of channel states."""
 
 from __future__ import annotations
 
@@ -75,8 +73,9 @@ class Recorded:
 
     @cached_property
     def is_pooled(self) -> bool:
-        """Whether each channel state stands for all channels to its process, because none names a
-        sender.
+        """Whether each channel state stands for all channels to its process.
+
+        This is the case if none names a sender.
         """
         return self.s.logs_channels and not self.s.present("snapshot.channel_from").any()
 
@@ -157,9 +156,7 @@ class Recorded:
         return self.s.event(at)
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
-        """Reports nothing, because what must be readable depends on the evidence that the check
-        uses.
-        """
+        """Reports nothing, because what must be readable depends on the check's evidence."""
         return ()
 
 

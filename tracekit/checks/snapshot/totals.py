@@ -85,9 +85,7 @@ class Sums:
 
     @cached_property
     def why_open(self) -> str:
-        """Why the total of the members may change, or may be only a part of the total; empty if it
-        cannot.
-        """
+        """Why the members' total may change, or be only a part of the total; empty if it cannot."""
         r = self.r
         s = self.s
         if too_few := s.gaps.too_few_nodes:

@@ -1,6 +1,4 @@
-"""The relations that snapshot rules query, and which messages crossed a cut between two
-processes.
-"""
+"""The relations that snapshot rules query, and which messages crossed a cut between processes."""
 
 from __future__ import annotations
 
@@ -118,9 +116,7 @@ class Traffic:
         return self._first(self._sent, on, since)
 
     def next_received(self, on: Notes, since: Int64) -> Int64:
-        """The first receipt of any message sent at or after `since`; `UNRECORDED` if there is
-        none.
-        """
+        """The first receipt of any message sent at or after `since`; `UNRECORDED` if none."""
         return self._first(self._earliest, on, since)
 
     def _first(self, positions: Int64, on: Notes, since: Int64) -> Int64:

@@ -1,5 +1,6 @@
-"""tracekit record: a command for each module here, for each of `tracekit.record.systems`, and for
-``file.py:NAME``.
+"""tracekit record, with a command for each thing that it can record.
+
+There is one for each module here, for each of `tracekit.record.systems`, and for ``file.py:NAME``.
 """
 
 from __future__ import annotations

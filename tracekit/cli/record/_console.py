@@ -49,8 +49,9 @@ def tally(outcomes: Counter[str]) -> str:
 
 @contextmanager
 def show_rates(history: History, say: Callable[[str], None]) -> Iterator[None]:
-    """Shows outcomes and current rates while the block runs: in one changing line, or line by line
-    in a log.
+    """Shows outcomes and current rates while the block runs.
+
+    They appear in one changing line, or line by line in a log.
     """
     stop = threading.Event()
 

@@ -72,8 +72,10 @@ class Order:
 
     @cached_property
     def _index(self) -> tuple[pa.Array, Int64, Int64, Int64]:
-        """The process names, the distinct values of seq, a sorted code for each (process, seq), and
-        each code's row.
+        """Builds the index by which events are looked up.
+
+        It has the process names, the distinct values of seq, a sorted code for each (process, seq),
+        and each code's row.
         """
         trace = self.execution.trace
         places, rank = factorize(trace.seq)

@@ -155,9 +155,7 @@ def _names(trace: Trace, rows: Int64) -> pa.Array:
 
 
 def _times(trace: Trace, rows: Int64) -> pa.Array:
-    """The times of events: the simulator's if there are any, or else those of each process's
-    clock.
-    """
+    """The times of events: the simulator's if there are any, or else each process's own."""
     clock = trace.get("true_time_ns") or trace.get("time_ns")
     if clock is None:
         return pa.nulls(len(rows), pa.int64())

@@ -136,9 +136,7 @@ def _numbered(prefix: str, texts: list[str]) -> dict[str, str]:
 
 
 def _by_prefix(texts: list[str]) -> dict[str, str]:
-    """Splits each string into the shortest known ones that it is made of, and replaces those
-    pieces.
-    """
+    """Splits each string into the shortest known ones that it is made of, and replaces those."""
     atoms: dict[str, None] = {}
     pieces: dict[str, list[str]] = {}
     for text in sorted(texts, key=len):

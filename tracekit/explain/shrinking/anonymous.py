@@ -87,9 +87,7 @@ def anonymized(target: Target, trace: Trace) -> tuple[Target, Trace, tuple[str, 
 
 
 def _ways(trace: Trace) -> tuple[Strings, ...]:
-    """What the replacements must preserve, so that the violation does not merely reappear for
-    another reason.
-    """
+    """What the replacements must preserve, so the violation does not recur for another reason."""
     model_name, _, _ = (trace.run.model or "kv").partition(":")
     appends = model_name in ("kv", "redis") and "append" in _strings(trace.get("f"))
     if appends or "watch.prefix" in trace:
@@ -398,8 +396,9 @@ class _Rewriter:
         return ast.unparse(Renaming().visit(ast.parse(text.strip(), mode="eval")))
 
     def _literal(self, text: str) -> str:
-        """A string in an expression is replaced as in the field that has it, or else as a process's
-        name.
+        """Replaces a string in an expression as in the field that has it.
+
+        If no field has it, it is replaced as a process's name.
         """
         having = [name for name in sorted(self.compared) if text in _strings(self.trace.get(name))]
         return self._string(having[0], text) if having else self.aliases.name(text)

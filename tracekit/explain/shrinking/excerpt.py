@@ -80,8 +80,9 @@ class Excerpt:
     _inputs: tuple[Path, ...] = field(default=(), repr=False, compare=False)
 
     def write(self, path: str | os.PathLike[str]) -> None:
-        """Writes JSON Lines, Parquet or CSV, by the extension, once a copy has been read back and
-        shows the violation.
+        """Writes JSON Lines, Parquet or CSV, depending on the extension.
+
+        It first reads back a copy, which must show the violation.
 
         Raises
         ------
@@ -182,8 +183,9 @@ def excerpt_of(
 
 
 def _first_violation(result: RunResult, execution: Execution, patterns: Sequence[str]) -> Violation:
-    """The first violation of the check that a report opens with, among those that ``--check`` names
-    if it is given.
+    """The first violation of the check that a report opens with.
+
+    If ``--check`` is given, only the checks that it names are considered.
     """
     named = Request.of(patterns, None, False, execution).named if patterns else None
     chosen = [check for check in result.required if named is None or check.check in named]
@@ -341,8 +343,9 @@ def _variants(target: Target, trace: Trace, execution: Execution) -> Iterator[tu
 
 
 def _with_initial_value(execution: Execution) -> str | None:
-    """The model with the value that all registers had at first, so that no value without its write
-    is taken for it.
+    """The model with the value that all registers had at first.
+
+    A value whose write is missing is then not mistaken for the initial one.
     """
     choice = execution.derive(history_of).choice or parse_model("rw-register")
     versions = execution.derive(Versions)
@@ -353,8 +356,9 @@ def _with_initial_value(execution: Execution) -> str | None:
 
 
 def _tidy(search: Search, original: Trace) -> tuple[Target, Trace]:
-    """Restores clocks and drops what is unused, as far as the violation stays, and finds out
-    whether it is proven.
+    """Restores clocks and drops what is unused, as far as the violation remains.
+
+    It also finds out whether the violation is proven.
     """
     target = search.target
     trace = select(search.trace, np.ones(len(search.trace), np.bool_))

@@ -71,8 +71,9 @@ def _about_same_objects(execution: Execution, pinned: Bool) -> Bool:
 
 
 def _sources_and_related(execution: Execution, pinned: Bool) -> tuple[list[Bool], Bool]:
-    """Ever more transactions whose writes the pinned ones may have read, and all that touch one of
-    their keys.
+    """Ever more transactions whose writes the pinned ones may have read.
+
+    It also gives all transactions that touch one of their keys.
     """
     versions = execution.derive(Versions)
     rows = execution.operations.row

@@ -75,8 +75,9 @@ def _replace_times(trace: Trace) -> Replacements:
 
 
 def _narrow_gaps(numbers: set[int], origin: int, widest: int, narrowed: int) -> dict[int, int]:
-    """Maps `origin` to 0, and keeps the gaps between neighbors, except that those above `widest`
-    become `narrowed`.
+    """Maps `origin` to 0, and keeps the gaps between neighbors.
+
+    The exception is that gaps above `widest` become `narrowed`.
     """
     ordered = sorted(numbers | {origin})
     positions = {ordered[0]: 0}

@@ -135,9 +135,7 @@ class Search:
         return isin(self.unit, self.unit[some | self.pinned])
 
     def _drop_groups(self) -> None:
-        """Tries the end of the run, each sort of event and each process as a whole, the largest
-        first.
-        """
+        """Tries dropping the run's end, each sort of event and each process, largest first."""
         if self.pinned.any():
             self._attempt(
                 self._whole_units(np.arange(len(self.trace)) <= np.flatnonzero(self.pinned)[-1])

@@ -1,5 +1,6 @@
-"""Why is this response allowed? Turns the certificate of a model that holds into sentences about
-one operation.
+"""Explains why a response is allowed.
+
+It turns the certificate of a model that holds into sentences about one operation.
 
 `choosing` picks the model. `linearizable` words a linearization that `orders` has derived and
 replayed. `sessions` words the certificates of the weaker consistency models, and `transactions`

@@ -1,5 +1,6 @@
-"""Chooses what explains each event: a finding that ends at it, or else the strongest model that
-holds.
+"""Chooses what explains each event.
+
+That is a finding that ends at it, or else the strongest model that holds.
 """
 
 from __future__ import annotations

@@ -127,8 +127,9 @@ def linearize(
 
 
 def _affordable(subhistories: Subhistories, keys: Bool, budget: Budget) -> Bool:
-    """Charges for the keys that need Python for each operation, shortest first, and drops those
-    that cost too much.
+    """Charges for the keys that need Python for each operation, shortest first.
+
+    It drops those that cost too much.
     """
     sizes = subhistories.sizes
     slow = np.flatnonzero(keys & ~registers.written_once(of_keys(subhistories, keys)))
@@ -157,8 +158,9 @@ def _prefix(part: Subhistories, end: int) -> Subhistories:
 def _find(
     part: Subhistories, known: Int64 | None, is_prefix: bool, budget: Budget
 ) -> Linearization | None:
-    """Tries the check's own order, then its methods on this key alone, and then the search, which
-    always keeps one.
+    """Tries the check's own order, then its methods on this key alone, and then the search.
+
+    The search always keeps an order.
     """
     part = replace(part, with_orders=True)
     ordered = skewed.with_program_order(skewed.widen(part, part.history.skew or 0))[0]

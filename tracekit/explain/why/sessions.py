@@ -142,8 +142,9 @@ class SessionCertificate:
         return operations[low:high]
 
     def _source(self, read: int, writes: Int64, position: dict[int, int]) -> int | None:
-        """The operation whose value a read returned, `INITIAL`, or None if the certificate does not
-        say.
+        """The operation whose value a read returned, or `INITIAL`.
+
+        The result is None if the certificate does not say.
         """
         operation = int(self.sessions.operation[read])
         source = int(self.sessions.source[read])
@@ -163,9 +164,7 @@ class SessionCertificate:
         return max(earlier, key=position.__getitem__, default=INITIAL)
 
     def _missed(self, operation: int, source: int, writes: Int64) -> list[int]:
-        """The last writes that look newer than the source, and had finished before the read
-        started.
-        """
+        """The last writes that look newer than the source and ended before the read started."""
         start = self.history.operations.start
         end = self.history.operations.end
         completed_writes = writes[: np.searchsorted(end[writes], start[operation])]

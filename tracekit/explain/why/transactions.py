@@ -104,8 +104,9 @@ class CommitOrder:
             yield f"Its snapshot leaves out the {last} just before it."
 
     def _writes_of(self, key: int) -> Int64:
-        """The rows in `Versions.writes` of the transactions that change a key and are in the order,
-        in that order.
+        """The rows in `Versions.writes` of the transactions that change a key.
+
+        Only transactions that are in the order count, and the rows follow that order.
         """
         writes = self.versions.writes
         rows = np.arange(*np.searchsorted(writes.key, np.array([key, key + 1], writes.key.dtype)))
@@ -149,9 +150,7 @@ class CommitOrder:
             yield sentence(f"{fact}, but {self._why_unseen(txn, other)}")
 
     def _missed(self, txn: int, writer: int, rows: Int64) -> int | None:
-        """The next change of the key after the one that was read, unless it started after the
-        reader finished.
-        """
+        """The key's next change after the one read, unless it started after the reader ended."""
         writer_of = self.versions.writes.txn
         if writer == self.txns.initial:
             later = rows

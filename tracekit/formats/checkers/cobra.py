@@ -32,8 +32,9 @@ session wrote."""
 
 
 def _intact_prefix(data: bytes) -> tuple[int, int]:
-    """Returns the length of the prefix that consists of whole transactions, and the size of the
-    time in S and C.
+    """Returns the length of the prefix that consists of whole transactions.
+
+    It also returns the size of the time in S and C.
     """
 
     def end(time: int) -> int:
@@ -48,9 +49,7 @@ def _intact_prefix(data: bytes) -> tuple[int, int]:
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the file is binary, and starts with a whole transaction or with many records of
-    one.
-    """
+    """Whether the file is binary, and starts with a whole transaction or many records of one."""
     long = re.match(rb"(?s)S(?:.{8}){1,2}(?:W.{24}|R.{32}){100}", head)
     return b"\0" in head and (long is not None or _intact_prefix(head)[0] > 0)
 

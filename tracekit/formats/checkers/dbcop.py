@@ -1,5 +1,6 @@
-"""dbcop's histories (Biswas & Enea 2019): the text and JSON of current versions, and the bincode of
-the paper's.
+"""dbcop's histories (Biswas & Enea 2019).
+
+These are the text and JSON of current versions, and the bincode of the paper's version.
 
 In bincode, numbers are 8 bytes and little-endian, flags are one byte, and lists and strings start
 with their length. A file has five numbers, a description, two dates and a list of sessions. A
@@ -130,8 +131,9 @@ def _json_grammar() -> tuple[str, str]:
 
 
 def _json_sessions(path: Path, data: bytes) -> bytes:
-    """Returns the sessions in the form of `_json_grammar`. dbcop's own output needs no parsing,
-    which is slow.
+    """Returns the sessions in the form of `_json_grammar`.
+
+    dbcop's own output needs no parsing, which is slow.
     """
     txn, grammar = _json_grammar()
     start = data.find(b"[")
@@ -168,8 +170,9 @@ def _json_data(data: bytes) -> object:
 
 
 def _header_size(data: bytes) -> int:
-    """Returns the size of the parameters, description and two dates before the sessions, or 0 if
-    they are missing.
+    """Returns the size of the header before the sessions, or 0 if it is missing.
+
+    The header has the parameters, a description and two dates.
     """
     end = PARAMETERS
     text = b""

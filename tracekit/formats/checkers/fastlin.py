@@ -1,5 +1,6 @@
-"""fastlin's histories of one concurrent object: ``# queue``, then lines of method, value, start
-time and end time.
+"""fastlin's histories of one concurrent object.
+
+They have ``# queue``, and then lines of method, value, start time and end time.
 
 As fastlin specifies (github.com/solarrabbit99/fastlin), the value -1 means "empty". If one
 operation ends exactly when another starts, the end comes first.

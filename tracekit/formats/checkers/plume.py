@@ -1,5 +1,6 @@
-"""The format of Plume (Liu et al. 2024) and PolySI (Huang et al. 2023): lines
-``r(KEY,VALUE,SESSION,TRANSACTION)``.
+"""The format of Plume (Liu et al. 2024) and PolySI (Huang et al. 2023).
+
+Its lines have the form ``r(KEY,VALUE,SESSION,TRANSACTION)``.
 
 A key starts at 0, unless a transaction writes 0 to it. All aborted transactions have the number -1.
 """

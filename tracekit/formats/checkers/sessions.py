@@ -1,5 +1,4 @@
-"""What the formats of isolation checkers share: sessions of transactions on registers, without
-times.
+"""What isolation checkers' formats share: sessions of transactions on registers, without times.
 
 Damaged input is an error here and is never skipped, because it may have separated two transactions
 or two sessions. Transactions get no invocations, because the order of the lines would then be
@@ -58,8 +57,9 @@ class Accesses:
     line: Int64 | None = None
 
     def trace_from_zero(self, path: Path, usual: str, sessions: Sequence[str] = ()) -> Trace:
-        """Like `trace`, for a format in which 0 is a key's initial value unless a transaction
-        commits it. O(n).
+        """Like `trace`, for a format in which 0 is a key's initial value. O(n).
+
+        That does not apply if a transaction commits 0 to the key.
 
         A value names its writer, so a read of a written 0 cannot be of the initial state. If 0 has
         both meanings, or nil occurs too, reads of the initial state become reads of nil.
@@ -132,8 +132,9 @@ class Accesses:
 def with_lines(
     trace: Trace, steps: Accesses, name: str, data: bytes, separators: str = ""
 ) -> Trace:
-    """Adds the account of a text, in which every line has an access, matches `separators`, or is a
-    comment.
+    """Adds the account of a text.
+
+    Every line in it has an access, matches `separators`, or is a comment.
     """
     ledger = Ledger(Path(trace.path or "").name, name, data)
     assert steps.line is not None, "a text has lines"
@@ -156,9 +157,7 @@ def with_records(
 
 @immutable_value
 class Text:
-    """Text that is known to be well-formed, so that single characters are enough to find its
-    parts.
-    """
+    """Text that is known to be well-formed, so single characters suffice to find its parts."""
 
     data: bytes
 
@@ -189,9 +188,7 @@ class Text:
         return matches
 
     def fields(self, separators: bytes, width: int) -> list[pa.Array]:
-        """Splits the text at separators and whitespace, and returns the fields as `width`
-        columns.
-        """
+        """Splits the text at separators and whitespace into `width` columns of fields."""
         blanked = self.data.translate(bytes.maketrans(separators, b" " * len(separators))).strip()
         text = pa.array([blanked] if blanked else [], pa.large_string())
         words = pc.ascii_split_whitespace(text).values

@@ -1,5 +1,6 @@
-"""Combines any number of server logs and write-ahead logs into one run, with one process for each
-member.
+"""Combines any number of server logs and write-ahead logs into one run.
+
+The run has one process for each member.
 """
 
 from __future__ import annotations
@@ -187,8 +188,9 @@ def _member(member: str, elections: Elections, wal: Wal) -> Trace:
 
 
 def _coverage(member: str, elections: Elections, wal: Wal, with_logs: bool) -> dict[str, bool]:
-    """Returns whether a member's files reach back to its first start, and whether they end in the
-    same term.
+    """Returns whether a member's files reach back to its first start.
+
+    It also returns whether they end in the same term.
     """
     steps = elections.steps.get(member)
     if not steps:

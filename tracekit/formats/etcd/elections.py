@@ -1,5 +1,6 @@
-"""Turns the steps in a cluster's server logs into events: changes of role, and votes as messages
-between members.
+"""Turns the steps in a cluster's server logs into events.
+
+The events are changes of role, and votes as messages between members.
 """
 
 from __future__ import annotations

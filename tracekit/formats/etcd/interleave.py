@@ -52,8 +52,9 @@ def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
 
 
 def _while_log_ends_with(wal: Wal, terms: Int64, indexes: Int64, latest: Int64) -> Int64:
-    """Moves each step back before the entries that extended the log beyond the last entry that the
-    step reports.
+    """Moves each step back before the entries that it does not know of yet.
+
+    These extended the log beyond the last entry that the step reports.
     """
     installs = (wal.type != STATE) & (wal.index > wal.highest(wal.index))
     changes = np.flatnonzero((wal.type == ENTRY) | installs)

@@ -21,9 +21,7 @@ sentences."""
 
 
 def is_server_log(path: Path, head: bytes) -> bool:
-    """Whether one of etcd's packages wrote a line, and the file is not a state trace of the Raft
-    library.
-    """
+    """Whether an etcd package wrote a line, and the file is not the Raft library's state trace."""
     is_etcd = re.search(LOG_LINE, head) or (b" at term " in head and re.search(TEXT_LINE, head))
     return b"\0" not in head[:16] and bool(is_etcd) and not re.search(rb'"tag": ?"trace"', head)
 

@@ -1,5 +1,6 @@
-"""Reports of etcd's robustness tests: ``client-N/operations.json`` (Porcupine operations) and
-``client-N/watch.json``.
+"""Reports of etcd's robustness tests.
+
+The files are ``client-N/operations.json`` (Porcupine operations) and ``client-N/watch.json``.
 
 The layout is that of ``tests/robustness/report`` in etcd-io/etcd. A request becomes one operation
 for each key that it reads or writes. That only drops constraints: if one key is not linearizable,

@@ -135,8 +135,9 @@ class ServerLog:
     accounts: tuple[Account, ...] = ()
 
     def last_line(self, after: Step, before: Step | None, time_ns: int) -> Step | None:
-        """Returns the last line between two steps that is older than `time_ns` and was written
-        before any relaunch.
+        """Returns the last line between two steps that is older than `time_ns`.
+
+        It must have been written before any relaunch.
         """
         data = self.data
         end = before.offset if before else len(self.data)

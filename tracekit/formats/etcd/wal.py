@@ -1,6 +1,4 @@
-"""etcd's write-ahead log: the entries, terms, votes and commit indexes that a member wrote to
-disk.
-"""
+"""etcd's write-ahead log: the entries, terms, votes and commit indexes a member wrote to disk."""
 
 from __future__ import annotations
 

@@ -14,8 +14,9 @@ from tracekit.formats.etcd_raft.events import Event, Message
 
 
 def undone_lines(events: Sequence[Event]) -> set[int]:
-    """Returns the lines between a server's restart state and its crash, unless a peer heard of
-    them. O(n).
+    """Returns the lines between a server's restart state and its crash. O(n).
+
+    They are not returned if a peer heard of them.
     """
     received = {event.message for event in events if not event.sends}
     delivered = Counter(

@@ -1,5 +1,6 @@
-"""Rebuilds the terms of log entries from an etcd Raft trace, which records only log lengths and
-message headers.
+"""Rebuilds the terms of log entries from an etcd Raft trace.
+
+The trace records only log lengths and message headers.
 
 The replay relies on these facts:
 
@@ -163,9 +164,7 @@ def _resize(log: Log, event: Event, term: int | None, appends: bool) -> dict[str
 
 
 def _contradicts(event: Event, log: Log) -> bool:
-    """Whether a sent message gives an entry of the sender's log a different term than the replay
-    did.
-    """
+    """Whether a sent message and the replay disagree on an entry's term in the sender's log."""
     message = event.message
     if (
         message is None

@@ -58,8 +58,9 @@ class Configurations:
         self.unexplained = 0
 
     def follow(self, event: Event, start: int | None, terms: Terms) -> list[str] | None:
-        """Returns ``raft.entry_configurations`` for the next event, which wrote `terms` from index
-        `start`.
+        """Returns ``raft.entry_configurations`` for the next event.
+
+        That event wrote `terms` from index `start`.
         """
         held = self.held[event.process]
         before = self.previous.get(event.process, event)

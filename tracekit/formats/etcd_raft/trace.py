@@ -1,5 +1,6 @@
-"""The state trace of etcd's Raft library (build tag ``with_tla``): JSON Lines with
-``"tag":"trace"``.
+"""The state trace of etcd's Raft library: JSON Lines with ``"tag":"trace"``.
+
+The build tag ``with_tla`` turns it on.
 
 The reader relies on these facts from the library's source (etcd-io/raft, ``state_trace.go`` and
 ``raft.go``):

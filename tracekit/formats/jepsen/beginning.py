@@ -1,5 +1,4 @@
-"""What a Jepsen history shows about its beginning: that it is an excerpt, or that its keys were all
-new.
+"""What a Jepsen history shows about its start: that it is an excerpt, or that all keys were new.
 
 People paste a few lines from the middle of a test, and the store was not empty there.
 """
@@ -121,8 +120,9 @@ def with_beginning(trace: Trace, start: Start) -> Trace:
 
 
 def _maybe_converging(trace: Trace, operations: Operations) -> Trace:
-    """Doubts the stale reads in an excerpt of Maelstrom's sets and counters, where only the final
-    reads count.
+    """Doubts the stale reads in an excerpt of Maelstrom's sets and counters.
+
+    In these workloads, only the final reads count.
 
     Jepsen's own counter promises more, and adds only 1.
     """
@@ -201,9 +201,7 @@ def _why_excerpt(trace: Trace) -> str | None:
 
 
 def _late_transaction_key(trace: Trace) -> int:
-    """Returns the median key of the transactions if it is high and most lower keys are absent, else
-    0.
-    """
+    """Returns the transactions' median key if it is high and most lower keys are absent, else 0."""
     txn = trace.columns.get("txn")
     if (
         not isinstance(txn, ListColumn)
@@ -264,9 +262,7 @@ def _first_of_consecutive_indexes(trace: Trace) -> int:
 
 
 def _hides_clients(trace: Trace, operations: Operations, clients: list[str]) -> bool:
-    """Whether Jepsen's numbers skip a client, which may have crashed earlier with a write still
-    under way.
-    """
+    """Whether Jepsen's numbers skip a client, which may have crashed earlier during a write."""
     numbers = [int(name) for name in clients if name.isdecimal()]
     key = _split_keys(trace)
     is_late = _first_of_consecutive_indexes(trace) > 0 or (
@@ -284,8 +280,9 @@ def _split_keys(trace: Trace) -> Column | None:
 
 
 def _has_old_list(trace: Trace) -> bool:
-    """Whether one of the first reads starts with several elements that the recording never appends
-    to its key.
+    """Whether one of the first reads starts with several elements that have no recorded append.
+
+    Only appends to the read's key count.
     """
     txn = trace.columns.get("txn")
     if not isinstance(txn, ListColumn) or not isinstance(txn.items, Mapping):
@@ -312,8 +309,9 @@ def step_names(trace: Trace) -> set[str]:
 
 
 def with_fresh_keys(trace: Trace) -> Trace:
-    """Declares that registers start as nil, if their first reads differ and the test cannot have
-    meant that.
+    """Declares that registers start as nil, if their first reads differ.
+
+    It does so only if the test cannot have meant them to differ.
 
     Elsewhere, different first values suggest a store that was filled before the recording. One
     common first value is left to the usual rules, because a test may start its registers at 0.
@@ -370,7 +368,9 @@ def _may_have_early_values(trace: Trace, key: Column, value: Column, index: Colu
 
 
 def _is_whole(operations: Operations, key: Column) -> bool:
-    """Whether no call lacks its invocation, the keys count from 0, and clients move on to later
+    """Whether the history appears to be whole.
+
+    It does if no call lacks its invocation, the keys count from 0, and clients move on to later
     keys but never back.
     """
     if (

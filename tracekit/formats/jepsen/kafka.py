@@ -1,5 +1,6 @@
-"""Restates the kafka workload of Jepsen and Maelstrom (``jepsen.tests.kafka``) as the events of
-partitions.
+"""Restates the kafka workload of Jepsen and Maelstrom as the events of partitions.
+
+The workload is ``jepsen.tests.kafka``.
 
 ``[:send key value]`` returns ``[:send key [offset value]]``. ``[:poll]`` returns
 ``[:poll {key [[offset value]]}]``.
@@ -130,8 +131,9 @@ def _guess_subscribers(read_as_assigned: Callable[[], Trace]) -> Guess:
 
 
 def _may_hide_records(history: Trace, f: Column) -> Bool:
-    """Marks the polls without a result, and the sends that began before the recording, when polls
-    were missed too.
+    """Marks the polls without a result, and the sends that began before the recording.
+
+    Polls were missed at that time too.
     """
     operations = operations_of(history)
     missed = np.zeros(len(history), np.bool_)

@@ -68,8 +68,9 @@ def with_line_times(trace: Trace, written: pa.Array, *, starts_test: bool = Fals
 
 
 def parse_times(written: pa.Array) -> tuple[pa.Array, int]:
-    """Returns the times in front of some lines in nanoseconds, and the period after which they
-    start again, or 0.
+    """Returns the times in front of some lines, in nanoseconds.
+
+    It also returns the period after which they start again, or 0.
     """
     import pyarrow.compute as pc
 
@@ -93,9 +94,7 @@ def parse_times(written: pa.Array) -> tuple[pa.Array, int]:
 
 
 def past_rollovers(log: Trace) -> Trace:
-    """Lets the times of a history's lines go on past midnight or New Year, if they lack the date or
-    the year.
-    """
+    """Continues the lines' times past midnight or New Year, if they lack the date or the year."""
     from tracekit.formats.rollovers import unwrap
 
     period = next(
@@ -108,8 +107,7 @@ def past_rollovers(log: Trace) -> Trace:
 
 
 def keep_line_order(logs: Sequence[Trace]) -> list[Trace]:
-    """Adjusts the times of some histories' lines, so that they state the order of each file once
-    `index` is gone.
+    """Adjusts the times of some histories' lines to state each file's order once `index` is gone.
 
     A time that goes back is raised to the one before it. Lines with the same time are moved
     nanoseconds apart, so that the calls of different files overlap as much as they can. No
@@ -137,8 +135,9 @@ def _in_line_order(log: Trace, logs: Sequence[Trace]) -> Trace:
 
 
 def _spread_ties(log: Trace) -> Trace:
-    """Within a tick, calls get even nanoseconds and responses odd ones, each as early as the lines
-    allow.
+    """Within a tick, gives calls even nanoseconds and responses odd ones.
+
+    Each is as early as the lines allow.
     """
     order = _line_order(log)
     ticks = np.maximum.accumulate(_times_of(log)[order])
@@ -154,8 +153,9 @@ def _spread_ties(log: Trace) -> Trace:
 
 
 def _loosen(log: Trace, spread: Int64, others: Int64) -> Int64:
-    """Returns the times with each call as early as it can have been, where other files' responses
-    come between.
+    """Returns the times with each call as early as it can have been.
+
+    This applies where other files' responses come between.
     """
     order = _line_order(log)
     written = _times_of(log)

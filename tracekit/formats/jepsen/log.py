@@ -1,5 +1,6 @@
-"""Jepsen's operations as lines, ``0<tab>:invoke<tab>:read<tab>nil``: in ``history.txt``, a log, or
-a terminal.
+"""Jepsen's operations as lines, such as ``0<tab>:invoke<tab>:read<tab>nil``.
+
+They appear in ``history.txt``, a log, or a terminal.
 """
 
 from __future__ import annotations
@@ -88,8 +89,9 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads the history of each test in the file, with line order as its `index`, and skips other
-    output. O(bytes).
+    """Reads the history of each test in the file, and skips other output. O(bytes).
+
+    The order of the lines becomes the history's `index`.
 
     If an `info` or `fail` has a keyword such as ``:timed-out`` in place of its value, that keyword
     becomes its `error`.
@@ -201,9 +203,7 @@ def _history(
 
 
 def _with_second_operation(data: bytes, spans: Int64) -> Int64:
-    """Returns the rows whose value or error runs into another operation, because a line feed was
-    lost.
-    """
+    """Returns the rows whose value or error runs into another operation after a lost line feed."""
     rests = np.stack([spans[:, LINE.groupindex["value"], 0], spans[:, 0, 1]], axis=1)
     long = np.flatnonzero(rests[:, 1] - rests[:, 0] > len("0 :ok :r"))
     texts = texts_at(data, rests[long])
@@ -234,9 +234,7 @@ def _text_of_line(data: bytes, feeds: Int64, line: int) -> str:
 
 
 def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], tuple[str, ...], Int64]:
-    """Returns the columns of all history lines, the guesses, and the rows whose value is not
-    EDN.
-    """
+    """Returns the columns of all history lines, the guesses, and the rows with a non-EDN value."""
     process, kind, f, value, error = (
         spans[:, LINE.groupindex[name]].copy() for name in LINE.groupindex
     )

@@ -1,6 +1,4 @@
-"""Builds the columns of a Jepsen history from its operations, whether they were written as maps or
-as log lines.
-"""
+"""Builds the columns of a Jepsen history from its operations, written as maps or as log lines."""
 
 from __future__ import annotations
 
@@ -33,8 +31,9 @@ def operation_columns(
     fault: Bool,
     bad: Bad,
 ) -> tuple[dict[str, AnyColumn], tuple[str, ...]]:
-    """Returns the columns that follow from each operation's process, type, function and value, and
-    any guesses.
+    """Returns the columns that follow from each operation's process, type, function and value.
+
+    It also returns any guesses.
 
     spans: the byte range of each value, or -1. fault: the operations of the nemesis.
     """

@@ -1,5 +1,6 @@
-"""Decides what orders a Jepsen history in real time: `:index`, else `:time` if it contradicts the
-lines, else those.
+"""Decides what orders a Jepsen history in real time.
+
+That is `:index`, or else `:time` if it contradicts the lines, or else the order of the lines.
 """
 
 from __future__ import annotations
@@ -21,9 +22,7 @@ DECLARE = "give every operation an :index"
 
 
 def real_time(trace: Trace) -> Trace:
-    """Gives the history an `index` from the order of its lines, unless what it records says
-    otherwise. O(n).
-    """
+    """Gives the history an `index` from its line order, unless its records say otherwise. O(n)."""
     index = trace.get("index")
     client = ~trace.is_kind(Kind.FAULT)
     if index is not None and index.present.all():
@@ -105,9 +104,7 @@ def _first_step_back(column: Column, among: Bool) -> int | None:
 
 
 def _goes_back_in_a_process(trace: Trace, time: Column, among: Bool) -> bool:
-    """Whether the times contradict the order of one client's own lines, so that they cannot be
-    trusted either.
-    """
+    """Whether the times contradict one client's own line order, and so cannot be trusted either."""
     rows: Int64 = np.flatnonzero(among & time.present)
     rows = rows[order_by(trace.process[rows])]
     return bool(((np.diff(time.values[rows]) < 0) & (np.diff(trace.process[rows]) == 0)).any())

@@ -1,5 +1,6 @@
-"""Finds Jepsen's operations in other text: in prose, in Clojure code, at a REPL, or in Elle's
-account of an anomaly.
+"""Finds Jepsen's operations in other text.
+
+The text may be prose, Clojure code, a REPL session, or Elle's account of an anomaly.
 
 A checker cites only a few operations of a history. They can prove a violation, but never that there
 is none.
@@ -193,9 +194,7 @@ def _out_of_strings(data: bytes) -> bytes:
 
 
 def _operations(data: bytes) -> list[tuple[int, int]]:
-    """Returns the byte ranges of the outermost maps that are operations, except those in
-    comments.
-    """
+    """Returns the byte ranges of the outermost maps that are operations, outside comments."""
     opened: list[int] = []
     typed: set[int] = set()
     spans: list[tuple[int, int]] = []
@@ -230,9 +229,7 @@ def _is_cited(data: bytes, start: int, stop: int) -> bool:
 
 
 def _with_invocations(data: bytes, spans: list[tuple[int, int]], bare: bytes) -> bytes:
-    """Writes each invocation that Elle's explanation mentions as an operation, on the line that
-    mentions it.
-    """
+    """Writes each invocation that Elle's explanation mentions as an operation on the same line."""
     lines = bare.split(b"\n")
     seen = set()
     for mention in _INVOKED.finditer(data):

@@ -270,8 +270,9 @@ def _source(data: bytes | bytearray, as_json: bool, kernel: Kernels) -> Source:
 
 
 def _between_operations(data: bytes) -> int:
-    """Returns an offset between two lines that are each a whole operation, so that no map goes on
-    there, or 0.
+    """Returns an offset between two lines that are each a whole operation, or 0.
+
+    No map continues across such an offset.
 
     A discard of anything but a map may cover such lines, so a piece that has one does not end.
     """
@@ -290,9 +291,7 @@ def _between_operations(data: bytes) -> int:
 
 
 def after_last_operation(data: bytes) -> int:
-    """Does what `_between_operations` does, but need not wait for the next line if the last one is
-    not indented.
-    """
+    """Like `_between_operations`, but need not wait for a line after one that is not indented."""
     end = data.rfind(b"\n") + 1
     last = data[data.rfind(b"\n", 0, max(end - 1, 0)) + 1 : end]
     has_discards = b"#" in data and b"#_" in data  # One byte is found fastest.
@@ -389,8 +388,9 @@ def _batch(source: Source, names: dict[str, str], used: int, table: Int64, spans
 
 
 def _brackets_of_other_output(data: bytes, batches: list[_Batch]) -> int:
-    """Counts the brackets that only seem to open the list, because they start a line such as
-    ``[INFO] ready``.
+    """Counts the brackets that only seem to open the list.
+
+    They start a line such as ``[INFO] ready``.
     """
     opened = 0
     for start, end in _spans_of(batches, NO_MAP):
@@ -425,8 +425,9 @@ def _name(key: str, known: list[str]) -> str:
 
 
 def _rewrite_unusual(scanned: _Scanned, written: Callable[[str], str]) -> bytes:
-    """Rewrites the maps that the kernel cannot split (discards, unusual keys), keeping their line
-    numbers.
+    """Rewrites the maps that the kernel cannot split, keeping their line numbers.
+
+    These are maps with discards or unusual keys.
     """
     data = scanned.piece.data
     parts = []
@@ -448,8 +449,9 @@ def _to_plain_form(text: str) -> str:
 
 
 def _to_error(text: str) -> str:
-    """Replaces a map that is still unusual after rewriting, such as one with a zero byte in a
-    keyword.
+    """Replaces a map that is still unusual after rewriting.
+
+    An example is a map with a zero byte in a keyword.
     """
     return '"the map cannot be read"'
 

@@ -1,5 +1,6 @@
-"""What a test of Jepsen or Maelstrom recorded about itself: its workload, and the consistency
-models that it asked for.
+"""What a test of Jepsen or Maelstrom recorded about itself.
+
+That is its workload, and the consistency models that it asked for.
 
 Jepsen prints the command line and the test's map at the start of ``jepsen.log``. A store's folders
 are named ``store/TEST/TIME/``, and Maelstrom names a test after its workload.
@@ -102,8 +103,9 @@ def log_beside(history: Path) -> Path | None:
 
 
 def _option(test: str, name: str, short: str = "") -> list[str]:
-    """Returns the names that the test's map gives for an option, or else those on its command
-    line.
+    """Returns the names that the test's map gives for an option.
+
+    If it gives none, it returns those on the test's command line.
     """
     if not test:
         return []

@@ -1,5 +1,6 @@
-"""Interprets the values in a Jepsen history as transactions, keys of jepsen.independent, or plain
-values.
+"""Interprets the values in a Jepsen history.
+
+They are transactions, keys of jepsen.independent, or plain values.
 """
 
 from __future__ import annotations
@@ -34,8 +35,9 @@ def without(spans: Int64, rows: Bool) -> Int64:
 def transactions(
     source: Source, spans: Int64, f: Column, bad: Bad
 ) -> tuple[dict[str, AnyColumn], Bool]:
-    """Returns the columns `txn` and `f` for values that are lists of ``[f key value]``, and the
-    rows that have them.
+    """Returns the columns `txn` and `f` for values that are lists of ``[f key value]``.
+
+    It also returns the rows that have such values.
 
     The values of ``txn`` operations qualify. So do those of operations without an `f`, if all of
     them are such lists. The same goes for `read` and `write` in a history without ``txn``, as in
@@ -74,8 +76,9 @@ def transactions(
 
 
 def _reads_and_writes(source: Source, spans: Int64, f: Column) -> Bool:
-    """Returns the rows of `read` and `write` if their first value starts like a transaction, and no
-    rows otherwise.
+    """Returns the rows of `read` and `write` if their first value starts like a transaction.
+
+    Otherwise it returns no rows.
     """
     codes = [f.code("read"), f.code("write")] if f.texts is not None else []
     rows: Bool = f.present & isin(f.values, codes)
@@ -89,9 +92,7 @@ def starts_like(start: re.Pattern[bytes], source: Source, spans: Int64, rows: Bo
 
 
 def _micro_operations(source: Source, spans: Int64, rows: Bool) -> tuple[Int64, list[JsonColumn]]:
-    """Returns the number of steps in each of the rows, or -1, and the columns of the steps' three
-    members.
-    """
+    """Returns each row's number of steps, or -1, and the columns of the steps' three members."""
     counts = np.empty(len(spans), np.int64)
 
     def split(some: slice) -> list[Part]:
@@ -219,9 +220,7 @@ def pair_values(values: Column, new: JsonColumn, both: Bool) -> Column:
 
 
 def _as_texts(column: Column) -> tuple[list[str], Int64]:
-    """Returns the distinct values as JSON, and each row's index among them, or -1 if it is
-    absent.
-    """
+    """Returns the distinct values as JSON, and each row's index among them, or -1 if absent."""
     if column.texts is not None:
         return column.texts.to_pylist(), column.values.astype(np.int64)
     distinct, places = factorize(column.values)

@@ -1,6 +1,4 @@
-"""Vector clocks in JSON, either as objects keyed by process or as lists in the declared order of
-processes.
-"""
+"""Vector clocks in JSON: objects keyed by process, or lists in the declared order of processes."""
 
 from __future__ import annotations
 
@@ -154,8 +152,9 @@ class Clocks:
         return None
 
     def components(self, declared: Sequence[str], process: AnyColumn) -> list[str]:
-        """Returns the components: the declared ones, then processes with events, then any others
-        that clocks name.
+        """Returns the components of the clocks.
+
+        The declared ones come first, then processes with events, then any others that clocks name.
         """
         if not any(isinstance(batch, _Maps) for batch in self.batches):
             return list(declared)

@@ -90,8 +90,9 @@ class Batch(NamedTuple):
 
 
 class Steps(NamedTuple):
-    """Consecutive lists of micro-operations: their lengths, which rows have one, and the values of
-    each member.
+    """Consecutive lists of micro-operations.
+
+    It holds their lengths, which rows have one, and the values of each member.
     """
 
     lengths: Int64

@@ -22,8 +22,9 @@ CONTRADICTION = "a line of metadata that contradicts an earlier one"
 
 
 class Metadata:
-    """Collects the metadata of one file, which may be several concatenated logs
-    (``cat n1.jsonl n2.jsonl``).
+    """Collects the metadata of one file, which may be several concatenated logs.
+
+    ``cat n1.jsonl n2.jsonl`` makes such a file.
 
     Attributes
     ----------
@@ -71,9 +72,7 @@ class Metadata:
         return () if self.sections else (f"schema version {VERSION} (not declared)",)
 
     def add_history(self, trace: Trace) -> Trace:
-        """Adds what was skipped or not understood in the input from which this file was
-        converted.
-        """
+        """Adds what was skipped or not understood in the input that this file was made from."""
         return replace(
             trace,
             set_aside=self.set_aside + trace.set_aside,

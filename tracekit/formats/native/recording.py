@@ -1,5 +1,6 @@
-"""The recorder's logs: JSON Lines with the schema's column names, one event per line
-(docs/guides/recording.md).
+"""The recorder's logs: JSON Lines with the schema's column names, one event per line.
+
+See docs/guides/recording.md.
 
 The file needs no footer, and a last line that was only partly written is skipped. A line with
 ``tracekit.version`` holds the run's declarations. ``{"tracekit.complete": true}`` says that nothing
@@ -188,9 +189,7 @@ class _Log:
         return max(self.text.size, min(earlier, json_cells.BULK_FROM))
 
     def _first_declarations(self, piece: Piece) -> Mapping[str, Want]:
-        """Returns the types in the first line, so that pieces can be converted before it is their
-        turn.
-        """
+        """Returns the types in the first line, so that pieces can be converted out of turn."""
         metadata = Metadata(str(self.path), Rejects(""))
         line = piece.data[: piece.data.find(b"\n") + 1]
         row = parse_object(line) if self._size() >= json_cells.BULK_FROM else None
@@ -224,9 +223,7 @@ class _Log:
         )
 
     def _separate_events(self, lines: Lines) -> tuple[list[dict[str, Any]], list[int]]:
-        """Returns the events and their line numbers, and handles the metadata and the bad lines
-        among them.
-        """
+        """Returns the events and their line numbers, and handles metadata and bad lines."""
         events: list[dict[str, Any]] = []
         numbers: list[int] = []
         for number, line, row in zip(lines.numbers, lines.texts, lines.rows, strict=True):

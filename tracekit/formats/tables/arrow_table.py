@@ -110,9 +110,7 @@ def require_rows(table: pa.Table, at: str) -> None:
 
 
 def _simplify(column: pa.ChunkedArray) -> pa.Array:
-    """Spells times with all their digits, widens numbers, and removes those that JSON cannot
-    say.
-    """
+    """Spells times with all their digits, widens numbers, and removes those JSON cannot hold."""
     array = plain(_in_one_chunk(column))
     kind = array.type
     if pa.types.is_timestamp(kind):
@@ -166,8 +164,9 @@ def _json_values(array: pa.Array, at: str) -> pa.Array:
 
 @cache
 def _database() -> Any:
-    """Returns one in-memory database for all tables, since opening it takes longer than reading a
-    small one.
+    """Returns one in-memory database for all tables.
+
+    Opening it takes longer than reading a small table.
     """
     import duckdb
 

@@ -47,9 +47,7 @@ def column_of(cells: pa.Array | pa.ChunkedArray, *, is_bulk: bool, keeps_spaces:
 
 
 def plain_integers(cells: pa.Array) -> pa.Array | None:
-    """Converts cells if there are some and all are integers that would be written in the same way
-    again.
-    """
+    """Converts cells if there are some and all are integers that would be written back the same."""
     text, bounds = bytes_of(cells)
     characters = text[bounds[0] : bounds[-1]]
     if not len(characters) or characters.max() > ord("9") or characters.min() < ord("-"):
@@ -74,9 +72,7 @@ def number_or_text(text: str, *, exact: bool = False) -> Any:
 
 
 def as_names(cells: Values) -> Values:
-    """Types a column of keys or ids: integers if all cells are whole numbers, and otherwise the
-    strings.
-    """
+    """Types a column of keys or ids: integers if all cells are whole numbers, or else strings."""
     numbers = _as_integers(cells)
     if numbers is not None:
         return numbers

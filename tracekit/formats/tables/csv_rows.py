@@ -89,8 +89,9 @@ def has_final_delimiter(lines: Sequence[str], delimiter: str, columns: int) -> b
 
 
 def between_rows(header: Header) -> Callable[[bytes], int]:
-    """Returns a function that finds where the next piece can end: after the header, and outside
-    quotes.
+    """Returns a function that finds where the next piece can end.
+
+    That is after the header, and outside quotes.
     """
     above = header.line
 
@@ -244,9 +245,7 @@ def _without_padding(piece: Piece, start: int, delimiter: str) -> Piece:
 
 
 def _parse(data: memoryview, header: Header) -> tuple[pa.Table, dict[int, str]]:
-    """Returns the rows that have the right number of cells, and the text of the others by their
-    position.
-    """
+    """Returns the rows with the right number of cells, and the text of the others by position."""
     wrong: dict[int, str] = {}
     names = [*header.names, ""][: header.width]
 
@@ -296,9 +295,7 @@ def _lines_of_rows(
 
 
 def _further_lines(piece: Piece, spans: Int64, header: Header) -> tuple[Int64, Int64]:
-    """Returns the lines of long rows, except first and blank ones, and those of them that look like
-    rows.
-    """
+    """Returns the lines of long rows, except first and blank ones, and which look like rows."""
     sizes = spans[:, 1] - spans[:, 0]
     lines = np.repeat(spans[:, 1] + 1 - np.cumsum(sizes), sizes) + np.arange(sizes.sum())
     if not len(lines):

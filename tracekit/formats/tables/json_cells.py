@@ -1,6 +1,4 @@
-"""JSON values that stay in their text, so that a whole column of them is converted without an
-object for each.
-"""
+"""JSON values that stay in their text, so a whole column converts without an object for each."""
 
 from __future__ import annotations
 
@@ -169,9 +167,7 @@ class Cells(NamedTuple):
         return spans
 
     def spread(self, values: NDArray[Any]) -> NDArray[Any]:
-        """Given a number for each value, returns one for each row, which is 0 where the row has no
-        value.
-        """
+        """Turns a number for each value into one for each row, which is 0 if it has no value."""
         if len(values) == len(self.present):
             return values
         spread = np.zeros(len(self.present), values.dtype)

@@ -1,5 +1,6 @@
-"""Splits JSON that is not one object per line into records: arrays, indented objects, and pages of
-an export.
+"""Splits JSON that is not one object per line into records.
+
+It handles arrays, indented objects, and pages of an export.
 """
 
 from __future__ import annotations
@@ -98,9 +99,7 @@ def _parse(text: str) -> Any:
 def _pieces(
     text: str, position: int, names: Collection[str], *, one_array: bool = False
 ) -> Iterator[tuple[int, int]]:
-    """Yields ranges that cover all the text, apart from white space, commas, and the brackets
-    around records.
-    """
+    """Yields ranges that cover all the text but white space, commas and brackets around records."""
     depth = 0
     while depth or not one_array or text[position] == "[":
         start = _GAP.match(text, position).end()  # type: ignore[union-attr]  # it matches nothing as well

@@ -116,8 +116,9 @@ def write_json(value: Any) -> bytes:
 
 
 def repeated_keys(objects: pa.Array, keys: Collection[str]) -> dict[int, str]:
-    """Finds the JSON objects that give one of the keys two values, of which parsers silently keep
-    either. O(bytes).
+    """Finds the JSON objects that give one of the keys two values. O(bytes).
+
+    Parsers silently keep either value.
     """
     quoted = [re.escape(json.dumps(key, ensure_ascii=False)) for key in sorted(keys)[:MAX_KEYS]]
     between = r"(?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*"

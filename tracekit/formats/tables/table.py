@@ -20,8 +20,9 @@ COUNT = "#"
 
 
 class Step(NamedTuple):
-    """One step of a path: to the member `name` of an object, or to a `place` in a list: an index,
-    EACH or COUNT.
+    """One step of a path: to the member `name` of an object, or to a `place` in a list.
+
+    A place is an index, EACH or COUNT.
     """
 
     name: str
@@ -118,9 +119,7 @@ class LogTable:
         return table
 
     def select(self, rows: Bool) -> Self:
-        """Does what `take` does for a mask, and forgets the values that only the other rows
-        have.
-        """
+        """Like `take`, but for a mask, and forgets the values that only the other rows have."""
         places = np.flatnonzero(rows)
         table = self.take(places)
         table.columns = {

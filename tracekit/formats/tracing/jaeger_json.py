@@ -1,5 +1,4 @@
-"""Jaeger's JSON, from its UI or its API: traces with their spans and the processes that recorded
-them.
+"""Jaeger's JSON, from its UI or API: traces with their spans and the processes that recorded them.
 
 See `jaeger <https://github.com/jaegertracing/jaeger>`_, internal/uimodel/model.go. Times are in
 microseconds.

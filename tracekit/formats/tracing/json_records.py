@@ -1,5 +1,6 @@
-"""Streams the records in long JSON arrays block by block, so that a gigabyte document is never in
-memory at once.
+"""Streams the records in long JSON arrays block by block.
+
+A gigabyte document is thus never in memory at once.
 """
 
 from __future__ import annotations
@@ -78,8 +79,9 @@ def read_records(
     *,
     may_be_unclosed: bool = False,
 ) -> Iterator[Records]:
-    """Yields batches of the objects in all arrays named `key`, and skips what is invalid or
-    truncated. O(bytes).
+    """Yields batches of the objects in all arrays named `key`. O(bytes).
+
+    It skips what is invalid or truncated.
 
     Parameters
     ----------
@@ -233,8 +235,9 @@ class _Reader:
         self.broken_line = line if is_json else self.broken_line
 
     def _count_others(self, text: bytes, value: Any, line: int, *, has_records: bool) -> None:
-        """Counts the records that a document has outside the arrays that were read, by the keys
-        that every one has.
+        """Counts the records that a document has outside the arrays that were read.
+
+        It finds them by the keys that every record has.
         """
         other_signal = isinstance(value, dict) and not value.keys().isdisjoint(OTHER_SIGNALS)
         strays = 0 if other_signal else max(text.count(key) for key in self.marks)
@@ -324,8 +327,9 @@ def _close_brackets(text: bytes) -> bytes:
 
 
 def _is_by_line(text: bytes) -> bool:
-    """Whether each line is a document, judged by the first line being a whole document or not JSON
-    at all.
+    """Whether each line is a document.
+
+    That is assumed if the first line is a whole document, or not JSON at all.
     """
     first, _, rest = text.lstrip().partition(b"\n")
     return bool(rest.strip()) and (first[:1] not in (b"{", b"[") or loads(first) is not None)

@@ -1,6 +1,4 @@
-"""Reads many protobuf or JSON messages of one type, a field at a time, without creating an object
-per message.
-"""
+"""Reads many protobuf or JSON messages of one type, field by field, without an object for each."""
 
 from __future__ import annotations
 
@@ -112,8 +110,9 @@ class JsonMessages:
         return len(self.starts)
 
     def _find(self, field: Field, first: bytes) -> tuple[Int64, Int64]:
-        """Returns the owners and rows of the field's values that start with one of the characters
-        in `first`.
+        """Returns the owners and rows of the field's values that start in a given way.
+
+        They must start with one of the characters in `first`.
         """
         rows = np.flatnonzero(self.table[KEY] == name_hash(field.name.encode(), 0, len(field.name)))
         owners = self.place[self.table[OWNER][rows]]

@@ -1,5 +1,6 @@
-"""OpenTelemetry's spans as OTLP/JSON: one request per line, as the collector's file exporter
-writes, or one document.
+"""OpenTelemetry's spans as OTLP/JSON.
+
+A file has one request per line, as the collector's file exporter writes, or one document.
 
 See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_,
 docs/specification.md, "JSON Protobuf Encoding": ids are hexadecimal, enumerations are numbers, and
@@ -37,8 +38,9 @@ _SPANS = re.compile(rb'"resource(?:S|_s)pans"\s*:')
 
 
 def can_read(path: Path, head: bytes) -> bool:
-    """Whether the file starts with OTLP's name for spans, or with its logs or metrics and has spans
-    later.
+    """Whether the file starts with OTLP's name for spans.
+
+    It may also start with OTLP's logs or metrics, and have spans later.
     """
     start = head.lstrip(b"\xef\xbb\xbf \t\r\n")[:4096]
     if not start.startswith(b"{"):

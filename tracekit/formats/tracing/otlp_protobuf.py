@@ -60,8 +60,9 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path) -> list[Trace]:
-    """Reads all requests in the file as one execution, and skips damaged parts, noting their
-    offsets. O(bytes).
+    """Reads all requests in the file as one execution. O(bytes).
+
+    It skips damaged parts, and notes their offsets.
 
     Raises
     ------
@@ -153,8 +154,9 @@ class _Reader:
             self._gather(scope)
 
     def _fields(self, length: int) -> Iterator[tuple[int, int]]:
-        """Yields the number and size of each field of a message, and skips whatever the caller does
-        not read.
+        """Yields the number and size of each field of a message.
+
+        It skips whatever the caller does not read.
         """
         end = self.offset + length
         while self.offset < end:

@@ -214,8 +214,9 @@ class _Slices:
 
 
 def _events(entries: Any, slices: _Slices) -> tuple[Any, Int64]:
-    """Returns all events as `ENTRY` records in time order, and the slice that each starts or ends,
-    or -1.
+    """Returns all events as `ENTRY` records in time order.
+
+    It also returns the slice that each starts or ends, or -1.
     """
     points = entries[entries["what"] >= INSTANT]
     begins = slices.entries.copy()

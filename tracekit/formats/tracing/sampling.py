@@ -35,8 +35,9 @@ dropped."""
 
 
 def stated_sampling(trace: Trace) -> str | None:
-    """Returns the attribute by which some span says that it was sampled, such as
-    ``sampler.param is 0.1``.
+    """Returns the attribute by which some span says that it was sampled.
+
+    An example is ``sampler.param is 0.1``.
     """
     for name, drops_some in SIGNS.items():
         column = trace.get(column_name(name))

@@ -1,5 +1,6 @@
-"""Turns a trace's spans back into a table with one row each, for merging, exporting, or reading
-with a mapping.
+"""Turns a trace's spans back into a table with one row each.
+
+The table is for merging, exporting, or reading with a mapping.
 """
 
 from __future__ import annotations
@@ -73,16 +74,12 @@ class SpanTable:
         return numbers_of(place.fill_null(0)).astype(np.int64) + 1
 
     def failed(self) -> Int64:
-        """Returns 1 for a failed span, 0 for a successful one, and -1 if the status is not
-        recorded.
-        """
+        """Returns 1 for a failed span, 0 for a successful one, and -1 if it has no status."""
         place = pc.index_in(self.text("span.status"), pa.array(["ok", "error"]))
         return numbers_of(place.fill_null(-1)).astype(np.int64)
 
     def links(self) -> list[tuple[int, str, str]]:
-        """Returns each link as the index of its span, and the trace id and span id that it points
-        to.
-        """
+        """Returns each link as its span's index, and the trace id and span id that it points to."""
         texts = self.text("span.links")
         owners = np.flatnonzero(numbers_of(texts.is_valid())).tolist()
         return [

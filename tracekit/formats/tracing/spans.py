@@ -1,5 +1,4 @@
-"""Turns spans into events: their starts and ends, and the messages between processes that they
-imply.
+"""Turns spans into events: their starts and ends, and the messages they imply between processes.
 
 A request is sent when the client's span starts, and received when the server's span starts. The
 response is received when the client's span ends, but only if the server's had ended by then, since
@@ -135,9 +134,7 @@ class Spans:
         self.attributes.pack()
 
     def resolve_places(self, places: Int64) -> None:
-        """Translates the provisional place numbers given so far. -1 stands for an unknown
-        service.
-        """
+        """Translates the provisional place numbers so far. -1 stands for an unknown service."""
         self.pack()
         if (places < 0).any():
             places = np.where(places < 0, self.place(""), places)
@@ -321,9 +318,7 @@ class _TraceMaker:
     # Messages
 
     def _pairs(self) -> _Pairs:
-        """Finds requests, their responses, and the messages that consumers received through parents
-        or links.
-        """
+        """Finds requests, their responses, and messages consumed through parents or links."""
         family = self.family
         called = np.arange(len(family))[family.is_remote]
         caller = family.caused_by[called]

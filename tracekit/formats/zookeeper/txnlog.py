@@ -94,8 +94,9 @@ def read(path: Path) -> list[Trace]:
 
 
 def _files(folder: Path, kind: str) -> list[tuple[int, Path]]:
-    """Lists logs or snapshots by zxid, in ``version-2``, its parent, or the parent of `dataDir` and
-    `dataLogDir`.
+    """Lists logs or snapshots by zxid.
+
+    It looks in ``version-2``, its parent, or the parent of `dataDir` and `dataLogDir`.
     """
     files = [
         file
@@ -188,9 +189,7 @@ def _gather(data: Bytes, offsets: Int64, size: int) -> Bytes:
 
 
 def _paths(data: Bytes, body: Int64, end: Int64, has_path: NDArray[np.bool_]) -> pa.Array:
-    """Returns the string at the start of each transaction, which is a four-byte length followed by
-    UTF-8.
-    """
+    """Returns the string that starts each transaction: a four-byte length followed by UTF-8."""
     start = np.minimum(body + 4, end)
     stop = np.minimum(start + _gather(data, start - 4, 4).view(">u4")[:, 0], end)
     # View the file as one string array in which paths alternate with the bytes between them.

@@ -1,6 +1,4 @@
-"""The integer encoding of operations, which is all that a search needs to know about a history and
-its model.
-"""
+"""The integer encoding of operations, which is all a search needs of a history and its model."""
 
 from __future__ import annotations
 

@@ -67,8 +67,9 @@ READ, WRITE, CAS, APPEND, SETNX, DELETE = range(6)
 
 
 def functions_of(operations: Operations, model: Model) -> NDArray[np.int8]:
-    """int8, shape (m,): each operation's index in `FUNCTIONS`, or -1 if the model has no such
-    function.
+    """Each operation's index in `FUNCTIONS`, or -1 if the model has no such function.
+
+    The result is int8, with shape (m,).
     """
     column = operations.f
     if column is None or column.texts is None:
@@ -192,8 +193,9 @@ def assignments_of(
 def _expected_and_new(
     values: Values, function: NDArray[np.int8], given: Int64
 ) -> tuple[Int64, Int64]:
-    """The value that each cas or setnx expects, and the one that it stores; -1 if the argument of a
-    cas is no pair.
+    """The value that each cas or setnx expects, and the one that it stores.
+
+    The value is -1 if the argument of a cas is not a pair.
     """
     old = np.full(len(given), ABSENT)
     new = given.copy()
@@ -208,9 +210,7 @@ def _expected_and_new(
 def _responses(
     function: NDArray[np.int8], ok: Bool, given: Int64, returned: Int64, values: Values
 ) -> tuple[Bool, Bool]:
-    """Which calls of cas and setnx returned no, and which returned something that is neither yes
-    nor no.
-    """
+    """Which calls of cas and setnx returned no, and which returned neither yes nor no."""
     refused, unfit = np.zeros((2, len(ok)), np.bool_)
     for one in (CAS, SETNX):
         calls = ok & (function == one)

@@ -1,6 +1,4 @@
-"""Chooses the model of a history: requested by the user, declared by the run, or inferred from the
-calls.
-"""
+"""Chooses a history's model: requested by the user, declared by the run, or inferred from calls."""
 
 from __future__ import annotations
 
@@ -266,8 +264,9 @@ def _spelled(value: str, values: tuple[str, ...]) -> str:
 def choose(
     operations: Operations, asked: str | Model | None, declared: str | None
 ) -> Choice | None:
-    """The requested model, else the declared one, else the inferred one; None if no single model
-    fits.
+    """The requested model, else the declared one, else the inferred one.
+
+    The result is None if no single model fits.
 
     A model is inferred if it alone covers the recorded calls. Among register, cas-register and kv,
     the smallest is used. They agree on every history that several of them cover, except that kv

@@ -1,5 +1,4 @@
-"""The commands that Redis and memcached offer on one string, with the responses that their clients
-return.
+"""The commands that Redis and memcached offer on one string, and what their clients return.
 
 Both store text, so the number 5 and the string "5" are the same value.
 """
@@ -98,8 +97,9 @@ def _count(state: str | None, by: int, answer: Any, memcached: bool) -> Any:
 
 
 def _append(state: str | None, text: str, answer: Any, memcached: bool) -> Any:
-    """Redis returns the new length in bytes. memcached says whether the key existed, and does not
-    create it.
+    """Redis returns the new length in bytes.
+
+    memcached says whether the key existed, and does not create it.
     """
     if state == REST:
         return REST

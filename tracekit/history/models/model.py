@@ -1,5 +1,6 @@
-"""Defines sequential specifications: a pure step function over states, or guarded assignments to
-one value.
+"""Defines sequential specifications.
+
+Each is a pure step function over states, or guarded assignments to one value.
 """
 
 from __future__ import annotations

@@ -1,5 +1,6 @@
-"""The built-in models with a step function: counter, set, queue, stack, priority queue, locks,
-registers and log.
+"""The built-in models with a step function.
+
+These are counter, set, queue, stack, priority queue, locks, registers and log.
 
 Members of containers are compared as JSON values, so 1, true and 1.0 are three different members
 (see `_member`).
@@ -350,9 +351,7 @@ def _held(permits: int) -> str:
 
 
 def _multi_register(state: Record, f: str, argument: Any, answer: Any) -> Any:
-    """If the state has the key `REST`, the registers that it lacks are unknown until they are
-    read.
-    """
+    """If the state has the key `REST`, the registers that it lacks are unknown until read."""
     if f == "write":
         kept = {
             name: _member(value)

@@ -26,8 +26,9 @@ def all_repeat(calls: Bool, given: Int64, returned: Int64) -> bool:
 
 
 def contradicting(calls: Bool, given: Int64, returned: Int64, values: Values) -> tuple[Bool, bool]:
-    """For calls that only need an acknowledgement: those whose response does not fit, and whether
-    any is left unread.
+    """Finds the calls that only need an acknowledgement, but whose response does not fit.
+
+    It also returns whether any response is left unread.
 
     A response does not fit if it is false, or if it names another value although the recorder
     repeats arguments. If most responses name another value, they are something that the model does
@@ -66,8 +67,9 @@ def are_exceptions(other: Bool, repeating: Bool) -> bool:
 
 
 def yes_and_no(calls: Bool, given: Int64, returned: Int64, values: Values) -> tuple[Bool, Bool]:
-    """For calls that may say whether they changed anything: those that say yes (true or 1), and no
-    (false or 0).
+    """Which calls say yes (true or 1), and which say no (false or 0).
+
+    This is for calls that may say whether they changed anything.
     """
     if all_repeat(calls, given, returned):
         return np.zeros_like(calls), np.zeros_like(calls)

@@ -1,5 +1,6 @@
-"""Encodes the calls of a model with a step function as integers, and discovers its states as a
-search needs them.
+"""Encodes the calls of a model with a step function as integers.
+
+It discovers the model's states as a search needs them.
 """
 
 from __future__ import annotations
@@ -315,8 +316,9 @@ def _plain_results(
     returned: Int64,
     values: Values,
 ) -> tuple[Int64, Values]:
-    """The results as the step function gets them; see `Specification.yes_or_no` and
-    `Specification.may_repeat`.
+    """The results as the step function gets them.
+
+    See `Specification.yes_or_no` and `Specification.may_repeat`.
     """
     for name in sorted((specification.may_repeat | specification.ignored_results) & masks.keys()):
         if name in specification.ignored_results or all_repeat(masks[name] & ok, given, returned):
@@ -339,9 +341,7 @@ def _among(function: Int64, functions: Sequence[str], names: Iterable[str]) -> N
 
 
 def _expand_drains(kept: Int64, calls: Calls, drain: int, single: int) -> tuple[Int64, Calls]:
-    """Expands each drain into one call of the function `single` per element, followed by one that
-    found nothing.
-    """
+    """Expands each drain into one call of `single` per element, then one that found nothing."""
     values = calls.values
     whole = (calls.function == drain) & (calls.answered != UNANSWERED)
     singles = []

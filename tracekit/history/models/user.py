@@ -1,5 +1,6 @@
-"""Models of one's own: ``--model file.py:NAME``, a class or an object with an initial state and a
-step function.
+"""The user's own models, given as ``--model file.py:NAME``.
+
+Each is a class or an object with an initial state and a step function.
 """
 
 from __future__ import annotations

@@ -61,8 +61,9 @@ def frozen(value: Any) -> Hashable:
 
 
 def compared_by_identity(state: Any) -> bool:
-    """Whether a state has attributes but is compared by identity, so that a step could change it
-    unnoticed.
+    """Whether a state has attributes but is compared by identity.
+
+    A step could then change it unnoticed.
     """
     kind: Any = type(state)
     return (

@@ -1,5 +1,6 @@
-"""Models with just the guarantees of common workloads: a bag of jobs, unique ids, and accounts with
-a fixed total.
+"""Models with just the guarantees of common workloads.
+
+These are a bag of jobs, unique ids, and accounts with a fixed total.
 """
 
 from __future__ import annotations
@@ -15,9 +16,7 @@ Members = tuple[Any, ...]
 
 
 def _bag(state: tuple[Members, Members], f: str, argument: Any, answer: Any) -> Any:
-    """The state is two sorted tuples: the members in the bag, and those received but not yet
-    acknowledged.
-    """
+    """The state is two sorted tuples: the bag's members, and those received but unacknowledged."""
     there, out = state
     if f == "enqueue":
         return _with(there, _member(argument)), out

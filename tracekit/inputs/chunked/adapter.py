@@ -57,9 +57,7 @@ class Adapter(ABC):
         return after_last_line(data)
 
     def lookahead(self, size: int) -> int:
-        """Returns how many bytes at the end of a raw chunk are read only to understand the lines
-        before them.
-        """
+        """Returns how many bytes at a raw chunk's end are read only to understand earlier lines."""
         return 0
 
     @abstractmethod
@@ -73,8 +71,9 @@ class Adapter(ABC):
         )
 
     def is_inert(self, line: bytes) -> bool:
-        """Whether a line that was not understood can be repeated without changing how its neighbors
-        are read.
+        """Whether a line that was not understood can safely be repeated.
+
+        Repeating it must not change how its neighbors are read.
         """
         return re.search(rb'["{}]', line) is None
 

@@ -1,6 +1,4 @@
-"""Chooses the format of a log from its start, as `read_traces` would, and finds the adapter for
-it.
-"""
+"""Chooses a log's format from its start, as `read_traces` would, and finds the adapter for it."""
 
 from __future__ import annotations
 
@@ -60,8 +58,9 @@ def formats_by_file(
 def choose_format(
     path: Path, formats: Sequence[str], start: bytes, *, can_open: bool
 ) -> dict[str, str]:
-    """Returns the `name` of the format, or the text of a `draft`, and the `process` that the file
-    has been named.
+    """Returns the `name` of the format, or the text of a `draft`.
+
+    It also returns the `process` name that the file has been given.
 
     start: the first lines of the log. can_open: whether the rest can be searched through `path`.
 

@@ -1,5 +1,6 @@
-"""Chooses the earlier events that are read again with each raw chunk, and notices if they are then
-read differently.
+"""Chooses the earlier events that are read again with each raw chunk.
+
+It notices if they are then read differently.
 
 What a reader decides for a whole file, such as a column's type or whether values are pairs, rests
 on the sorts of lines that the file has. So an example of each sort stands for the rest.
@@ -42,8 +43,9 @@ def has_fixed_type(name: str) -> bool:
 
 
 def examples(trace: Trace, processes: int) -> Int64:
-    """Returns rows that show every sort of event and of value, and where some recent processes
-    stand. O(cells).
+    """Returns rows that show every sort of event and of value. O(cells).
+
+    They also show where some recent processes stand.
     """
     if not len(trace):
         return np.zeros(0, np.int64)
@@ -56,9 +58,7 @@ def examples(trace: Trace, processes: int) -> Int64:
 
 
 def first_and_last(values: NDArray[Any]) -> tuple[Int64, Int64]:
-    """Returns the rows in which a value appears for the first time, and those in which it does for
-    the last.
-    """
+    """Returns the rows in which a value first appears, and those in which it last appears."""
     encoded = pa.array(values).dictionary_encode()
     codes = numbers_of(encoded.indices).astype(np.intp)
     rows = np.arange(len(values))
@@ -71,9 +71,7 @@ def first_and_last(values: NDArray[Any]) -> tuple[Int64, Int64]:
 
 
 def _sorts(trace: Trace) -> Int64:
-    """Returns a number for each event that depends on its kind, its name and which fields it
-    has.
-    """
+    """Returns a number for each event that depends on its kind, name and set of fields."""
     sorts = trace.kind.astype(np.int64)
     for name, column in trace.columns.items():
         if (
@@ -90,9 +88,7 @@ def _sorts(trace: Trace) -> Int64:
 
 
 def _of_each_type(column: AnyColumn, is_fixed: bool) -> Int64:
-    """Returns a row with a value, and one for each sort of value that may change the column's
-    type.
-    """
+    """Returns a row with a value, and one per sort of value that may change the column's type."""
     present = column.present
     first = np.array([present.argmax()] if present.any() else [], np.int64)
     if is_fixed or not len(first):
@@ -132,9 +128,7 @@ def _steps_back(trace: Trace) -> Iterator[Int64]:
 
 
 def _with_whole_calls(trace: Trace, rows: Int64) -> Int64:
-    """Adds the other half of each call, so that no response seems to belong to another
-    invocation.
-    """
+    """Adds each call's other half, so that no response seems to belong to another invocation."""
     invokes = trace.is_kind(Kind.INVOKE)
     if not invokes.any():
         return rows

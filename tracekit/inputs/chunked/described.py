@@ -84,9 +84,7 @@ class Described(Mapped):
         return trace
 
     def read(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Reading:
-        """Gives every chunk an `index`, because only the last can say whether the order of the
-        lines counts.
-        """
+        """Gives every chunk an `index`, since only the last can say whether line order counts."""
         reading = super().read(file, raw, scope)
         if self.mapping.one_recorder:
             return reading
@@ -131,8 +129,9 @@ def _refuse_other_format(file: Path, trace: Trace, scope: ChunkScope) -> None:
 
 
 def _framing_lines(raw: RawChunk, scope: ChunkScope) -> list[int]:
-    """Returns the first lines, which may be a table's header, and the last with a time, which later
-    ones inherit.
+    """Returns the first lines, which may be a table's header, and the last line with a time.
+
+    Later lines inherit that time.
     """
     numbers, texts = split_lines(strip_colours(valid_utf8(raw.text)))
     texts = texts[: int(np.searchsorted(numbers, scope.own.stop))]

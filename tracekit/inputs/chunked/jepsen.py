@@ -44,16 +44,12 @@ class Maps(Adapter):
 
     @cached_property
     def _neighbours(self) -> Tree:
-        """The start of the test's log, which is fetched once because the path may not be on this
-        machine.
-        """
+        """The start of the test's log, fetched once as the path may not be on this machine."""
         beside = log_beside(self.path)
         return {} if beside is None else MemoryPath.of_file(beside, head_of(beside)).tree
 
     def chunk_end(self, data: bytes, context: bytes) -> int:
-        """Splits after an operation, so that an ellipsis is read with the operations on both
-        sides.
-        """
+        """Splits after an operation, so an ellipsis is read with the operations on both sides."""
         return scan.after_last_operation(data)
 
     def is_record(self, line: bytes) -> bool:
@@ -88,9 +84,7 @@ class Maps(Adapter):
         return history.read_chunk(file, scope)
 
     def _end_of_preamble(self, lines: np.ndarray, raw: RawChunk) -> int:
-        """The bracket that opens a list may be on the first operation's line, and that map may have
-        more lines.
-        """
+        """A list's opening bracket may share a line with the first map, which may span lines."""
         first_line = raw.bytes_of(lines[0]).lstrip(b"[( ")
         if self.is_record(first_line):
             return int(lines[0]) + 1
@@ -101,9 +95,7 @@ class Lines(Maps):
     """Histories with an operation on each line, among other output."""
 
     def chunk_end(self, data: bytes, context: bytes) -> int:
-        """Splits after an operation, so that the test's setup and its results each stay in one
-        raw chunk.
-        """
+        """Splits after an operation, so the test's setup and results each stay in one raw chunk."""
         end = after_last_line(data)
         while end:
             start = data.rfind(b"\n", 0, end - 1) + 1
@@ -130,9 +122,7 @@ class Lines(Maps):
 
 
 def _may_be_pairs(trace: Trace) -> bool:
-    """Whether all values look like ``[key value]``, and no read or cas has shown yet whether they
-    are.
-    """
+    """Whether all values look like ``[key value]``, and no read or cas has settled that yet."""
     f = trace.get("f")
     value = trace.get("value")
     if f is None or value is None or value.texts is None:

@@ -1,5 +1,4 @@
-"""Collects the lines of a log that can only be read as a whole, and leaves out those that cannot
-matter.
+"""Collects the lines of a log that can only be read whole, except those that cannot matter.
 
 A server writes a few lines about elections among millions of others. Its mapping ignores the rest,
 except that their times, captions and headings show where one log ends and another was pasted in
@@ -229,9 +228,7 @@ def _may_matter(texts: pa.Array, mapping: MappingFile) -> Bool:
 
 
 def _borders(lines: Int64, time: Int64, kept_so_far: Int64) -> Int64:
-    """The first and the last of each run of lines that are in one tick and have no kept line among
-    them.
-    """
+    """The first and last of each run of lines that are in one tick and include no kept line."""
     is_border = np.ones(len(lines) + 1, np.bool_)
     is_border[1:-1] = (np.diff(time // TICK_NS) != 0) | (np.diff(kept_so_far[lines]) != 0)
     return lines[is_border[:-1] | is_border[1:]]

@@ -92,9 +92,7 @@ class Mapped(Adapter):
         )
 
     def lookahead(self, size: int) -> int:
-        """A call's computed end is moved if the next call of its process seems to start before
-        it.
-        """
+        """A call's computed end is moved if its process's next call seems to start before it."""
         is_needed = self.computes_ends and self.mapping.sequential is not False and size >= HEAD
         return min(size // 4, MAX_LOOKAHEAD) if is_needed else 0
 
@@ -103,9 +101,7 @@ class Mapped(Adapter):
         return self.kind == "text" or super().is_inert(line)
 
     def read(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Reading:
-        """Also keeps a line of each shape, with which the lines that are not understood will be
-        compared.
-        """
+        """Also keeps a line of each shape, to compare with the lines that are not understood."""
         trace = self._apply(file, raw, scope)
         lines = event_lines(trace)
         scope.keep += _of_each_shape(raw, lines[lines < scope.own.stop], scope).tolist()
@@ -161,9 +157,7 @@ class Mapped(Adapter):
         return replace(chunk, columns=columns)
 
     def remember(self, reading: Reading, scope: ChunkScope, context: Int64) -> None:
-        """Notes how the times of the lines were moved, and when each recent process's last call
-        ended.
-        """
+        """Notes how the lines' times were moved, and when each recent process's last call ended."""
         shifts = np.zeros(len(context), np.int64)
         if scope.shifts is not None:
             lines, moves = scope.shifts

@@ -34,9 +34,7 @@ class JsonLines(Adapter):
         return end if parse_object(as_utf8(data[start:end])) is not None else start
 
     def read(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Reading:
-        """Keeps each header with the line before it, which shows whether the previous log was
-        closed.
-        """
+        """Keeps each header with the line before it, which shows if the previous log was closed."""
         log = recording.read_chunk(file, scope)
         headers = log.metadata.headers
         ends = log.metadata.ends

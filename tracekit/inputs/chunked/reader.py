@@ -89,9 +89,7 @@ def bytes_in_chunks(
 
 
 def is_too_early(error: TracekitError, size: int) -> bool:
-    """Whether an error about the first bytes of a log may only mean that its first event is still
-    to come.
-    """
+    """Whether an error about a log's first bytes may only mean that it has no event yet."""
     return error.kind in (ErrorKind.ALL_IGNORED, ErrorKind.EMPTY_FILE) or (
         error.code in MISFITS and size < HEAD
     )
@@ -126,8 +124,7 @@ class _Position:
 
 
 class LogReader:
-    """Turns the bytes of one log into traces, which together have the events that `read_traces`
-    finds.
+    """Turns one log's bytes into traces, which together have the events that `read_traces` finds.
 
     Each chunk has the metadata of the log from its start. Lines that were shipped twice are dropped
     only within a chunk. If a line has a call and its response, the events of a chunk are in time
@@ -197,9 +194,7 @@ class LogReader:
 
     @property
     def logs_calls_at_end(self) -> bool:
-        """Whether one line has both a call and its response, so that a call which is still open
-        does not show.
-        """
+        """Whether one line has both a call and its response, so that open calls do not show."""
         return self._stream is not None and self._stream.adapter.has_intervals
 
     def drop_unfinished_line(self) -> bool:
@@ -264,8 +259,9 @@ class LogReader:
         return chunk
 
     def _read(self, position: _Position, data: bytes, end: _End) -> Trace | None:
-        """Returns the chunk for the whole records at the start of some bytes, and moves the
-        position past them.
+        """Returns the chunk for the whole records at the start of some bytes.
+
+        It moves the position past them.
         """
         stream = self._stream or self._try_to_choose(data, end)
         if stream is None:

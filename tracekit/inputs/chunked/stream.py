@@ -1,6 +1,4 @@
-"""Turns the raw chunks of one log into chunks, and carries over what each needs from those before
-it.
-"""
+"""Turns one log's raw chunks into chunks, and carries over what each needs from earlier ones."""
 
 from __future__ import annotations
 
@@ -65,8 +63,9 @@ class Stream:
     def read(
         self, raw: RawChunk, lines: int, at: str, *, is_last: bool, may_wait: bool
     ) -> Trace | None:
-        """Returns the chunk for the first `lines` new lines of a raw chunk, or None if it must wait
-        for more.
+        """Returns the chunk for the first `lines` new lines of a raw chunk.
+
+        It returns None if it must wait for more.
         """
         first = len(self.context) + 1
         own = range(first, sys.maxsize if is_last else first + lines)
@@ -121,9 +120,7 @@ class Stream:
         return reading.finish(self.totals.add(chunk, used))
 
     def _count(self, chunk: Trace) -> Trace:
-        """Drops the lines that were shipped twice, and continues the `seq` and `index` that the
-        reader has counted.
-        """
+        """Drops the lines that were shipped twice, and continues the reader's `seq` and `index`."""
         counts_lines = has_line_order(chunk)
         if not chunk.numbered:
             chunk = replace(chunk, seq=file_order(chunk.process, len(chunk.processes)))
@@ -227,8 +224,9 @@ def _rows_of(reading: Reading, lines: Int64) -> Int64:
 
 
 def _are_interleaved(reading: Reading, scope: ChunkScope) -> bool:
-    """Whether the reader has sorted a new event before an earlier one, so that counting on gives a
-    wrong order.
+    """Whether the reader has sorted a new event before an earlier one.
+
+    Continuing the count would then give a wrong order.
     """
     trace = reading.trace
     earlier = np.flatnonzero(reading.lines < scope.own.start)

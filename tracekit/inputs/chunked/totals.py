@@ -138,8 +138,9 @@ class Totals:
         self.harmless &= {_form(shape) for account in self.accounts for shape in account.shapes}
 
     def _judge_again(self, shape: Shape, judged: Mapping[str, Shape], chunk: Trace) -> Shape:
-        """Returns a shape of earlier lines with what they could have recorded, now that more of the
-        log is known.
+        """Returns a shape of earlier lines with what they could have recorded.
+
+        This is judged again now that more of the log is known.
         """
         form = _form(shape)
         if form not in judged:

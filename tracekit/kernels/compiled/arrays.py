@@ -27,9 +27,7 @@ Index = Scalar | tuple[Scalar | None, Scalar | None]
 
 
 def item_type(dtype: np.dtype[Any]) -> str:
-    """How an item is stored. uint64 is missing because its values do not fit into a kernel's
-    integers.
-    """
+    """How an item is stored. uint64 is missing because it does not fit a kernel's integers."""
     if dtype == np.float64:
         return FLOAT
     if dtype.kind in "biu" and dtype != np.uint64 and dtype.isnative:
@@ -125,8 +123,9 @@ def read(code: Assembly, part: Array) -> Scalar | Array:
 
 
 def fill(code: Assembly, part: Array, source: Scalar | Array) -> None:
-    """Sets each item to a number, or to the item of another array that has the same shape and does
-    not overlap.
+    """Sets each item to a number, or to the item of another array.
+
+    That array must have the same shape, and must not overlap this one.
     """
     if part.shape:
         with code.count(ZERO, part.shape[0]) as position:

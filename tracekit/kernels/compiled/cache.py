@@ -25,8 +25,9 @@ def say_once(message: str) -> None:
 
 
 def read(name: str) -> bytes | None:
-    """Reads what `write` wrote under this name; None if it is missing or damaged, or if others can
-    write to it.
+    """Reads what `write` wrote under this name.
+
+    The result is None if it is missing or damaged, or if others can write to it.
     """
     home = folder()
     if home is None:
@@ -82,16 +83,15 @@ def add_to_tally(name: str, amount: int) -> None:
 
 
 def _checksum(name: str, data: bytes) -> bytes:
-    """It covers the name, because code for another kernel or processor would crash the process as
-    damaged code does.
+    """The checksum covers the name too.
+
+    Code for another kernel or processor would crash the process, as damaged code does.
     """
     return hashlib.sha256(name.encode() + b"\0" + data).digest()
 
 
 def folder() -> Path | None:
-    """The folder for this version of the kernels, created if needed; None if there is no private
-    one.
-    """
+    """The folder for this version of the kernels, created if needed; None if none is private."""
     return _private_folder(_base())[0]
 
 

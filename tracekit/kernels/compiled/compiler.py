@@ -1,5 +1,6 @@
-"""Everything that needs LLVM: compiling a kernel to an object file, and loading one where `linker`
-cannot.
+"""Everything that needs LLVM.
+
+That is compiling a kernel to an object file, and loading one where `linker` cannot.
 """
 
 from __future__ import annotations

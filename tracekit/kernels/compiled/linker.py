@@ -1,5 +1,4 @@
-"""Loads an object file on Linux for x86-64 without LLVM, whose own start takes a tenth of a second
-and 50 MB.
+"""Loads an object file on Linux for x86-64 without LLVM, whose start takes 0.1 s and 50 MB.
 
 A kernel is compiled so that it refers to everything by an absolute address, and it has no
 variables. So loading it is only this: copy its sections into memory, fill in the addresses, and

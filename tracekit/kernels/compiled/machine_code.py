@@ -79,8 +79,9 @@ def _load(object_file: bytes) -> tuple[int, object]:
 
 
 def cache_name(function: FunctionType, types: Types) -> str:
-    """A file name that covers everything but the sources: the types, the checks, the processor and
-    LLVM's version.
+    """A file name that covers everything but the sources.
+
+    That is the types, the checks, the processor and LLVM's version.
     """
     described = function.__module__, types, checks_indices(types), _platform(), llvmlite.__version__
     key = hashlib.sha256(repr(described).encode())

@@ -1,6 +1,4 @@
-"""Arithmetic as NumPy does it on int64 and float64: integers wrap around, and division rounds
-down.
-"""
+"""Arithmetic as NumPy does it on int64 and float64: integers wrap, and division rounds down."""
 
 from __future__ import annotations
 

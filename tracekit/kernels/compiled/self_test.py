@@ -1,5 +1,4 @@
-"""Tries machine code in a child process before it is used on a platform, or with an llvmlite, that
-nobody has tested.
+"""Tries machine code in a child process before it is used on an untested platform or llvmlite.
 
 If LLVM does not work there, it may end the process instead of raising an error.
 """
@@ -51,8 +50,9 @@ def require_working() -> None:
 
 
 def probe(values: Any, narrow: Any, divisor: int, sums_out: Any) -> tuple[int, int, bool]:
-    """A kernel with what differs between platforms: calls, allocation, constants, floats, division
-    and vectors.
+    """A kernel with everything that differs between platforms.
+
+    That is calls, allocation, constants, floats, division and vectors.
     """
     copy = values.copy()
     total = 0

@@ -45,8 +45,9 @@ def translate(
     entry: str,
     checks_indices: bool,
 ) -> str:
-    """A module with the function ``i64 entry(ptr inputs, ptr outputs)``, which returns its
-    `Failure` or 0.
+    """A module with the function ``i64 entry(ptr inputs, ptr outputs)``.
+
+    That function returns its `Failure` or 0.
 
     Inputs and outputs are arrays of 64-bit words, one for each scalar of the arguments and of the
     result.
@@ -92,8 +93,9 @@ class _Callee:
 
 
 class _Module:
-    """The translated functions, one for each kernel and combination of argument types, and their
-    constant tables.
+    """The translated functions and their constant tables.
+
+    There is one function for each kernel and combination of argument types.
     """
 
     def __init__(self, checks_indices: bool) -> None:

@@ -1,6 +1,4 @@
-"""The values of a kernel while it is translated: numbers, arrays and tuples, all made of LLVM's
-scalars.
-"""
+"""A kernel's values during translation: numbers, arrays and tuples, all made of LLVM's scalars."""
 
 from __future__ import annotations
 
@@ -79,8 +77,9 @@ def scalars(value: Value) -> Iterator[Scalar]:
 
 
 def map_scalars(function: Callable[[Scalar], Scalar], value: Value) -> Value:
-    """A value of the same structure, with the function applied to each scalar in the order of
-    `scalars`.
+    """A value of the same structure, with the function applied to each scalar.
+
+    The scalars are visited in the order of `scalars`.
     """
     if isinstance(value, Scalar):
         return function(value)

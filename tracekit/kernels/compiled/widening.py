@@ -20,9 +20,7 @@ NARROW_TYPES = (np.bool_, np.int8, np.uint8, np.int16, np.uint16, np.int32, np.u
 
 
 class WideItems:
-    """A narrow array whose items are read as Python's integers, and truncated when they are
-    stored.
-    """
+    """A narrow array whose items are read as Python integers, and truncated when stored."""
 
     __slots__ = ("_array", "_items", "dtype", "shape")
 

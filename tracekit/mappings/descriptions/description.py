@@ -1,5 +1,6 @@
-"""All the lines of a mapping together: which fields each verb gets, where they go, and which checks
-they require.
+"""All the lines of a mapping together.
+
+They say which fields each verb gets, where those go, and which checks they require.
 """
 
 from __future__ import annotations

@@ -1,6 +1,4 @@
-"""Finds a verb: among those of the vocabularies, the calls of the models, or the full names of
-events.
-"""
+"""Finds a verb among the vocabularies' verbs, the models' calls, or the full names of events."""
 
 from __future__ import annotations
 

@@ -1,5 +1,6 @@
-"""The steps of ``convert --infer``: find the shape of the lines, interpret messages, and assign
-meanings to columns.
+"""The steps of ``convert --infer``.
+
+They find the shape of the lines, interpret messages, and assign meanings to columns.
 
 Only drafting guesses from English words and column names, and it writes every guess into the
 mapping. A wrong guess is therefore one line that the user can correct, and better guesses in a

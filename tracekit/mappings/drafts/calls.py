@@ -1,6 +1,4 @@
-"""Drafts mappings for logs of calls, which have a line per operation, or one per request and
-response.
-"""
+"""Drafts mappings for logs of calls, with a line per operation or one per request and response."""
 
 from __future__ import annotations
 
@@ -277,9 +275,7 @@ class _Calls:
     def event_lines(
         self, op: str | None, kinds: list[Source], arguments: list[Source], answers: list[Source]
     ) -> list[str]:
-        """Writes the lines for a log in which a request and its response are events of their
-        own.
-        """
+        """Writes the lines for a log in which a request and its response are separate events."""
         if not self.log.present(op or self.f).all():  # other lines are not calls
             kinds = [kind | {"when": {op or self.f: "*"} | kind.get("when", {})} for kind in kinds]
         plain = [
@@ -339,9 +335,7 @@ class _Calls:
         return [note, *line] if unknown else line
 
     def shared(self) -> list[str]:
-        """Returns the columns without an informative name in which reads repeat values of
-        writes.
-        """
+        """Returns the columns without an informative name in which reads repeat written values."""
         log = self.log
         roles = ("process", "client", "outcome", "op", "to", "level")
         paths = [p for p in log.free() if "id" in words(p) or not is_named(p, *roles)]
@@ -350,9 +344,7 @@ class _Calls:
         ]
 
     def bodies(self) -> tuple[str, str] | None:
-        """Finds a column that only writes have, and another in which reads mostly return its
-        values.
-        """
+        """Finds a column that only writes have, and one in which reads mostly return its values."""
         log = self.log
         reads = self.rows("read")
         writes = self.rows("write")
@@ -370,8 +362,9 @@ class _Calls:
         return best
 
     def unnamed_key(self) -> str | None:
-        """Finds the key by its behavior: reads return what was written under the same value of this
-        column.
+        """Finds the key by its behavior.
+
+        Reads return what was written under the same value of this column.
         """
         log = self.log
         shared = self.shared()
@@ -405,8 +398,9 @@ class _Calls:
         )
 
     def ignore_idle_calls(self, key: str | None) -> None:
-        """Ignores unknown calls that touch no key, such as health checks, unless they may touch all
-        keys.
+        """Ignores unknown calls that touch no key, such as health checks.
+
+        It keeps those that may touch all keys.
         """
         log = self.log
         column = self.log.table.column(self.f)
@@ -450,8 +444,9 @@ class _Calls:
         return {"start" if begins else "end": stamp, "duration": lasted}
 
     def interval(self, known: str | None) -> tuple[str, str] | None:
-        """Finds two columns of times, whatever their names, where the second is always a little
-        after the first.
+        """Finds two columns of times, where the second is always a little after the first.
+
+        Their names do not matter.
         """
         log = self.log
         rows = self.rows()
@@ -687,8 +682,9 @@ class _Calls:
     def answer(
         self, paths: list[str], asked: Bool, changes: Bool, written: set[str]
     ) -> list[Source]:
-        """Returns the source of results: the first of some columns in which reads show what was
-        written.
+        """Returns the source of results.
+
+        That is the first of some columns in which reads show what was written.
         """
         log = self.log
         first = "\n".join(self.log.table.texts.filter(self.rows(*ANSWERED))[:100].to_pylist())
@@ -711,8 +707,9 @@ class _Calls:
         ]
 
     def without(self, path: str, words: dict[str, list[str]]) -> Source:
-        """Returns a column as a source, excluding the rows with the given words if it has values
-        there.
+        """Returns a column as a source.
+
+        It excludes the rows with the given words if the column has values there.
         """
         log = self.log
         unless = {

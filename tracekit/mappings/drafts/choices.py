@@ -54,9 +54,7 @@ def _uncontested_locks(run: Trace) -> Alternative | None:
 
 
 def _other_subject(run: Trace) -> Alternative | None:
-    """Finds lines about something else in a log of which only clocks and messages were
-    understood.
-    """
+    """Finds lines on another subject in a log where only clocks and messages were understood."""
     if any(name == "f" or "." in name for name in run.columns):
         return None
     shapes = (shape for account in run.accounts for shape in account.shapes)

@@ -64,9 +64,7 @@ class Clocks:
         )
 
     def _join_components(self) -> dict[str, list[str]]:
-        """Adds a column for each group of columns whose names end in numbers or in the names of
-        processes.
-        """
+        """Adds a column for each group of columns whose names end in numbers or process names."""
         log = self.log
         groups: dict[str, list[str]] = {}
         ending = re.compile(
@@ -87,9 +85,7 @@ class Clocks:
         return {path: stamps for path in paths if (stamps := self._parse(self.log.cells(path)))}
 
     def _parse(self, cells: Strings) -> Stamps | None:
-        """Parses a column if it has lists with a number for each process, or objects whose keys are
-        processes.
-        """
+        """Parses a column if it has lists with a number per process or objects keyed by process."""
         parsed: dict[str | None, list[int] | dict[str, int]] = {}
         names = self.parties.names
         for number, cell in enumerate(dict.fromkeys(filter(None, cells)), 1):
@@ -260,8 +256,9 @@ class Clocks:
         return lines
 
     def name_lines(self) -> list[str]:
-        """Writes a line that names a table's start-up and shutdown lines, so that the checks can
-        tell them apart.
+        """Writes a line that names a table's start-up and shutdown lines.
+
+        The checks can then tell them apart.
         """
         log = self.log
         acts = self.parties.acts

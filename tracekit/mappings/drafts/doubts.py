@@ -1,5 +1,4 @@
-"""Tests a draft against its own log, and adds a question to each line that the log does not
-support.
+"""Tests a draft against its own log, and adds a question to each line the log does not support.
 
 A real fault in the system affects a few lines. A wrong guess affects most of them, or leaves a
 pattern unexplained.
@@ -74,9 +73,7 @@ def with_doubts(
 
 
 def with_questions(lines: list[str], questions: Iterable[Doubt]) -> list[str]:
-    """Inserts each question above the line of the draft that it concerns, unless one about that
-    line is there.
-    """
+    """Inserts each question above the draft's line that it concerns, unless that line has one."""
     lines = list(lines)
     table = next(k for k, line in enumerate(lines) if line.strip("[]") in ("event", "operation"))
     doubts: dict[str, Doubt] = {}
@@ -222,9 +219,7 @@ class _Trial:
 
     @cached_property
     def reads_from(self) -> list[tuple[int, int]]:
-        """Pairs each read with the last earlier write of its value, or else with the first later
-        one.
-        """
+        """Pairs each read with the last earlier write of its value, or else the first later one."""
         writes = defaultdict(list)
         pairs = []
         for k in self.where("f", "write"):
@@ -236,9 +231,7 @@ class _Trial:
         return pairs
 
     def dividers(self, rows: Sequence[int]) -> Iterator[tuple[str, Strings]]:
-        """Yields the spare columns that split the rows into groups, and are neither a server nor an
-        amount.
-        """
+        """Yields the spare columns that split the rows into groups, except servers and amounts."""
         for path, cells in self.spare.items():
             known = is_named(path, "duration", "time", "to", "from", "thread") or has_word(
                 path, "@measures @server"
@@ -248,8 +241,9 @@ class _Trial:
                 yield path, cells
 
     def clients(self) -> Iterator[Doubt]:
-        """Without start times or call ids, everything depends on each client making one call at a
-        time.
+        """Without start times or call ids, each client must make only one call at a time.
+
+        Everything depends on that.
         """
         if self.targets & {"start", "duration", "op", "transaction"} or not self.where(
             "f", "read", "cas"
@@ -294,9 +288,7 @@ class _Trial:
         return repeats
 
     def times(self) -> Iterator[Doubt]:
-        """Calls that are too long excuse any result, and calls that are shifted make correct
-        results look wrong.
-        """
+        """Overlong calls excuse any result, and shifted calls make correct results look wrong."""
         took = [int(text) for text in self.of["duration"] if text]
         at = [int(text) for text in (*self.of["start"], *self.of["end"]) if text]
         if min(len(took), len(at)) > STATES and median(took) > (max(at) - min(at)) / 2:
@@ -365,8 +357,9 @@ class _Trial:
         return None if self.log.has_guessed_unit(path) else self.log.units.get(path)
 
     def overlaps(self, stamp: str, scale: float) -> float:
-        """Returns the share of calls that overlap the previous one of their process, if durations
-        are scaled.
+        """Returns the share of calls that overlap the previous one of their process.
+
+        The durations are scaled first.
         """
         calls = sorted(
             (self.of["process"][k], int(time), int(took))
@@ -406,8 +399,9 @@ class _Trial:
             )
 
     def reads_of_the_future(self, target: str, taken_as: str) -> int:
-        """Counts the reads that end before their write starts, if a line's time is taken as its
-        start or end.
+        """Counts the reads that end before their write starts.
+
+        A line's time is taken as the start or the end of its call.
         """
         times = [int(text or 0) for text in self.of[target]]
         durations = [int(text or 0) for text in self.of["duration"]]
@@ -491,9 +485,7 @@ class _Trial:
                 )
 
     def keys(self) -> Iterator[Doubt]:
-        """A spare column is part of the key if reads see only writes that have the same value in
-        it.
-        """
+        """A spare column is part of the key if reads see only writes with the same value in it."""
         rows = self.where("f", "read", "write")
         for path, cells in self.dividers(rows):
             values_in_reads = {cells[read] for read, _ in self.reads_from}
@@ -539,8 +531,9 @@ class _Trial:
                 )
 
     def processes(self) -> Iterator[Doubt]:
-        """A single process trivially agrees with itself, and seems inconsistent if it really stands
-        for several.
+        """A single process trivially agrees with itself.
+
+        It seems inconsistent if it really stands for several.
         """
         if self.is_anonymous and self.skips_values and "lock.holder" not in self.targets:
             for sort in BOTH:
@@ -683,8 +676,9 @@ class _Trial:
             )
 
     def unused_vector_clock(self) -> str | None:
-        """Returns a column that has the name of a vector clock and several numbers in a cell, if no
-        line uses it.
+        """Returns a column that looks like a vector clock, if no line uses it.
+
+        It has the name of a vector clock, and several numbers in a cell.
         """
         named = (path for path in self.spare if is_named(re.split(r"[.\[]", path)[0], "vclock"))
         several = re.compile(r"\d\D*[,;|]\D*\d")
@@ -698,9 +692,7 @@ class _Trial:
         )
 
     def other_subject(self) -> str | None:
-        """Returns what the log's words show it to be about, if that is something that has checks of
-        its own.
-        """
+        """Returns the subject that the log's words show, if that subject has checks of its own."""
         return next(
             (
                 name

@@ -67,9 +67,7 @@ def in_files(texts: Mapping[str, str]) -> dict[str, str]:
 
 
 def _pattern(shared: Set[str], every: Set[str]) -> str | None:
-    """Returns a pattern for the shared ids, unless they would have to be listed and are too
-    many.
-    """
+    """Returns a pattern for the shared ids, unless it would have to list too many of them."""
     if shared == every:
         return rf"{LABEL}[\w-]*\d"
     if len(shared) <= MAX_LISTED:
@@ -83,8 +81,9 @@ def request_ids(texts: pa.Array) -> Values:
 
 
 def in_rows(log: LogColumns) -> tuple[Bool, str] | None:
-    """Finds the rows that repeat a call in a log that clients and servers share, and a pattern for
-    their lines.
+    """Finds the rows that repeat a call in a log that clients and servers share.
+
+    It also returns a pattern for their lines.
     """
     requests = request_ids(log.table.texts)
     for path in log.actors(requests.present, "client", "process") if requests.present.any() else ():
@@ -102,8 +101,9 @@ def in_rows(log: LogColumns) -> tuple[Bool, str] | None:
 
 
 def _as_writer(servers: Sequence[str], line: str) -> str:
-    """Returns a pattern for the servers' names with what precedes one in its line, since clients
-    mention them too.
+    """Returns a pattern for the servers' names, with what precedes one in its line.
+
+    The name alone is not enough, since clients mention the servers too.
     """
     names = "|".join(map(re.escape, servers))
     own = re.search(rf"""((?:[A-Za-z_]+["']?[=:] ?)?[^\w\s]?)\b(?:{names})\b""", line)

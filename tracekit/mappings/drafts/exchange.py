@@ -1,5 +1,6 @@
-"""Matches a log's receives to its sends, and writes the lines of a mapping for processes, messages
-and clocks.
+"""Matches a log's receives to its sends.
+
+It also writes the lines of a mapping for processes, messages and clocks.
 """
 
 from __future__ import annotations
@@ -42,7 +43,9 @@ class Exchange(Parties):
         self.claims = [CHECKS[target] for target in self.clocks.own]
 
     def _find_ids(self) -> tuple[dict[str, str], str | None]:
-        """Tries each column, a column of receives that points to sends, and the timestamp that a
+        """Finds the ids of messages.
+
+        It tries each column, a column of receives that points to sends, and the timestamp that a
         message carries.
         """
         named = self.log.ranked("message")
@@ -122,9 +125,7 @@ class Exchange(Parties):
         return self.log.lines("process", [*map(self.name_source, self.sources(self.actor))])
 
     def kind_lines(self) -> list[str]:
-        """Writes the lines for an event's kind, and for its position if the rows are in no
-        order.
-        """
+        """Writes the lines for an event's kind, and for its position if the rows are unordered."""
         kind = self.log.line(
             "kind", self.kind or MEANING, values=self.kinds, absent=INTERNAL, default=INTERNAL
         )
@@ -155,8 +156,9 @@ class Exchange(Parties):
         return self.clocks.lines(idle, matched=bool(self.ids))
 
     def run_lines(self, *, always: bool = False) -> list[str]:
-        """Writes the line that lists the processes, if vectors are lists or `always`, and what
-        clocks need.
+        """Writes what clocks need, and the line that lists the processes.
+
+        That line is written only if vectors are lists, or with `always`.
         """
         line = (
             f"processes = {inline([self.renamed.get(name, name) for name in self.clocks.order()])}"

@@ -28,8 +28,9 @@ from tracekit.formats.words import WORDS, split_words
 
 @cache
 def listed(spec: str) -> list[str]:
-    """Splits a list of words, in which ``@hedges``, ``@raft.term`` or ``@verbs.lock`` stands for a
-    part of the data.
+    """Splits a list of words, and expands references to the data.
+
+    For example, ``@hedges``, ``@raft.term`` and ``@verbs.lock`` each stand for a part of it.
     """
     entries: list[str] = []
     for word in spec.split():
@@ -90,8 +91,9 @@ _BRACKET = re.compile(r"[{\[(]|(?P<closing>[}\])])")
 
 
 def printed_structures(text: str, *, json: bool = False) -> list[range]:
-    """Returns where a line prints an object, as in ``State{votes={2=GRANTED}}`` or
-    ``Vote { term: 3 }``.
+    """Returns where a line prints an object.
+
+    Examples are ``State{votes={2=GRANTED}}`` and ``Vote { term: 3 }``.
 
     json: whether an object with quoted keys counts. It does not if its keys are the columns of the
         log.
@@ -117,9 +119,7 @@ MAX_PARTS = 3
 
 
 def words(name: str) -> list[str]:
-    """Returns the words of a value, or of the last part of a path: ``msg.clientID`` gives client,
-    id.
-    """
+    """Returns the words of a value, or of a path's last part: ``msg.clientID`` gives client, id."""
     before, _, last = re.sub(r"\[.*", "", name).replace("@", "at").rpartition(".")
     if last in ("id", "name", "ip"):  # these need the previous part to mean anything
         last = f"{before.rpartition('.')[2]}_{last}"
@@ -211,8 +211,9 @@ def is_since_1970(number: str) -> bool:
 
 
 def plain_numbers(texts: Iterable[str]) -> list[str]:
-    """Returns the cells of a column of times, without exponents, separators, and the cells that
-    hold no time.
+    """Returns the cells of a column of times, without exponents and separators.
+
+    Cells that hold no time are left out.
     """
     cells = [
         text

@@ -1,5 +1,6 @@
-"""Drafts a mapping from a log: how it is written, what its columns mean, and how much of it the
-draft understands.
+"""Drafts a mapping from a log.
+
+It finds how the log is written, what its columns mean, and how much of it the draft understands.
 """
 
 from __future__ import annotations
@@ -130,8 +131,7 @@ class Draft:
 
 
 def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[str] = ()) -> Draft:
-    """Returns a mapping for logs of one kind: one that ships with tracekit if it fits, or else a
-    new one.
+    """Returns a mapping for logs of one kind: a built-in one if it fits, or else a new one.
 
     Only the start of a large log is read.
 
@@ -223,9 +223,7 @@ def _group(logs: Mapping[Path, bytes]) -> list[list[Path]]:
 
 @lru_cache(maxsize=8)
 def _parse_draft(text: str) -> MappingFile:
-    """Compiling the templates takes longer than reading a small log, and each file asks for
-    them.
-    """
+    """Compiling the templates takes longer than reading a small log, and each file needs them."""
     return parse_mapping(text, UNSAVED)
 
 
@@ -279,9 +277,7 @@ def _without(data: bytes, patterns: Sequence[str]) -> bytes:
 
 
 def _without_damage(data: bytes) -> bytes:
-    """Removes the lines that would mislead a draft: damaged ones, and those that were shipped
-    twice.
-    """
+    """Removes the lines that would mislead a draft: damaged ones, and those shipped twice."""
     lines = data.split(b"\n")
     texts = pa.array(lines, pa.large_binary()).view(pa.large_string())
     dropped = are_damaged(texts).copy()
@@ -359,9 +355,7 @@ def _draft_tables(
     about: Collection[str] = (),
     echoes: Sequence[str] = (),
 ) -> Tables:
-    """Returns the mapping's tables for the first layout that a check can use, or else for the first
-    layout.
-    """
+    """Returns the mapping's tables for the first layout that a check can use, or else the first."""
     beginnings = [log[: 1 << 22].decode("utf-8", "replace").splitlines() for log in logs]
     if len(logs) > 1:
         lines_per_log = SAMPLE // len(logs) + 1
@@ -409,9 +403,7 @@ def _with_layout(
 
 
 def _unmatched(data: bytes, table: LogTable, layout: Layout) -> list[str]:
-    """Returns the lines that are not rows, unless they may be parts of a table or of a JSON
-    document.
-    """
+    """Returns the lines that are not rows, unless they may be parts of a table or JSON document."""
     lines = data.decode("utf-8", "replace").split("\n")
     if layout.kind == "text" and not layout.filters:
         return [
@@ -431,8 +423,9 @@ def _deduplicate(values: Values) -> Values:
 
 
 def _remove_absent(table: LogTable) -> list[str]:
-    """Removes the strings that mean "no value" from an untyped table, and returns the line that
-    declares them.
+    """Removes the strings that mean "no value" from an untyped table.
+
+    It returns the line that declares them.
     """
     if table.typed:
         return []
@@ -448,8 +441,9 @@ def _remove_absent(table: LogTable) -> list[str]:
 
 
 def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
-    """Returns the log's possible layouts, each as TOML with the paths of its columns if they may be
-    nested.
+    """Returns the log's possible layouts, each as TOML.
+
+    Each comes with the paths of its columns if they may be nested.
     """
     some = lines[:SAMPLE]
     starts_like_json = lines[0].lstrip().startswith(("[", "{"))
@@ -489,9 +483,7 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
 
 
 def _aligned_layout(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
-    """Returns the layout of a table with a header and spaces between its cells, if the lines are
-    one.
-    """
+    """Returns the layout if the lines are a table with a header and spaces between its cells."""
     names = lines[0].removeprefix("#").split() if lines else []
     named = len(set(names)) == len(names) > 2 and all(
         re.fullmatch(r"[A-Za-z_]+", name) for name in names
@@ -539,9 +531,7 @@ def _parse_layout(written: Sequence[str]) -> Layout:
 
 
 def _header(lines: Sequence[str]) -> list[str]:
-    """Returns the column names if the first line has some and most other lines have as many
-    cells.
-    """
+    """Returns the column names if the first line has some and most others have as many cells."""
     if re.search(r"\d\d", lines[0]):
         return []
     delimiter = max(DELIMITERS, key=lines[0].count)

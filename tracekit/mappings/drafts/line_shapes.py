@@ -104,9 +104,7 @@ def _rank(shapes: Iterable[LineShape]) -> list[LineShape]:
 
 
 def _message_of(line: str) -> str:
-    """Removes the time and the level from the start of a line, and cuts a long line between two
-    words.
-    """
+    """Removes the time and level from a line's start, and cuts a long line between two words."""
     line = line.rstrip().lstrip(" \t")
     if len(line) > MAX_LINE:
         last_gap = max(line.rfind(mark, 0, MAX_LINE) for mark in ' ,;"')
@@ -199,8 +197,10 @@ def _contexts(tokens: Tokens) -> Iterator[tuple[Context, str]]:
 
 
 def _are_values(members: dict[str, LineShape]) -> bool:
-    """Whether a position holds numbers in a good part of its lines, single letters, or many
-    different words.
+    """Whether a position holds values rather than fixed text.
+
+    It does if it holds numbers in a good part of its lines, single letters, or many different
+    words.
     """
     if len(members) >= MANY_WORDS or all(len(word) == 1 for word in members):
         return True

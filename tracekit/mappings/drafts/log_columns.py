@@ -1,6 +1,4 @@
-"""A log's columns while a mapping is drafted: which role each may have, and how to write it in the
-mapping.
-"""
+"""A log's columns during drafting: which role each may have, and how to write it in the mapping."""
 
 from __future__ import annotations
 
@@ -186,9 +184,7 @@ class LogColumns:
         return set(self.table.column(path).only(rows).labels)
 
     def words(self, path: str) -> Counter[str]:
-        """Counts a column's values if it has only a few distinct ones, and returns nothing
-        otherwise.
-        """
+        """Counts a column's values if it has only a few distinct ones, or else returns nothing."""
         values = self.table.column(path)
         return count_values(values) if len(values.distinct) <= FEW else Counter()
 
@@ -206,9 +202,7 @@ class LogColumns:
         return next((path for path in self.ranked(role) if of is None or path in of), None)
 
     def covering(self, rows: Bool, *roles: str, share: float = 1) -> str | None:
-        """Returns the most likely column for one of the roles that has a value in a share of the
-        rows.
-        """
+        """Returns the likeliest column for one of the roles with a value in a share of the rows."""
         paths = (path for role in roles for path in self.ranked(role))
         return next(
             (path for path in paths if rows.any() and self.present(path)[rows].mean() >= share),
@@ -267,9 +261,7 @@ class LogColumns:
         return units
 
     def has_guessed_unit(self, path: str) -> bool:
-        """Whether a column has plain numbers, and neither its name nor their size shows the
-        unit.
-        """
+        """Whether a column has plain numbers whose unit neither its name nor their size shows."""
         texts = plain_numbers(self.examples(path))
         is_plain = all(
             re.fullmatch(r"-?[\d.]+", text) and not is_since_1970(text) for text in texts
@@ -303,8 +295,9 @@ class LogColumns:
         )
 
     def actors(self, rows: Bool, *roles: str) -> list[str]:
-        """Returns the columns that may say who acts in the given rows, judged by name and then by
-        their values.
+        """Returns the columns that may say who acts in the given rows.
+
+        They are judged by name, and then by their values.
         """
         min_share = 0.99 if self.templates else 0.5
         common = [path for path in self.free() if self.present(path)[rows].mean() > min_share]
@@ -409,8 +402,9 @@ class LogColumns:
         return host_and_thread if both_vary and actor in host_and_thread else [actor]
 
     def shared_object(self, first: Bool, second: Bool) -> str | None:
-        """Finds the column of the object that processes share, such as a lock or a transaction,
-        whatever its name.
+        """Finds the column of the object that processes share, whatever its name.
+
+        The object may be a lock or a transaction, for example.
 
         Most of its values occur at several processes and in both sets of rows. Neither is true of a
         request id.

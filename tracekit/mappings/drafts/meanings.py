@@ -95,8 +95,9 @@ class Subjects:
         self.log = replace(log, used={*log.used, *self.prose})
 
     def best(self, wanted: Sequence[Subject]) -> tuple[Subject, Tables, LogColumns]:
-        """Returns the first subject that the log is about, its tables, and the columns as those
-        tables read them.
+        """Returns the first subject that the log is about, and its tables.
+
+        It also returns the columns as those tables read them.
         """
         in_turn = [*wanted, *(subject for subject in SUBJECTS if subject not in wanted)]
         best = best_of(
@@ -172,8 +173,9 @@ def _is_message(log: LogColumns, path: str) -> bool:
 def _views(
     log: LogColumns, messages: dict[str, list[Sentence]], read: Reader | None
 ) -> Iterator[tuple[str, LogColumns]]:
-    """Yields the log with the templates of each column that a reader understands, richest first,
-    then without any.
+    """Yields the log with the templates of each column that a reader understands.
+
+    The richest comes first, and the log without any templates comes last.
     """
     views = []
     for column, sentences in messages.items():

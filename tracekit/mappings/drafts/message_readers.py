@@ -1,5 +1,6 @@
-"""Interprets log messages about sends, receives, clocks and snapshots, as `readers` does for other
-subjects.
+"""Interprets log messages about sends, receives, clocks and snapshots.
+
+`readers` does the same for other subjects.
 """
 
 from __future__ import annotations
@@ -15,8 +16,9 @@ ARROWS = f"{ARROW}|<-+|←"
 
 
 def _transmission(s: Sentence) -> tuple[str, int] | None:
-    """Finds the first verb of sending or receiving, or else an arrow at the start: ``-> P2``,
-    ``P2 <- P1``.
+    """Finds the first verb of sending or receiving, or else an arrow at the start.
+
+    Examples of arrows are ``-> P2`` and ``P2 <- P1``.
     """
     pays = s.stated_verb("@pays") if s.positions("to") else None
     verbs = {
@@ -37,8 +39,9 @@ def _transmission(s: Sentence) -> tuple[str, int] | None:
 
 
 def _ends(s: Sentence, act: str) -> dict[str, int | None]:
-    """Finds the peer, and who acts: ``to P2``, ``from P1``, ``P1 -> P2``, ``<- P1``,
-    ``received by P2``.
+    """Finds the peer, and who acts.
+
+    The forms include ``to P2``, ``from P1``, ``P1 -> P2``, ``<- P1`` and ``received by P2``.
     """
     receiver = first(*map(s.name_after, s.positions("to")))
     sender = first(*map(s.name_after, s.positions("from")))

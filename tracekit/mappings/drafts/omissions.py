@@ -152,8 +152,9 @@ class Omissions:
         )
 
     def _failed_steps(self) -> Bool:
-        """Returns the rows of a table of which only the transaction is understood, unless it is
-        just under way.
+        """Returns the rows of a table of which only the transaction is understood.
+
+        Rows that only say that the transaction is under way are left out.
         """
         rows = self._has("commit.txn") & ~self._has("commit.vote", "commit.decision")
         is_under_way = self._matching(rows, _any_word("@undecided")) & ~self._matching(
@@ -162,8 +163,9 @@ class Omissions:
         return rows & ~is_under_way
 
     def _unread_receipts(self) -> Bool:
-        """Returns the lines that name a message without being its send or its receive, if it has no
-        receive.
+        """Returns the lines that name a message without being its send or its receive.
+
+        Only messages that have no receive count.
         """
         unreceived = set[str]()
         for columns in (part.columns for part in self.parts if "message" in part.columns):

@@ -1,6 +1,4 @@
-"""Tests a draft against itself: would another column or label, chosen as plausibly, give another
-verdict?
-"""
+"""Tests a draft against itself: would an equally plausible column or label change the verdict?"""
 
 from __future__ import annotations
 
@@ -145,9 +143,7 @@ def _numbers(rows: Bool, log: LogColumns) -> Iterator[tuple[str, Source, Values]
 
 
 def _other_terms(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
-    """One label of terms, such as ``t``, may stand for something else in a log that also has
-    another.
-    """
+    """One label of terms, such as ``t``, may mean something else in a log that also has another."""
     nothing = Values.absent(len(log.table))
     rows = (
         columns.get("raft.role", nothing).among(["leader"])
@@ -167,8 +163,9 @@ def _other_terms(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
 
 
 def _unseen_terms(columns: Columns, log: LogColumns) -> Iterator[dict[str, Any]]:
-    """Two processes may lead at once under different numbers, if followers log these too, as they
-    do ballots.
+    """Two processes may lead at once under different numbers.
+
+    That is possible if followers log these numbers too, as they do ballots.
     """
     leads = columns["name"].among(["lock.grant", "lock.keep"])
     follows = columns["name"].among(["lock.expire"])

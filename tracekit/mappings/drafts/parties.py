@@ -113,8 +113,9 @@ class Parties:
         return dict.fromkeys(ACTS, actor)
 
     def _restore_order(self) -> str | None:
-        """Sorts the sample by a column that numbers each process's events, if a query has shuffled
-        the rows.
+        """Sorts the sample by a column that numbers each process's events.
+
+        This is needed if a query has shuffled the rows.
         """
         log = self.log
         who = self.log.cells(self.actor[INTERNAL])
@@ -133,8 +134,9 @@ class Parties:
         return None
 
     def translation(self, names: Collection[str], act: str = RECEIVE) -> dict[str, str]:
-        """Maps names to processes if they are spelled differently throughout, like ``2`` and
-        ``Process 2``.
+        """Maps names to processes if they are spelled differently throughout.
+
+        An example is ``2`` for ``Process 2``.
 
         Of a channel such as ``P0->P1``, a send means the second end and a receive the first.
         """

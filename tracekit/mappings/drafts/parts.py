@@ -1,5 +1,6 @@
-"""Finds all that a log is about: its main subject, the subjects of its other lines, and rivals for
-the same lines.
+"""Finds all that a log is about.
+
+That is its main subject, the subjects of its other lines, and rivals for the same lines.
 """
 
 from __future__ import annotations
@@ -148,9 +149,7 @@ class Parts:
         self.is_asked = bool(about) and subject in self.wanted
 
     def coexisting(self) -> list[Part]:
-        """Drafts the rows that the main subject leaves, for each subject that may share a log with
-        it.
-        """
+        """Drafts the rows that the main subject leaves, for each subject that may share its log."""
         parts = [self.main]
         left = ~self.main.understood
         drafter = None

@@ -230,8 +230,9 @@ def _term_line(log: LogColumns, term: str, rows: Bool, *, is_state: bool) -> lis
 
 
 def _ask_for_victory(log: LogColumns) -> list[str]:
-    """If a log speaks of roles but no message was understood as a victory, other rules must not
-    make the run hold.
+    """Asks for the message of a victory, if a log speaks of roles but none was understood.
+
+    In that case, other rules must not make the run hold.
     """
     if not log.templates or log.meant("leader", "follows").any():
         return []
@@ -514,8 +515,9 @@ def replicas(log: LogColumns) -> Fields | None:
 
 
 def spelling_options(log: LogColumns, target: str, path: str) -> Source:
-    """Returns options for reading a term such as T3, or a vote for nobody if no process has that
-    name.
+    """Returns options for reading a term such as T3, or a vote for nobody.
+
+    The latter applies only if no process has that name.
     """
     labels = log.table.column(path).labels
     if target == "raft.term" and any(text.startswith(("T", "t")) for text in labels):

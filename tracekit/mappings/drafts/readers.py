@@ -48,8 +48,9 @@ SQL = {
 
 
 def _takes(s: Sentence, position: int) -> bool:
-    """Whether the speaker takes the role at a position, as opposed to mentioning another process or
-    the past.
+    """Whether the speaker takes the role at a position.
+
+    It could instead be mentioning another process or the past.
     """
     if _only_mentions(s, position):
         return False
@@ -119,8 +120,9 @@ def _role(s: Sentence) -> tuple[str, int] | None:
 
 
 def leadership(s: Sentence) -> Reading | None:
-    """Reads changes of role, and the instance if a service has several:
-    ``(VI_1) Entering MASTER STATE``.
+    """Reads changes of role, and the instance if a service has several.
+
+    An example is ``(VI_1) Entering MASTER STATE``.
     """
     held = lock(s) if s.stated("@leadership") else None
     if held and held.meaning != "lock.extend":
@@ -140,9 +142,7 @@ def leadership(s: Sentence) -> Reading | None:
 
 
 def _term(s: Sentence) -> int | None:
-    """Finds the highest term in a sentence, since a process adopts any higher term that it hears
-    of.
-    """
+    """Finds the highest term in a sentence, since a process adopts any higher term it hears of."""
     candidates: list[int | None] = []
     for label in s.positions("@term"):
         if s.at(label).says("@of_entry") or s.at(label - 1).says("@of_entry"):
@@ -231,8 +231,9 @@ def _apply(s: Sentence) -> Reading | None:
 
 
 def _tags(s: Sentence) -> Reading | None:
-    """Reads the state with which a process begins each line: ``[term 3] [LEADER]``,
-    ``[n1 term=3 leader]``.
+    """Reads the state with which a process begins each line.
+
+    Examples are ``[term 3] [LEADER]`` and ``[n1 term=3 leader]``.
     """
     tags = re.match(r"(?:[^\[\]]*\]|\[[^\]]*\]|\([^)]*\))(?: ?(?:\[[^\]]*\]|\([^)]*\)))*", s.text)
     if not tags:
@@ -420,8 +421,9 @@ def queue(s: Sentence) -> Reading | None:
 
 
 def call(s: Sentence) -> Reading | None:
-    """Reads calls as people print them: ``SET x 1``, ``get(x) -> 1 (3 ms)``, ``wrote 1 to x``,
-    ``start read key=x``.
+    """Reads calls as people print them.
+
+    Examples are ``SET x 1``, ``get(x) -> 1 (3 ms)``, ``wrote 1 to x`` and ``start read key=x``.
     """
     verbs = [k for k in s.stated("@calls") if len(s.at(k).text) > 1 or s.at(k + 1).text == "("]
     labelled = [k for k in verbs if s.at(k - 1).text in ("=", ":") and s.at(k - 2).says("@f")]
@@ -499,9 +501,7 @@ def _fill_operands(
 
 
 def _is_operand(s: Sentence, position: int, verb: int, slots: Mapping[str, int | None]) -> bool:
-    """Whether a token may be the key or value of a call: it is not a filler or a label, and has no
-    label.
-    """
+    """Whether a token may be a call's key or value: not a filler or a label, and not labeled."""
     token = s.at(position)
     if any_of(r"\W+ @no_operand @returns").fullmatch(token.text.lower()):
         return False

@@ -72,8 +72,9 @@ class Token:
 
 @immutable_value
 class Reading:
-    """What a sentence means, the position of the word that says so, and the positions of its values
-    by column.
+    """What a sentence means, and the position of the word that says so.
+
+    It also has the positions of the sentence's values, by column.
     """
 
     meaning: str
@@ -119,16 +120,15 @@ class Sentence:
         )
 
     def about(self, spec: str) -> bool:
-        """Whether one of some words is in the sentence, begins a value (``job-17``) or is in the
-        name of a column.
+        """Whether one of some words is in the sentence or in the name of a column.
+
+        It also counts if the word begins a value, as in ``job-17``.
         """
         begins = re.search(rf"(?i)(?<![\w.])(?:{any_of(spec).pattern})[-_:/]?\d", self.text)
         return bool(begins or self.stated(spec)) or any(map(any_of(spec).fullmatch, self.context))
 
     def stated_verb(self, spec: str) -> int | None:
-        """Finds the first of some verbs that is stated as a fact, as opposed to denied or
-        intended.
-        """
+        """Finds the first of some verbs that is stated as a fact, not denied or intended."""
         facts = (
             k
             for k in self.stated(spec)
@@ -138,8 +138,9 @@ class Sentence:
         return None if verb is None or self.positions("false") else verb
 
     def action(self, subject: str) -> tuple[str, int] | None:
-        """Returns the first meaning in a table of verbs that is stated as a fact, and the position
-        of its verb.
+        """Returns the first meaning in a table of verbs that is stated as a fact.
+
+        It also returns the position of its verb.
         """
         verbs = (
             (meaning, self.stated_verb(spec)) for meaning, spec in WORDS["verbs"][subject].items()
@@ -174,8 +175,9 @@ class Sentence:
         return position if loose and plain else None
 
     def labelled(self, spec: str, *, loose: bool = False) -> int | None:
-        """Finds the value after the first label that has one, or else a value that starts with a
-        label: ``job-17``.
+        """Finds the value after the first label that has one.
+
+        Failing that, it finds a value that starts with a label, such as ``job-17``.
         """
         for label in listed(spec):
             for position, token in enumerate(self.tokens):

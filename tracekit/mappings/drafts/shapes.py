@@ -193,9 +193,7 @@ def columns_of(rows: Sequence[Sequence[str]]) -> list[str]:
 
 
 def _grows(expression: str, lines: Sequence[str]) -> bool:
-    """Whether the numbers at the start of the lines never decrease, like a clock or a line
-    counter.
-    """
+    """Whether the numbers that start the lines never decrease, like a clock or a line counter."""
     numbers = [
         float(match[0].strip("[]")) for line in lines if (match := re.match(expression, line))
     ]
@@ -233,8 +231,9 @@ def keys_of(lines: Sequence[str]) -> list[str]:
 
 
 def _pairs_pattern(rests: Sequence[str], names: Counter[str]) -> str:
-    """Returns a pattern for messages such as ``vote granted term=3 from=n2``: leading words, then
-    the pairs.
+    """Returns a pattern for messages with leading words and then pairs.
+
+    An example is ``vote granted term=3 from=n2``.
     """
     for sign in ("=", ":"):
         pair_starts = [
@@ -261,9 +260,7 @@ def _pairs_pattern(rests: Sequence[str], names: Counter[str]) -> str:
 
 
 def _words_pattern(rests: Sequence[str], names: Counter[str]) -> str:
-    """Returns a pattern for messages with the same number of words, with a group for each word that
-    varies.
-    """
+    """Returns a pattern for messages with equally many words, with a group per varying word."""
     split = [WORD.findall(rest) for rest in rests]
     length, number = Counter(map(len, split)).most_common(1)[0] if split else (0, 0)
     if number < MIN_SHARE * len(rests) or not 0 < length <= 20:

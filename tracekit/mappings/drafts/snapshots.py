@@ -1,5 +1,6 @@
-"""Drafts the mapping for a log of Chandy and Lamport's algorithm: markers, recorded states,
-channels and amounts.
+"""Drafts the mapping for a log of Chandy and Lamport's algorithm.
+
+It covers markers, recorded states, channels and amounts.
 """
 
 from __future__ import annotations
@@ -145,9 +146,7 @@ class _Snapshots:
         return None
 
     def naming(self, rows: Sequence[int]) -> list[str]:
-        """Returns the columns that may name the message of each of these rows: by an id, or by its
-        amount.
-        """
+        """Returns the columns that may name each of these rows' messages, by an id or an amount."""
         paths = [
             path
             for role in ("message", "amount")
@@ -208,9 +207,7 @@ class _Snapshots:
 
     @cached_property
     def in_flight(self) -> dict[int, list[int]]:
-        """For each row with a channel's state, the receives on that channel since its process last
-        recorded.
-        """
+        """For each channel state's row, the channel's receives since its process last recorded."""
         who = self.exchange.who
         since = defaultdict[object, list[int]](list)
         by_row = {}
@@ -251,8 +248,9 @@ class _Snapshots:
 
     @cached_property
     def summary(self) -> tuple[str | None, bool]:
-        """The column with a number for a channel without a list, and whether it counts messages
-        instead of adding.
+        """The column with a number for a channel without a list.
+
+        It also returns whether the number counts messages instead of adding them up.
         """
         rows = [k for k in self.in_flight if k not in self.lists]
         path = self.number_in(rows, "amount", "balance", "contents")
@@ -273,9 +271,7 @@ class _Snapshots:
     # The lines of the mapping
 
     def tables(self) -> Tables:
-        """Writes a table for the first event of each line, and one for each event that a line may
-        add to that.
-        """
+        """Writes a table for each line's first event, and one for each event that it may add."""
         log = self.log
         exchange = self.exchange
 
@@ -343,8 +339,9 @@ class _Snapshots:
         return any(has_word(line, "@snapshot @channel @total") for line in missed)
 
     def _leaves_out_channels(self) -> bool:
-        """Whether some channels have no line for their state, because they are empty or their
-        messages are noted.
+        """Whether some channels have no line for their state.
+
+        That happens because they are empty, or because their messages are noted.
         """
         stated = {self.channel[k] for k in self.in_flight}
         last = {self.exchange.who[k]: k for k in self.records}
@@ -463,9 +460,7 @@ class _Snapshots:
         return source
 
     def _totals(self, state: str | None, messages: dict[str, Any]) -> dict[str, list[Source]]:
-        """Finds the balances of processes, or a stated total that is near the sum of the recorded
-        states.
-        """
+        """Finds the processes' balances, or a stated total near the sum of the recorded states."""
         log = self.log
         balances = []
         if initial := self.number_in(self.rows("init"), "balance", "amount"):

@@ -76,8 +76,9 @@ def translate(mapping: MappingFile, data: bytes, *, mark_time: bool) -> list[str
 
 
 def implied_names() -> set[str]:
-    """Returns the names of events that a verb gives and a draft leaves out, because their fields
-    say the same.
+    """Returns the names of events that a verb gives and a draft leaves out.
+
+    The draft leaves them out because their fields say the same.
     """
     names = (verb.constants.get("name", "") for verb in short_verbs().values())
     return {name for name in names if name.startswith(("raft.", "smr."))}
@@ -197,9 +198,7 @@ class _LineWriter:
             self._mark(field, origin.column)
 
     def _add_column(self, field: str, target: str, origin: Origin) -> None:
-        """A placeholder is one word, so what all values have around that word becomes fixed
-        text.
-        """
+        """A placeholder is one word, so what all values have around it becomes fixed text."""
         if target == "name":
             self.settings[field] = origin.read[0]
             return

@@ -1,6 +1,4 @@
-"""Writes a whole mapping for a log with a known layout: all its subjects, and the questions about
-them.
-"""
+"""Writes a whole mapping for a log with a known layout: all its subjects, and their questions."""
 
 from __future__ import annotations
 
@@ -30,8 +28,9 @@ FIELDS = (
 
 
 class Writer:
-    """Drafts the main subject at once, so that layouts can be compared, and the rest when the
-    mapping is written.
+    """Drafts the main subject at once, so that layouts can be compared.
+
+    It drafts the rest when the mapping is written.
 
     Parameters
     ----------
@@ -99,8 +98,9 @@ class Writer:
         return lines + [line for rival in rivals for line in self.parts.rival_lines(rival)], parts
 
     def _ignore_line(self, parts: Sequence[Part], patterns: Sequence[str]) -> list[str]:
-        """Rows that one subject has no use for may be those of another, so they are ignored only if
-        there is none.
+        """Ignores the rows that a subject has no use for, but only if there is no other subject.
+
+        They may be the rows of that other subject.
         """
         idle = parts[0].log.ignore if len(parts) == 1 else {}
         repeats = [*patterns, *self.ignored]

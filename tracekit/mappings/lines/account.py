@@ -1,6 +1,4 @@
-"""Says what became of each line of a described log, so that a template that is wrong or too narrow
-shows.
-"""
+"""Says what became of each line of a described log, to reveal a wrong or too narrow template."""
 
 from __future__ import annotations
 

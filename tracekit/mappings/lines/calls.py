@@ -1,5 +1,6 @@
-"""Completes the calls of one run: pairs responses with requests, and splits a whole call into its
-two events.
+"""Completes the calls of one run.
+
+It pairs responses with requests, and splits a whole call into its two events.
 """
 
 from __future__ import annotations

@@ -1,6 +1,4 @@
-"""The columns that the right side of a line can use: those of JSON, of a table, or of ``key=value``
-pairs.
-"""
+"""The columns that a line's right side can use: those of JSON, a table, or ``key=value`` pairs."""
 
 from __future__ import annotations
 

@@ -160,9 +160,7 @@ def _gap(previous: Part, following: Part) -> str:
 
 
 def _up_to(character: Part) -> str:
-    """Returns the same as ``.*?`` before a character, in a form that jumps from one occurrence to
-    the next.
-    """
+    """Returns the same as ``.*?`` before a character, in a form that jumps between occurrences."""
     others = rf"[^{_escape(character)}\n]*"
     boundary = r"\b" if _is_word(character) else ""
     return f"{others}(?:{_escape(character)}{others})*?{boundary}"
@@ -185,8 +183,9 @@ def _end(parts: list[Part], forms: Mapping[str, str]) -> str:
 
 
 def _fixed_text(parts: list[Part]) -> str:
-    """Returns an expression in which each placeholder is any text or none, together with the blanks
-    around it.
+    """Returns an expression in which each placeholder is any text or none.
+
+    That includes the blanks around the placeholder.
     """
     pieces = []
     for position, part in enumerate(parts):

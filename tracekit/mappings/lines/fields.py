@@ -1,5 +1,6 @@
-"""Collects the fields of each verb: from its settings, the placeholders, ``*``, the headers above
-it, and the file.
+"""Collects the fields of each verb.
+
+They come from its settings, the placeholders, ``*``, the headers above it, and the file.
 """
 
 from __future__ import annotations

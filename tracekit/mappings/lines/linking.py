@@ -1,6 +1,4 @@
-"""Settles what no single log of a run can: whom names mean, and which receive belongs to which
-send.
-"""
+"""Settles what no single log of a run can: whom names mean, and which send each receive has."""
 
 from __future__ import annotations
 
@@ -86,8 +84,9 @@ def _resolve_names(trace: Trace, processes: Collection[str]) -> Trace:
 
 
 def _refuse_strange_candidates(trace: Trace, processes: Collection[str]) -> None:
-    """If a template takes "Node" from "Node 2", every vote is for the same candidate, and no double
-    vote shows.
+    """Refuses a template that takes only "Node" from "Node 2".
+
+    Every vote would be for the same candidate, and no double vote would show.
     """
     votes = _strings(trace, "raft.vote")
     words = [name for name in votes.labels if name not in processes and number_of(name) is None]
@@ -205,8 +204,7 @@ def _doubt_missing_decisions(trace: Trace, verb: str, processes: Collection[str]
 
 
 def _settle_line_order(trace: Trace, *, has_sections: bool) -> Trace:
-    """The order of lines counts only if all events are in one file, and that is not one log after
-    another.
+    """Line order counts only if all events are in one file that is not one log after another.
 
     Nor does it count for broadcasts, which a sender often logs only after others have delivered
     them.

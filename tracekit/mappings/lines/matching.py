@@ -71,8 +71,9 @@ class Matcher:
         return [self._match(line, expressions) for line, expressions in self.compiled]
 
     def near_matches(self) -> tuple[Bool, list[Matches]]:
-        """Returns the free rows that nearly match, and among them the matches with a word in place
-        of a number.
+        """Returns the free rows that nearly match.
+
+        It also returns the matches among them that have a word in place of a number.
         """
         is_near = np.zeros(len(self.log), np.bool_)
         mistyped = []
@@ -93,8 +94,9 @@ class Matcher:
         return is_near, mistyped
 
     def _normalize_free_rows(self) -> tuple[Int64, pa.Array]:
-        """Returns the free rows that are not ASCII, and their texts without wide forms and
-        invisible characters.
+        """Returns the free rows that are not ASCII, and their normalized texts.
+
+        Those texts have no wide forms or invisible characters.
         """
         rows = np.flatnonzero(self.is_free)
         if len(rows):
@@ -125,8 +127,9 @@ class Matcher:
         )
 
     def _search(self, line: Line, expression: Expression) -> tuple[Int64, pa.Array]:
-        """Returns the free rows at which an expression is found, and their texts with as many lines
-        as it spans.
+        """Returns the free rows at which an expression is found, and their texts.
+
+        Each text has as many lines as the expression spans.
         """
         rows = np.flatnonzero(
             (self.is_free & self._may_match)[: max(len(self.log) - line.height + 1, 0)]
@@ -153,9 +156,7 @@ class Matcher:
         )
 
     def _is_glued(self, line: Line, expressions: Expressions, groups: Sequence[pa.Array]) -> Bool:
-        """Returns which matches share their line with another, as when two processes print at
-        once.
-        """
+        """Returns which matches share a line with another, as when two processes print at once."""
         before = groups[0]
         behind = groups[-1]
         if not len(before) or line.has(IGNORE) or not (line.placeholders or fixed_words(line)):
@@ -201,8 +202,9 @@ def _find_candidates(log: Log, lines: Sequence[Line]) -> Bool:
 
 
 def _say_more(line: Line, expressions: Expressions, texts: pa.Array) -> Bool:
-    """Returns which matches have words that a draft has not seen: "n1 released it late", or "n1
-    never released it".
+    """Returns which matches have words that a draft has not seen.
+
+    Examples are "n1 released it late" and "n1 never released it".
     """
     before, *groups, behind = expressions.exact.extract(texts).flatten()
     says_more = np.zeros(len(texts), np.bool_)

@@ -1,6 +1,4 @@
-"""Finds the process that a name means, since a log may call it ``3`` in one line and ``node3`` in
-another.
-"""
+"""Finds the process that a name means, since a log may call it both ``3`` and ``node3``."""
 
 from __future__ import annotations
 
@@ -26,8 +24,9 @@ def number_of(name: str) -> int | None:
 
 
 def pattern_of(name: str) -> str:
-    """Returns what the names of a series share, such as ``node1`` and ``node2``, or ``node_a`` and
-    ``node_b``.
+    """Returns what the names of a series share.
+
+    Examples of series are ``node1`` and ``node2``, or ``node_a`` and ``node_b``.
     """
     return re.sub(r"\d+|(?<![A-Za-z])[A-Za-z]$|(?<=[a-z])[A-Z]$", "#", name)
 
@@ -59,8 +58,9 @@ def resolve_names(names: Collection[str], processes: Collection[str]) -> dict[st
 def _identifying_numbers(
     processes: Collection[str], wanted: set[int | None]
 ) -> dict[str, int | None]:
-    """Returns each process's last number, or an earlier one if that fits more names, as in
-    ``node2_run1``.
+    """Returns each process's last number, or an earlier one if that fits more names.
+
+    An example of the latter is ``node2_run1``.
     """
     numbers = {
         process: [int(digits) for digits in re.findall(r"[0-9]{1,18}", process)]
@@ -80,8 +80,9 @@ def _identifying_numbers(
 
 
 def _may_mean(name: str, process: str) -> bool:
-    """Whether two names with the same number fit: ``3`` or ``P3`` and ``process_3``, or ``A`` and
-    ``node_a``.
+    """Whether two names with the same number fit.
+
+    For example, ``3`` and ``P3`` fit ``process_3``, and ``A`` fits ``node_a``.
     """
     name_parts = re.findall(r"[^\W\d_]+|\d+", name.lower())
     process_parts = re.findall(r"[^\W\d_]+|\d+", process.lower())

@@ -1,5 +1,6 @@
-"""One process always agrees with itself, so a forgotten or misplaced ``{process}`` would make any
-log pass.
+"""Guards against a forgotten or misplaced ``{process}``, which would make any log pass.
+
+A single process always agrees with itself.
 """
 
 from __future__ import annotations
@@ -62,8 +63,9 @@ def doubt_single_process(trace: Trace, origins: Collection[str], idle: Collectio
 
 
 def _has_siblings(trace: Trace, active: str, idle: Collection[str]) -> bool:
-    """Whether a file without events is named like the one with events, or has lines of the same
-    shape.
+    """Whether a file without events resembles the one with events.
+
+    It does if it has a similar name, or lines of the same shape.
     """
     if pattern_of(active) in map(pattern_of, idle):
         return True

@@ -1,5 +1,6 @@
-"""Supplies what a log leaves unsaid about snapshots: their numbers, where markers go, and the
-channels' states.
+"""Supplies what a log leaves unsaid about snapshots.
+
+That is their numbers, where markers go, and the channels' states.
 
 It looks only at the events of the snapshot algorithm, which are few beside the application's
 messages.
@@ -107,8 +108,9 @@ def _read_steps(trace: Trace) -> Iterator[Step]:
 
 
 def _number_snapshots(steps: Sequence[Step]) -> None:
-    """A process's k-th state and a channel's k-th marker belong to the k-th snapshot, which other
-    lines may name.
+    """A process's k-th state and a channel's k-th marker belong to the k-th snapshot.
+
+    Other lines may name that snapshot.
     """
     named: dict[str | None, dict[str, None]] = defaultdict(dict)
     for step in steps:
@@ -191,8 +193,9 @@ def _channel_states(steps: Sequence[Step], in_flight: str) -> list[Step]:
 
 
 def _channel_ends(steps: Sequence[Step], in_flight: str) -> dict[Channel, Step]:
-    """Returns the step after which each channel's state is known: its marker, or else its
-    receiver's state.
+    """Returns the step after which each channel's state is known.
+
+    That is its marker, or else its receiver's state.
     """
     records = [step for step in steps if step.name == RECORD]
     markers = [step for step in steps if step.kind == Kind.RECEIVE]

@@ -94,8 +94,9 @@ def build_run(
 
 
 def _declare(events: Events, description: Description, guesses: Guesses, number: int) -> Run:
-    """Returns what the mapping declares, with the checks that its verbs require, and what linking
-    needs to know.
+    """Returns what the mapping declares, with the checks that its verbs require.
+
+    It also returns what linking needs to know.
     """
     mapping = guesses.mapping
     memory = guesses.scope.memory
@@ -184,8 +185,7 @@ def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Ev
 
 
 def _order_ties(trace: Trace, guesses: Guesses) -> Trace:
-    """If the lines are in the order of their times, they also order the events that have equal
-    times.
+    """If the lines are in the order of their times, they also order events with equal times.
 
     That is not so in a file that was merged by sorting. There, equal times always have the
     processes in one order.

@@ -55,8 +55,9 @@ def claims(
 
 
 def known_to_lose_updates(database: str, level: str, variables: Mapping[str, str]) -> str | None:
-    """Describes the server if, at repeatable read, its UPDATE overwrites rows that are newer than
-    its snapshot.
+    """Describes the server if it is known to lose updates at repeatable read.
+
+    Its UPDATE then overwrites rows that are newer than its snapshot.
     """
     if level != "repeatable-read" or _innodb_snapshots(variables):
         return None

@@ -1,5 +1,6 @@
-"""Demos that break real servers in a fixed sequence of steps. docs/reference/real-anomalies.md
-describes them.
+"""Demos that break real servers in a fixed sequence of steps.
+
+docs/reference/real-anomalies.md describes them.
 
 Each module has ``run(folder, say)``, which writes its recordings to the folder and returns a list
 of `Analysis`. Every step waits for a condition instead of a fixed time, so the verdicts are the
@@ -17,9 +18,7 @@ NAMES = ("etcd", "redis", "zookeeper", "pysyncobj", "postgres")
 
 @dataclass(frozen=True)
 class Analysis:
-    """One call of ``tracekit analyze``: the name of its report, its arguments, and the expected
-    verdict.
-    """
+    """One call of ``tracekit analyze``: its report's name, arguments and expected verdict."""
 
     name: str
     arguments: Sequence[str | Path]

@@ -1,5 +1,6 @@
-"""PostgreSQL allows a lost update at read committed and write skew at repeatable read, but neither
-one level up.
+"""PostgreSQL allows a lost update at read committed and write skew at repeatable read.
+
+It allows neither at the next higher level.
 """
 
 from __future__ import annotations

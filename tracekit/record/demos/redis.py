@@ -1,5 +1,6 @@
-"""Redis acknowledges writes before replicating them, so a failover loses a write and grants a lock
-twice.
+"""A Redis failover loses a write and grants a lock twice.
+
+The cause is that Redis acknowledges writes before replicating them.
 """
 
 from __future__ import annotations

@@ -20,9 +20,7 @@ from tracekit.trace.run import Run
 
 
 class Stage(ExitStack):
-    """Records one history on a running cluster, and writes it to `path` at the end of the `with`
-    block.
-    """
+    """Records one history on a running cluster, and writes it to `path` when the `with` ends."""
 
     def __init__(
         self,
@@ -44,8 +42,9 @@ class Stage(ExitStack):
         self.callback(lambda: write_parquet(self._history.trace(), path))
 
     def client(self, name: str, node: str, **options: str) -> Callable[..., Any]:
-        """Returns ``call(method, key, *arguments)``, which calls this node and returns the
-        outcome's value.
+        """Returns ``call(method, key, *arguments)``, which calls this node.
+
+        That function returns the outcome's value.
         """
         target = Target(self._cluster.endpoint(node), WAIT_LIMIT_S, options)
         connect = partial(self._system.connect, target)

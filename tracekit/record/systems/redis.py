@@ -1,6 +1,4 @@
-"""Redis through redis-py: one primary with replicas that follow it asynchronously, or a Redis
-Cluster.
-"""
+"""Redis through redis-py: one primary with asynchronous replicas, or a Redis Cluster."""
 
 from __future__ import annotations
 
@@ -198,9 +196,7 @@ def _number(text: str | None) -> int | None:
 
 
 class RedisCluster(Cluster):
-    """Redis has no elections, so this class fails over with the commands that Sentinel would
-    send.
-    """
+    """Redis has no elections, so this class fails over with the commands Sentinel would send."""
 
     primary = "n1"
 

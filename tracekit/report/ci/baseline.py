@@ -31,8 +31,9 @@ SCHEMA = "tracekit.baseline/1"
 
 @immutable_value
 class Entry:
-    """In a run whose files all match `paths`, `check` may find these anomalies, `at_most` times
-    (None: no limit).
+    """Lets `check` find these anomalies in a run whose files all match `paths`.
+
+    It may find them `at_most` times, where None means no limit.
     """
 
     paths: Sequence[str]

@@ -58,9 +58,7 @@ def append_summary(outcome: Outcome, path: Path) -> None:
 
 
 def _details(case: Case, first: bool) -> str:
-    """Recorded text appears only in code spans, where it cannot become a link, an image or a
-    mention.
-    """
+    """Recorded text appears only in code spans, so it cannot become a link, image or mention."""
     text = shorten(case.text, 20_000)
     fence = "`" * (max(map(len, re.findall("`+", text)), default=0) + 3)
     check, place = (

@@ -1,5 +1,6 @@
-"""JUnit XML, as the schema of Jenkins' xUnit plugin defines it: a suite for each run, a test for
-each check.
+"""JUnit XML, with a suite for each run and a test for each check.
+
+It follows the schema of Jenkins' xUnit plugin.
 
 Unknown and unreadable runs are errors, because CI hosts show skipped tests as passing. The schema
 has no file or line for a test, so the failure's text starts with the location.

@@ -53,9 +53,7 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
 
 
 def _describe_reading(runs: Sequence[CheckedRun]) -> list[str]:
-    """Runs that hold get one line each, but a pass is worth only as much as the templates behind
-    it.
-    """
+    """Runs that hold get one line each, but a pass is only as good as the templates behind it."""
     accounts = {
         (frozenset(run.files), one): one
         for run in runs

@@ -1,5 +1,6 @@
-"""What one command found in all its runs, also as the flat list of cases that every host's format
-is made from.
+"""What one command found in all its runs.
+
+It is also available as the flat list of cases that every host's format is made from.
 
 There is one case per check and run, because one bug can break a rule a thousand times, and hosts
 show only a few annotations.
@@ -64,9 +65,7 @@ class Place(NamedTuple):
 
     @property
     def path(self) -> str:
-        """The path relative to the root of the checkout, as hosts expect it, wherever the step
-        runs.
-        """
+        """The path relative to the checkout's root, as hosts expect it, wherever the step runs."""
         return relative(
             self.file or ".",
             os.environ.get("GITHUB_WORKSPACE") or os.environ.get("CI_PROJECT_DIR") or ".",
@@ -95,8 +94,9 @@ class Case:
 
     @property
     def fingerprint(self) -> str:
-        """Stays the same when the run is recorded again, so that a host does not take an old alert
-        for a new one.
+        """Stays the same when the run is recorded again.
+
+        A host thus does not mistake an old alert for a new one.
         """
         identity = f"{self.run}\n{self.check}\n{self.status is Status.UNKNOWN}"
         return hashlib.sha256(identity.encode()).hexdigest()
@@ -230,8 +230,9 @@ class CheckedRun:
 
 @immutable_value
 class Outcome:
-    """All runs, the errors by path, the number of skipped files, and the outputs that could not be
-    written.
+    """All runs, the errors by path, and the number of skipped files.
+
+    It also has the outputs that could not be written.
     """
 
     runs: Sequence[CheckedRun]

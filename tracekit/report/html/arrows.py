@@ -1,6 +1,4 @@
-"""What the arrows of the lanes mean: the type of each message, and which arrow of a story breaks
-its rule.
-"""
+"""What the lanes' arrows mean: each message's type, and which arrow of a story breaks its rule."""
 
 from __future__ import annotations
 
@@ -44,8 +42,9 @@ READ_RULES = ("consistency.causal", "consistency.pram", "consistency.sequential"
 
 
 def pack_message_types(columns: Columns) -> dict[str, Any]:
-    """Packs a byte for each event: 0 if it is not a message, else twice its type's number from 1,
-    plus 1 if a response.
+    """Packs a byte for each event, which is 0 if the event is not a message.
+
+    Otherwise it is twice the number of the message's type, counted from 1, plus 1 for a response.
 
     The bytes are stored as they are, so that the page has nothing to decode when it opens.
     """
@@ -139,8 +138,9 @@ def _count_entries(timeline: Timeline) -> Int64:
 
 
 def _find_heartbeat_responses(timeline: Timeline, is_heartbeat: Bool) -> Int64:
-    """Finds the responses whose sender has received only heartbeats from that peer since its last
-    response.
+    """Finds the responses to heartbeats.
+
+    Their sender has received only heartbeats from that peer since its last response.
     """
     is_request = timeline.named(APPEND, "raft.install_snapshot") & timeline.kind(Kind.RECEIVE)
     response_names = (f"{APPEND}_response", "raft.install_snapshot_response")
@@ -163,8 +163,9 @@ def _find_heartbeat_responses(timeline: Timeline, is_heartbeat: Bool) -> Int64:
 
 
 def add_story_arrows(steps: list[dict[str, Any]], article: Article, columns: Columns) -> None:
-    """Adds to each step the arrow by which it learned of another step: a message, a broadcast or a
-    value read.
+    """Adds to each step the arrow by which it learned of another step.
+
+    The arrow is a message, a broadcast or a value read.
 
     The arrow that breaks the rule is the first one that ends at a blamed step.
     """
@@ -184,8 +185,9 @@ def add_story_arrows(steps: list[dict[str, Any]], article: Article, columns: Col
 def _list_arrows(
     article: Article, columns: Columns
 ) -> Iterator[tuple[int | None, int | None, bool]]:
-    """Yields the numbers of both ends of each arrow that the rule is about, and whether it stands
-    for a read.
+    """Yields the numbers of both ends of each arrow that the rule is about.
+
+    It also yields whether the arrow stands for a read.
     """
     if article.story is None:
         return

@@ -30,8 +30,9 @@ class Article:
 
     @property
     def overview(self) -> list[tuple[str, int]]:
-        """For each violation of this check: what happened, and the number of the first one with the
-        same culprit.
+        """Says what happened in each violation of this check.
+
+        Each comes with the number of the first violation that has the same culprit.
         """
         first_with: dict[str, int] = {}
         rows = []

@@ -72,9 +72,7 @@ def in_order(execution: Execution, times: Times) -> Rows:
 
 
 def last_recorded(execution: Execution, present: NDArray[np.bool_]) -> Rows:
-    """Shape (n,): for each event, the row of its process's latest value up to and including it, or
-    -1.
-    """
+    """Shape (n,): the row of the latest value of each event's process at or before it, or -1."""
     program = execution.program_order
     positions = np.where(present[program.rows], np.arange(len(program.rows)), -1)
     np.maximum.accumulate(positions, out=positions)

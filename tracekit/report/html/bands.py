@@ -24,8 +24,9 @@ MAX_FAULTS = 5_000
 
 @immutable
 class Changes:
-    """The events at which a process entered a phase (`Vocabulary.phase`), or started or stopped
-    leading one.
+    """The events at which a process entered a phase, or started or stopped leading one.
+
+    See `Vocabulary.phase`.
 
     Attributes
     ----------

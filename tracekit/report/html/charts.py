@@ -1,5 +1,6 @@
-"""Charts of a run as Plotly figures, for the report and for notebooks:
-``latency(execution).show()``.
+"""Charts of a run as Plotly figures, for the report and for notebooks.
+
+A typical call is ``latency(execution).show()``.
 
 Each point names its event in ``customdata``. Strings from the trace are escaped, because Plotly
 interprets some markup.
@@ -109,9 +110,7 @@ def _log_scale(dots: list[dict[str, Any]]) -> dict[str, Any]:
 
 
 def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
-    """A band for each of the longest faults, with one color and one entry in the legend for each
-    sort.
-    """
+    """A band for each of the longest faults, with one color and one legend entry for each sort."""
     times = execution.derive(Times)
     spans = []
     for episode in episodes(execution.trace, execution.derive(fault_rows).tolist()):
@@ -149,8 +148,9 @@ def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
 
 
 def staleness(execution: Execution) -> Figure | None:
-    """For each stale read, a lower bound in seconds on how long its value had been overwritten when
-    it started.
+    """A lower bound in seconds on how long each stale read's value had been overwritten.
+
+    It is measured at the start of the read.
     """
     times = execution.derive(Times)
     comparable = execution.operations.real_time.skew_ns is not None
@@ -225,9 +225,7 @@ def messages(execution: Execution) -> Figure | None:
 
 
 def progress(execution: Execution) -> Figure | None:
-    """The progress of each process over time (`Vocabulary.progress`), such as Raft's commit
-    index.
-    """
+    """Each process's progress over time (`Vocabulary.progress`), such as Raft's commit index."""
     trace = execution.trace
     times = execution.derive(Times)
     program = execution.program_order
@@ -250,8 +248,9 @@ def progress(execution: Execution) -> Figure | None:
 
 
 def offsets(execution: Execution) -> Figure | None:
-    """Bounds on the offset between each pair of clocks at the start of the run, derived from their
-    messages.
+    """Bounds on the offset between each pair of clocks at the start of the run.
+
+    They are derived from the processes' messages.
     """
     bounds = []
     for name, line in execution.derive(_clock_lines):

@@ -1,5 +1,6 @@
-"""Packs the events of a run for the page: process, kind, time, messages, operations and all
-recorded fields.
+"""Packs the events of a run for the page.
+
+This covers process, kind, time, messages, operations and all recorded fields.
 
 An event's number is its position in one total order that respects causality (`axis.in_order`).
 Recorded fields are packed process by process, because consecutive events of a process are similar
@@ -113,9 +114,7 @@ class Columns:
         return packed
 
     def _messages(self) -> dict[str, Any]:
-        """The messages in order of arrival: the number of each receive, and its distance from the
-        send.
-        """
+        """The messages in arrival order: each receive's number, and its distance from the send."""
         edges = self.execution.happens_before.edges()
         messages = self.execution.messages
         sent = self.number[edges.sources]
@@ -142,8 +141,9 @@ class Columns:
         return numbers(selected[selected >= 0])
 
     def _operations(self) -> dict[str, Any]:
-        """The operations in order of invocation, each with the distance to its completion (0 if it
-        has none).
+        """The operations in order of invocation, each with the distance to its completion.
+
+        The distance is 0 if there is no completion.
         """
         if not bool(self.trace.is_kind(Kind.INVOKE).any()):
             return {"invoked": numbers(self.rows[:0]), "lasts": numbers(self.rows[:0])}

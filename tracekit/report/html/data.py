@@ -1,5 +1,6 @@
-"""The content of one analysis's page: articles for the reader, and events and findings for the
-diagram.
+"""The content of one analysis's page.
+
+It has articles for the reader, and events and findings for the diagram.
 """
 
 from __future__ import annotations
@@ -154,8 +155,9 @@ class Report:
 
     @property
     def findings(self) -> list[tuple[Article, int]]:
-        """The violated required checks, each followed by its consequences, with their depth in that
-        tree.
+        """The violated required checks, each followed by its consequences.
+
+        Each comes with its depth in that tree.
         """
         violated = self.having(Verdict.VIOLATED)
         names = {article.check.check for article in violated}
@@ -187,9 +189,7 @@ class Report:
 
     @property
     def opens_with_run(self) -> bool:
-        """Whether the page opens with the run itself, because no required check is violated or
-        unknown.
-        """
+        """Whether the page opens with the run itself: no required check is violated or unknown."""
         return not self.having(Verdict.VIOLATED) and not self.having(Verdict.UNKNOWN)
 
     @cached_property
@@ -432,8 +432,9 @@ def _quoted_events(processes: Sequence[str]) -> list[list[int | str]]:
 
 
 def _finding(article: Article, columns: Columns) -> dict[str, Any]:
-    """What the diagram shows of an article: its story, or the events between which a search gave
-    up.
+    """What the diagram shows of an article.
+
+    That is its story, or the events between which a search gave up.
     """
     check = article.check
     story = article.story

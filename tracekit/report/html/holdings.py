@@ -66,8 +66,9 @@ def _pack(columns: Columns, source: Holdings, wanted: NDArray[np.bool_]) -> dict
 
 
 def _ends(columns: Columns, source: Holdings) -> NDArray[np.float64]:
-    """Shape (holdings,): the earliest `Numbering` position at which each holding ends; infinite if
-    unknown.
+    """Shape (holdings,): the earliest `Numbering` position at which each holding ends.
+
+    It is infinite if that is unknown.
     """
     position = columns.whole.position[source.locks.rows]
     times = columns.times

@@ -1,5 +1,6 @@
-"""Who led when: the facts of ``timing.leaders`` on one axis with the faults, for
-``static/families/leaders.js``.
+"""Who led when: the facts of ``timing.leaders`` on one axis with the faults.
+
+The data is for ``static/families/leaders.js``.
 """
 
 from __future__ import annotations

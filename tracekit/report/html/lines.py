@@ -184,9 +184,7 @@ class OriginalLines:
         }
 
     def _pack_with_names(self, places: Int64) -> dict[str, Any]:
-        """Adds the name of each line's anchor, with which the page can ask for events that it
-        lacks.
-        """
+        """Adds the name of each line's anchor, so that the page can ask for events it lacks."""
         places, texts = self._read(places)
         rows = self.execution.derive(Numbering).rows
         anchors = self.merged.anchor[np.sort(places)].tolist()
@@ -220,8 +218,9 @@ class OriginalLines:
 
 
 def _weigh_distances(places: Int64, centres: Int64) -> Int64:
-    """The distance to the nearest centre, times the number of centres, so that each group gets the
-    same room.
+    """The distance to the nearest center, times the number of centers.
+
+    Each group thus gets the same room.
     """
     following = np.searchsorted(centres, places)
     after = centres[np.minimum(following, len(centres) - 1)]

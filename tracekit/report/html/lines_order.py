@@ -95,17 +95,16 @@ class _Clock:
         }
 
     def convert(self, file: FileLines) -> Int64:
-        """Returns the times of a file's lines on this clock, with `EARLIEST` for those that are not
-        known.
-        """
+        """Returns the times of a file's lines on this clock, with `EARLIEST` for unknown ones."""
         offset = self.offsets[file.path] if file.path in self.offsets else self._borrow_offset(file)
         if offset is None or abs(offset) > LATEST or self.times.unit != "ns":
             return np.full(len(file.times), EARLIEST)
         return np.where(file.times != 0, file.times + offset, EARLIEST)
 
     def _measure_offset(self, file: FileLines) -> int | None:
-        """Compares the times of a file's events with those in their lines, if the two advance
-        together.
+        """Compares the times of a file's events with those in their lines.
+
+        It does so only if the two advance together.
         """
         written = file.times[file.line_of_row]
         has_both = (written != 0) & self.times.present[file.rows]

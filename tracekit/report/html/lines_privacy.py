@@ -1,5 +1,6 @@
-"""Keeps lines that were ignored or not understood out of a report, since people share it and they
-may hold secrets.
+"""Keeps lines that were ignored or not understood out of a report.
+
+People share reports, and such lines may hold secrets.
 
 The exception is input that may have hidden an event. It is the reason for a verdict, so the page
 quotes examples.
@@ -36,8 +37,7 @@ def validate_choice(choice: str) -> str:
 
 
 def find_guessed_events(drawn: Execution, checked: int, quoted: Iterable[str]) -> Bool:
-    """Which events come from searched lines of which only a word was recognized, such as
-    "restarted".
+    """Which events come from searched lines with only one recognized word, such as "restarted".
 
     checked: how many rows the checks saw.
     quoted: the events of the findings, whose lines the page has anyway.
@@ -50,9 +50,7 @@ def find_guessed_events(drawn: Execution, checked: int, quoted: Iterable[str]) -
 
 
 def withhold_examples(summary: TraceSummary, choice: str) -> TraceSummary:
-    """Removes the text of the lines that cannot matter to the verdict, unless the choice is
-    ``all``.
-    """
+    """Removes the text of lines that cannot affect the verdict, unless the choice is ``all``."""
     if choice == "all":
         return summary
     accounts = []

@@ -1,5 +1,6 @@
-"""What the page says about the run as a whole: what holds, the ladder of consistency models, and
-what is open.
+"""What the page says about the run as a whole.
+
+That is what holds, the ladder of consistency models, and what is open.
 """
 
 from __future__ import annotations
@@ -88,8 +89,7 @@ def _depth(model: str) -> int:
 
 @immutable_value
 class Advice:
-    """What an UNKNOWN run says on its first screen, besides the reasons of the check that it opens
-    on.
+    """What an UNKNOWN run says on its first screen, besides the reasons of the check it opens on.
 
     Attributes
     ----------

@@ -1,5 +1,6 @@
-"""Assembles the self-contained page: findings as plain HTML, data as inert JSON, the style sheet
-and the script.
+"""Assembles the self-contained page.
+
+It has the findings as plain HTML, the data as inert JSON, the style sheet and the script.
 """
 
 from __future__ import annotations
@@ -217,9 +218,7 @@ def _format_fact(value: Any, name: str = "") -> str:
 
 
 def _without_finding(reason: str) -> str:
-    """A reason without the suspected violation that it quotes, which the article's heading already
-    shows.
-    """
+    """A reason without the suspected violation it quotes, which the article's heading shows."""
     return str(facts_of(reason).get("caveat", reason))
 
 
@@ -229,8 +228,9 @@ def _heading(name: str) -> str:
 
 
 def inert(value: Any) -> str:
-    """Serializes to JSON that an HTML parser cannot mistake for markup: ASCII without ``<``, ``>``
-    or ``&``.
+    """Serializes to JSON that an HTML parser cannot mistake for markup.
+
+    The result is ASCII without ``<``, ``>`` or ``&``.
 
     Invalid Unicode (lone surrogates) is preserved as an escape.
     """

@@ -1,6 +1,4 @@
-"""Bundles the page's modules into one script, because a self-contained page cannot import other
-files.
-"""
+"""Bundles the page's modules into one script, since a self-contained page cannot import files."""
 
 from __future__ import annotations
 

@@ -142,9 +142,7 @@ class SnapshotList:
         return [int(row) for end in ends for row in program.rows[max(0, end - 1) : end + 1]]
 
     def with_cut(self, article: Article) -> Article:
-        """Gives a finding the cut of its snapshot, so that it is drawn the same way in both
-        places.
-        """
+        """Gives a finding the cut of its snapshot, so it is drawn the same way in both places."""
         snapshot = self.by_article.get(article.id)
         if snapshot is None or snapshot.article.story is None or article.story is None:
             return article

@@ -149,9 +149,7 @@ class _Packer:
         }
 
     def _pack_values(self, values: Values, places: Rows | None) -> Packed | None:
-        """Packs values, or only names their field if they are those of the events at these
-        places.
-        """
+        """Packs values, or only names their field if they are the events' own at these places."""
         is_known = values.index >= 0
         known = values.index[is_known]
         absent = numbers(np.flatnonzero(~is_known))

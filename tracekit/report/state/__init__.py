@@ -1,5 +1,4 @@
-"""The state of every process at any cut, for the report's state panel and for
-``tracekit show --at``.
+"""Every process's state at any cut, for the report's state panel and ``tracekit show --at``.
 
 Vocabularies declare what is state (`tracekit.vocabulary.state`). This package finds the events that
 change it, once for the whole run. The state at a cut is then a binary search, which

@@ -69,8 +69,9 @@ def _derive_lease_ends(execution: Execution) -> Column | None:
 
 
 def _derive_balances(execution: Execution) -> Column | None:
-    """Each process's balance after every event, if the transfers explain all balances and states
-    that are recorded.
+    """Each process's balance after every event.
+
+    This requires that the transfers explain all recorded balances and states.
     """
     trace = execution.trace
     change = _find_transfers(execution)
@@ -98,9 +99,7 @@ def _derive_balances(execution: Execution) -> Column | None:
 
 
 def _is_transfer(trace: Trace) -> Bool:
-    """Which events send or receive a message of the application, and not of the snapshot
-    algorithm.
-    """
+    """Which events send or receive a message of the application, not the snapshot algorithm."""
     is_control = trace.named(*(name for name in trace.names if name.startswith("snapshot.")))
     return trace.is_kind(Kind.SEND, Kind.RECEIVE) & ~is_control
 

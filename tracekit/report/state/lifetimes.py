@@ -1,5 +1,6 @@
-"""Finds what lasts from one event to another: the items of declared collections, calls, and
-messages in flight.
+"""Finds what lasts from one event to another.
+
+That is the items of declared collections, calls, and messages in flight.
 """
 
 from __future__ import annotations

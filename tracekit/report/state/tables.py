@@ -1,6 +1,4 @@
-"""Chooses the tables of a run's state: those of its domains, the calls, all other fields, and the
-clocks.
-"""
+"""Chooses the tables of a run's state: its domains, the calls, all other fields, and the clocks."""
 
 from __future__ import annotations
 

@@ -71,9 +71,7 @@ class GlobalState:
         return _format_value(series.values, assignments[-1]) or UNKNOWN
 
     def sort_by_recency(self, labels: Int64, rows: Rows) -> list[int]:
-        """The distinct labels of some events: first those that occurred last, and finally those
-        still to come.
-        """
+        """The distinct labels of some events, most recent first, and those still to come last."""
         position = self.position[rows]
         ordered = labels[order_by(np.where(self.includes[rows], -position, position))]
         _, first = np.unique(ordered, return_index=True)

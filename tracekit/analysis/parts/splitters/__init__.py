@@ -1,5 +1,4 @@
-"""How each family of checks may be split. Each file has a tuple ``SPLITTERS``, in the order of
-preference.
+"""How each family of checks may be split: each file lists its ``SPLITTERS`` by preference.
 
 Isolation levels and the models weaker than linearizability have no splitter, because one order
 spans all keys.

@@ -68,9 +68,7 @@ def stops(chunk: Trace) -> Bool:
 
 
 def of_domain(domain: str) -> Rows:
-    """Chooses the events that have a name or a field of a domain, and crashes, restarts and
-    faults.
-    """
+    """Chooses the events with a name or field of a domain, and crashes, restarts and faults."""
 
     def choose(chunk: Trace) -> Bool:
         chosen = having(chunk, *(name for name in chunk.columns if name.startswith(f"{domain}.")))
@@ -108,9 +106,7 @@ def unlabelled(chunk: Trace, rows: Bool, column: str) -> tuple[Statement, ...]:
 
 
 def all_or_none(sample: Trace, rows: Bool, *names: str) -> bool:
-    """Whether each of these columns has a value in all of the rows or in none, so that every part
-    is like the run.
-    """
+    """Whether each column has a value in all rows or none, so that every part is like the run."""
     return all(len(np.unique(having(sample, name)[rows])) < 2 for name in names)
 
 

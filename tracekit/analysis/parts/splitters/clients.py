@@ -51,8 +51,9 @@ def history_columns(sample: Trace) -> Collection[str]:
 
 
 def _ignores_messages(sample: Execution) -> bool:
-    """Messages between clients may order their operations: if the user says so, or if their clocks
-    do not.
+    """Messages between clients may order their operations.
+
+    They do if the user says so, or if the clients' clocks do not order them.
     """
     return (
         sample.options.causality == "sessions" and sample.operations.real_time.skew_ns is not None
@@ -60,9 +61,7 @@ def _ignores_messages(sample: Execution) -> bool:
 
 
 def has_separate_objects(sample: Execution) -> bool:
-    """Whether each operation is about the one object that its key names, and all are ordered by the
-    same clock.
-    """
+    """Whether each operation is about only its key's object, and one clock orders them all."""
     history = sample.derive(history_of)
     is_timed = _has_one_clock(sample)
     return (

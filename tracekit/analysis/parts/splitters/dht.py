@@ -39,8 +39,9 @@ def _is_timed(sample: Execution) -> bool:
 
 
 def _has_ends(sample: Execution) -> bool:
-    """Unless a host is declared recorded to its end, that follows only from the last change of any
-    key.
+    """Whether the run is timed and every host is declared recorded to its end.
+
+    Without the declaration, that follows only from the last change of any key.
     """
     ring = sample.derive(Ring)
     return _is_timed(sample) and bool(ring.declared_to_end[ring.states.process].all())
@@ -63,9 +64,7 @@ def _label_by_key(chunk: Trace, final: bool) -> Labels:
 
 
 def _label_by_call(chunk: Trace, final: bool) -> Labels:
-    """A lookup may begin at its host's first event, and a node stays away until its host's last
-    one.
-    """
+    """A lookup may begin at its host's first event; a node stays away until its host's last."""
     labels = np.where(
         chunk.named("dht.lookup", "dht.found"), labels_of(chunk, "dht.call", 0), UNREAD
     )

@@ -166,9 +166,7 @@ def _near_unclear_zeros(clocks: LogicalClocks) -> Bool:
 
 
 def _excused_readings(clocks: HybridClocks) -> Bool:
-    """The rows whose l is not judged by their reading here, although the whole run may show that it
-    must be.
-    """
+    """The rows whose l is not judged by their reading here, though the whole run may require it."""
     expected = np.maximum(clocks.reading, clocks.physical[clocks.cause])
     excused: Bool = (
         clocks.bound & clocks.readable & ~clocks.by_reading & (clocks.physical != expected)

@@ -56,9 +56,7 @@ def in_flight(window: Window) -> Bool:
 
 
 def beyond(window: Window, rows: Bool) -> Bool:
-    """These rows, unless the window is the whole run, so that they cannot refer to anything outside
-    it.
-    """
+    """These rows, unless the window is the whole run and so nothing lies outside it."""
     return rows & (window.forgot or not window.final)
 
 

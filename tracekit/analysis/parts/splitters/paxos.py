@@ -20,8 +20,9 @@ FIELDS = columns("paxos.*")
 
 
 def _fits(sample: Execution) -> bool:
-    """A step that lacks a field, or a promise from an unknown sender, casts doubt on the steps of
-    all instances.
+    """A step that lacks a field casts doubt on the steps of all instances.
+
+    So does a promise from an unknown sender.
     """
     trace = sample.trace
     paxos = sample.derive(Paxos)

@@ -20,9 +20,7 @@ FIELDS = columns("pbft.*")
 
 
 def _fits(sample: Execution) -> bool:
-    """A message that lacks a field casts doubt on what its process received for every sequence
-    number.
-    """
+    """A message without a field casts doubt on its process's receipts for every sequence number."""
     pbft = sample.derive(Pbft)
     return not (pbft.unreadable() or pbft.incomplete(*VOTES, *OF_REQUESTS, "pbft.checkpoint"))
 

@@ -1,5 +1,4 @@
-"""What the history of a register may forget, so that one busy key or a growing log can be judged in
-windows.
+"""What a register's history may forget, so that a busy key or growing log can be judged in windows.
 
 A *fence* is a write that has finished before anything that is still open or yet to come. It hides
 the past::
@@ -179,8 +178,9 @@ def _past(history: History, limit: Int64) -> _Past:
 def _may_be_needed(
     a: Actions, key: Int64, stored: Int64, expected: Int64, forgotten: Bool, unknown: Bool
 ) -> Bool:
-    """Which updates may explain a forgotten operation, directly or through another whose outcome is
-    unknown.
+    """Which updates may explain a forgotten operation.
+
+    They may do so directly, or through another update whose outcome is unknown.
     """
     is_vague = (a.differs != ANY) | (a.or_equals != ANY) | (a.effect == COMPUTED)
     vague_keys = key[(forgotten | unknown) & is_vague]
@@ -188,8 +188,9 @@ def _may_be_needed(
 
 
 def _overlaps_nothing(history: History, key: Int64, end: Int64) -> Bool:
-    """Which actions are concurrent with no other of their key, apart from unknown updates that
-    began long before.
+    """Which actions are concurrent with no other action on their key.
+
+    Unknown updates that began long before do not count.
     """
     actions = history.actions
     order = order_by(key, actions.start)

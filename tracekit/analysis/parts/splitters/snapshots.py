@@ -95,9 +95,7 @@ def _carry(window: Window) -> Carry:
 
 
 def _while_taken(window: Window, kept: Bool, unfinished: Bool) -> Bool:
-    """The events from the start of the kept snapshots to their end, and the sends of what was in
-    flight then.
-    """
+    """The events from the kept snapshots' start to their end, and the sends in flight then."""
     rows = np.flatnonzero(kept)
     send_of = window.execution.messages.send_of
     if not len(rows):

@@ -67,8 +67,7 @@ def order_of_writes(kind: str, chains: Chains, edges: Callable[[], Edges]) -> di
 def views(
     kind: str, chains: Chains, orders: dict[int, Lists], reader: int | None, whole: bool
 ) -> dict[str, Any]:
-    """For each session, an order of writes and its own reads in which each read returns the latest
-    write.
+    """For each session, an order of writes and its own reads where each read sees the latest write.
 
     Among the predecessors of a read in the saturated order, the write that it saw is the last of
     its key. So it is enough to emit the session's operations in turn, each after its predecessors

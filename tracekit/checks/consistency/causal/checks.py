@@ -1,5 +1,6 @@
-"""Checks of causal consistency and PRAM: CC, CCv and CM of Bouajjani, Enea, Guerraoui and Hamza,
-POPL 2017.
+"""Checks of causal consistency and PRAM.
+
+They include CC, CCv and CM of Bouajjani, Enea, Guerraoui and Hamza, POPL 2017.
 
 Each client's operations form a chain. The checks compute causal order, then add the edges that
 reads force until nothing changes or a cycle appears. PRAM is CM with program order in place of
@@ -56,8 +57,9 @@ def causal(history: SessionHistory, options: Options) -> SessionFindings:
     """Each read is consistent with all the operations that causally precede it."""
 
     def nothing_more(order: CausalOrder) -> SessionFindings:
-        """CC forbids nothing else: any order of writes that extends causal order explains each
-        single read.
+        """CC forbids nothing else.
+
+        Any order of writes that extends causal order explains each single read.
         """
         return SessionFindings(
             certificate=order_of_writes("causal-order", order.chains, lambda: order.edges)
@@ -183,8 +185,9 @@ def _check_causal_order(
 
 
 def overwritten_reads(execution: Execution) -> NDArray[np.int64]:
-    """int64, shape (m, 2): each read that contradicts causal order, and the write that shows it, in
-    file order.
+    """Each read that contradicts causal order, and the write that shows it, in file order.
+
+    The result is int64, with shape (m, 2).
 
     That write overwrote the value that was read. If only messages define causality, it can also be
     the write that was read, when it comes after the read.
@@ -205,9 +208,7 @@ def overwritten_reads(execution: Execution) -> NDArray[np.int64]:
 
 
 def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation:
-    """The violation WriteCORead or WriteCOInitRead, or a read of a value that was written only
-    later.
-    """
+    """The violation WriteCORead or WriteCOInitRead, or a read of a value written only later."""
     history = order.chains.history
     operation_of = order.chains.operation
     source = int(order.chains.nodes[read, 2])

@@ -1,5 +1,4 @@
-"""A shortcut for stores that are linearizable: one order of all operations satisfies every model of
-sessions.
+"""A shortcut for linearizable stores: one order of all operations satisfies every session model.
 
 The times only suggest an order. It counts if it keeps each session's order and every read returns
 the latest write, so wrong clocks can make the shortcut fail but never make it pass.
@@ -83,8 +82,9 @@ def linearize(sessions: Sessions, start: Int64, end: Int64) -> Int64 | None:
 
 
 def explains(sessions: Sessions, order: Int64) -> bool:
-    """Whether an order of the entries keeps session order, and each read returns the last write of
-    its key before it.
+    """Whether an order of the entries keeps session order and explains every read.
+
+    Each read must return the last write of its key before it.
 
     Reads whose source is unknown constrain nothing here, as in the checks themselves.
     """

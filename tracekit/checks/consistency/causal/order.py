@@ -200,8 +200,9 @@ class Chains:
         return np.append(inner, start), np.append(inner + 1, end)
 
     def find_cycle(self, edges: Edges) -> tuple[Int32, Int32]:
-        """Where each chain stops if it follows the edges, and the node that it waits for; -1 if it
-        reaches its end.
+        """Where each chain stops if it follows the edges, and the node that it waits for.
+
+        The value is -1 for a chain that reaches its end.
         """
         cursor, waits = np.empty((2, self.count), np.int32)
         no_clocks = np.empty((self.slots, 0), np.int32)
@@ -354,8 +355,9 @@ class CausalOrder:
         )
 
     def overwritten(self) -> Int32:
-        """int32, shape (n,): for each read, a write in its past that overwrote the value it
-        returned, or -1.
+        """For each read, a write in its past that overwrote the value it returned, or -1.
+
+        The result is int32, with shape (n,).
 
         Such a write conflicts with the one that was read, and follows it. Of several, this is that
         of the first chain.

@@ -1,5 +1,6 @@
-"""Saturation: adds the write-write edges that reads force to an order, until nothing changes or a
-cycle appears.
+"""Saturation: adds the write-write edges that reads force to an order.
+
+It goes on until nothing changes or a cycle appears.
 """
 
 from __future__ import annotations
@@ -60,8 +61,9 @@ def saturate(
     budget: Budget,
     total: bool = False,
 ) -> Saturated:
-    """The least order that contains the given edges and all conflicts that some chains' reads
-    force. O(n k) a round.
+    """The least order with the given edges and all conflicts that some chains' reads force.
+
+    Each round takes O(n k).
 
     For a single chain, this is the relation HB of Bouajjani et al. at the chain's last operation.
 
@@ -133,9 +135,7 @@ def saturate(
 
 
 def _past(clocks: Int32, starts: Int32) -> NDArray[np.int64]:
-    """Counts the nodes in each clock's past, one column at a time because the clocks may take
-    gigabytes.
-    """
+    """Counts the nodes in each clock's past, column by column, since clocks may take gigabytes."""
     out = np.zeros(len(clocks), np.int64)
     for chain, start in enumerate(starts.tolist()):
         out += np.maximum(clocks[:, chain] - start, 0)
@@ -160,8 +160,9 @@ def _find_forced_edges(
     budget: Budget,
     *reader: int,
 ) -> Int32:
-    """int32, shape (e, 3): the edges (from, to, read) that a kernel finds for the reads of some
-    chains.
+    """The edges (from, to, read) that a kernel finds for the reads of some chains.
+
+    The result is int32, with shape (e, 3).
 
     An edge to -1 leads to the initial value. Chains are skipped once the budget is spent.
     """

@@ -1,6 +1,4 @@
-"""The check `consistency.sequential`: one order of all operations that respects every session's
-order.
-"""
+"""The check `consistency.sequential`: one order of all operations that keeps session order."""
 
 from __future__ import annotations
 
@@ -75,9 +73,7 @@ def sequential(history: SessionHistory, options: Options) -> SessionFindings:
 
 
 def _splits_a_cas(chains: Chains, outcome: Outcome) -> bool:
-    """Whether another write of the key comes between the read and the write of some
-    compare-and-set.
-    """
+    """Whether another write of the key comes between some compare-and-set's read and write."""
     order = chains.entry[outcome.order]
     sessions = chains.history.sessions
     order = order[order_by(sessions.key[order])]

@@ -1,6 +1,4 @@
-"""Searches for an order of all operations that respects every session's order and explains every
-read.
-"""
+"""Searches for an order of all operations that keeps session order and explains every read."""
 
 from __future__ import annotations
 

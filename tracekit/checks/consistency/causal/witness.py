@@ -63,8 +63,7 @@ class Paths:
         return order, self.edges.start[order], self.edges.end[order]
 
     def shortest(self, start: int, target: int) -> list[int] | None:
-        """The edges of a path with at least one edge from one node to another; None if there is
-        none.
+        """The edges of a nonempty path from one node to another; None if there is none.
 
         The search is breadth first, and continues only from the earliest node reached in each
         chain. O(edges).
@@ -113,8 +112,9 @@ class Paths:
         return out[::-1]
 
     def short_cycle(self, cursor: Int32, waits: Int32) -> list[int]:
-        """The edges of a short cycle, given where the sweep stopped (`cursor`) and what it waited
-        for (`waits`).
+        """The edges of a short cycle, given where the sweep stopped and what it waited for.
+
+        These are `cursor` and `waits`.
 
         The stopped chains wait for each other in a circle. This searches for the shortest way back
         from each of them.
@@ -163,8 +163,9 @@ class WitnessBuilder:
         )
 
     def _describe_hop(self, step: Hop) -> str:
-        """One step as a clause, such as ``s1 saw 2 replace 1 in x`` or
-        ``s2 read 2 from x before it wrote 3 to y``.
+        """Describes one step as a clause.
+
+        Examples are ``s1 saw 2 replace 1 in x`` and ``s2 read 2 from x before it wrote 3 to y``.
         """
         history = self.chains.history
         operation_of = self.chains.operation
@@ -182,9 +183,7 @@ class WitnessBuilder:
     def pair(
         self, anomaly: str, text: str, ways: Sequence[tuple[int, int]], ties: Sequence[Hop] = ()
     ) -> Violation:
-        """The violation that shows a path for each pair of nodes in `ways`, and the additional
-        `ties`.
-        """
+        """The violation that shows a path for each pair of nodes in `ways`, plus the `ties`."""
         used: list[int] = []
         steps: list[Hop] = list(ties)
         for start, end in ways:
@@ -220,9 +219,7 @@ class WitnessBuilder:
         more: Sequence[Hop],
         used: Sequence[int],
     ) -> Violation:
-        """Builds the violation from its own steps, followed by those that explain its conflict
-        edges.
-        """
+        """Builds the violation from its own steps, then those that explain its conflict edges."""
         history = self.chains.history
         operation_of = self.chains.operation
         kept: list[Hop] = []
@@ -282,8 +279,9 @@ class WitnessBuilder:
         return start, end, reasons[kind]
 
     def _explain_conflicts(self, edges: Sequence[int]) -> list[Hop]:
-        """The steps that explain conflict edges: the read that forces each, and how it knew of the
-        earlier write.
+        """The steps that explain conflict edges.
+
+        They show the read that forces each edge, and how it knew of the earlier write.
         """
         steps: list[Hop] = []
         todo = [e for e in edges if self.edges.kind[e] >= EdgeKind.CONFLICT]

@@ -1,6 +1,4 @@
-"""Eventual consistency: whether the replicas agree in the end, and how long writes took to become
-visible.
-"""
+"""Eventual consistency: whether replicas agree in the end, and how soon writes became visible."""
 
 from __future__ import annotations
 
@@ -171,9 +169,7 @@ def _why_too_few_reads(history: SessionHistory, final: FinalReads) -> list[State
 def _why_still_writing(
     history: SessionHistory, differing: list[int], sure: list[int]
 ) -> list[Statement]:
-    """The reason if replicas differed only in reads made while other keys were still being
-    written.
-    """
+    """The reason if replicas differed only in reads made while other keys were being written."""
     unsure = sorted(set(differing) - set(sure))
     if not unsure:
         return []

@@ -66,8 +66,9 @@ class FinalReads:
         return replace(self, **{name: getattr(self, name)[chosen] for name in names})
 
     def disagreeing(self) -> list[int]:
-        """Keys whose reads differ, return the initial value despite a completed write, or return an
-        unwritten value.
+        """The keys whose reads differ or return an impossible value.
+
+        That is an unwritten value, or the initial value despite a completed write.
         """
         low, high = (np.full(len(self.judged), filler) for filler in (NEVER, -1))
         np.minimum.at(low, self.key, self.value)
@@ -147,8 +148,9 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
 
 
 def _find_writes(history: SessionHistory) -> tuple[Bool, Int64]:
-    """The operations that may have changed something, including unread ones, and those that cannot
-    be understood.
+    """The operations that may have changed something, including unread ones.
+
+    It also finds those that cannot be understood.
     """
     operations = history.operations
     f = operations.f
@@ -161,8 +163,9 @@ def _find_writes(history: SessionHistory) -> tuple[Bool, Int64]:
 
 
 def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int64:
-    """Gives lists with the same members the same code, for keys that are sets because `add` was
-    called on them.
+    """Gives lists with the same members the same code, for keys that are sets.
+
+    A key is a set if `add` was called on it.
 
     A recorder may list the members of a set in any order.
     """
@@ -209,9 +212,7 @@ def _sorted_members(text: str) -> str:
 
 
 def count_replicas(history: SessionHistory) -> int:
-    """The number of replicas that responded, or the number of clients if replicas are not
-    recorded.
-    """
+    """The number of replicas that responded, or of clients if replicas are not recorded."""
     trace = history.execution.trace
     server = trace.get("replica.server")
     if server is not None and server.texts is not None:

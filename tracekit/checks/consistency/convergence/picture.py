@@ -1,6 +1,4 @@
-"""Pictures replicas that did not converge: the last write to a key, and what each replica returned
-afterward.
-"""
+"""Pictures replicas that did not converge: a key's last write, and what each returned afterward."""
 
 from __future__ import annotations
 

@@ -1,6 +1,4 @@
-"""Strong eventual consistency: replicas that have delivered the same updates are in the same
-state.
-"""
+"""Strong eventual consistency: replicas that delivered the same updates are in the same state."""
 
 from __future__ import annotations
 
@@ -99,9 +97,7 @@ class Replicas(Timeline):
 
 
 def _nothing_else(execution: Execution) -> bool:
-    """Whether only updates and states are recorded, in which case this check decides the
-    verdict.
-    """
+    """Whether only updates and states are recorded, so that this check decides the verdict."""
     trace = execution.trace
     return trace.names <= {DELIVER, STATE, RESET} and bool(trace.is_kind(Kind.INTERNAL).all())
 

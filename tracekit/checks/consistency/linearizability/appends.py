@@ -1,5 +1,4 @@
-"""Linearizability of strings that are appended to, where each read spells out the order of the
-updates before it.
+"""Linearizability of appends to strings, where each read spells out the order of earlier updates.
 
 A read is split into a put and the appends after it. A put, those appends and their reads form a
 *chain*, which is contiguous in a linearization and ordered by the length of the string. An append
@@ -39,9 +38,7 @@ MIN_BEFORE = 256
 
 
 def decidable(subhistories: Subhistories) -> Bool:
-    """Shape (keys,): the keys that have appends, hold only strings or nil, and have no conditional
-    update.
-    """
+    """Shape (keys,): the keys with appends, only strings or nil, and no conditional update."""
     actions = subhistories.actions
     keys = subhistories.having(actions.effect == COMPUTED)
     if not isinstance(actions.values, Values) or not keys.any():

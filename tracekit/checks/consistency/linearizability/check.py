@@ -45,8 +45,9 @@ def _applies(execution: Execution) -> bool:
 
 
 def _required_by_default(execution: Execution) -> bool:
-    """Whether the check is required by default: some model knows one of the calls, or the trace has
-    nothing but calls.
+    """Whether the check is required by default.
+
+    It is if some model knows one of the calls, or if the trace has nothing but calls.
 
     One such call is enough, and calls without names may be such calls. Otherwise a single unknown
     call would leave the verdict to the run's other events. Objects that only have to converge are
@@ -299,9 +300,7 @@ def _how_to_check_updates(history: History) -> tuple[str, ...]:
 
 
 def _about_results(history: History, violated: bool) -> Iterator[Statement]:
-    """Says which results are not checked, and guesses what the results of a counter's updates
-    mean.
-    """
+    """Says which results are not checked, and guesses what a counter's update results mean."""
     actions = history.actions
     choice = history.choice_or_default
     if actions.unread:
@@ -484,8 +483,9 @@ def _advice(subhistories: Subhistories, findings: Findings, options: Options) ->
 
 
 def _certificate(subhistories: Subhistories, findings: Findings) -> dict[str, Any] | None:
-    """A linearization of every key, as a list of invocations (or completions, where those are
-    missing).
+    """A linearization of every key, as a list of invocations.
+
+    Completions stand in for missing invocations.
     """
     total = len(subhistories.key)
     event = subhistories.history.event

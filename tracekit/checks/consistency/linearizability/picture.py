@@ -1,5 +1,6 @@
-"""The data for the picture of a violated key: the operations around the culprit, and an order that
-fits the rest.
+"""The data for the picture of a violated key.
+
+It has the operations around the culprit, and an order that fits the rest.
 """
 
 from __future__ import annotations
@@ -86,9 +87,7 @@ def operations_around(
 def _states(
     values: Sequence[tuple[int, str | None]], operations: Sequence[Mapping[str, Any]], until: int
 ) -> list[Any]:
-    """The object's states with their time spans, limited to those that overlap something else in
-    the picture.
-    """
+    """The object's states and their time spans, if they overlap something else in the picture."""
     changes = []
     previous = None
     for at, value in values:
@@ -165,8 +164,9 @@ def _points(part: Subhistories, order: Int64, until: int) -> list[int]:
 
 
 def _choose_shown(part: Subhistories, by_start: Int64, culprit: int, order: Int64) -> Sequence[int]:
-    """The entries to show: the culprit, the write that it needs, and those that overlap it or ended
-    just before.
+    """Chooses the entries to show.
+
+    These are the culprit, the write that it needs, and those that overlap it or ended just before.
     """
     actions = part.actions
     wanted = actions.equals[culprit]

@@ -157,9 +157,7 @@ def _judge_one_reading(subhistories: Subhistories, budget: Budget) -> Judgement:
 
 
 def _try_initial_values(subhistories: Subhistories, findings: Findings) -> Findings:
-    """Tries other initial values for the broken registers, including values that were also written
-    later.
-    """
+    """Tries other initial values for the broken registers, including values also written later."""
     actions = subhistories.actions
     key = subhistories.key
     first = infer_initial_values(subhistories)
@@ -205,8 +203,9 @@ def _as_first_read(result: Judgement, budget: Budget) -> Judgement:
 
 
 def _as_occupied(result: Judgement) -> Judgement:
-    """Doubts the empty start if each broken key was found to exist before any write of it, as by a
-    refused setnx.
+    """Doubts the empty start if each broken key was found to exist before any write of it.
+
+    A refused setnx shows that, for example.
     """
     subhistories = result.subhistories
     keys = list(result.found.broken)
@@ -232,8 +231,9 @@ def _as_occupied(result: Judgement) -> Judgement:
 
 
 def _as_filled(result: Judgement, choice: Choice, budget: Budget) -> Judgement:
-    """Judges objects again with any initial state, if an operation breaks them that may precede
-    every update.
+    """Judges objects again with any initial state.
+
+    This applies if they are broken by an operation that may precede every update.
     """
     subhistories = result.subhistories
     operations = result.subhistories.history.operations
@@ -255,7 +255,5 @@ def _as_filled(result: Judgement, choice: Choice, budget: Budget) -> Judgement:
 
 
 def _resting_on(guess: Guess, result: Judgement) -> Judgement:
-    """A violation that remains with the most lenient initial values needs no comparison with
-    others.
-    """
+    """A violation that survives the most lenient initial values needs no comparison with others."""
     return replace(result, assumes=(guess.with_alternatives(()) if result.found.broken else guess,))

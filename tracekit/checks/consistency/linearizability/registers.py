@@ -1,5 +1,4 @@
-"""Linearizability of registers with unique values, where each read identifies the write that it
-saw.
+"""Linearizability of registers with unique values, where each read identifies the write it saw.
 
 In a linearization, the operations of one value form a contiguous *cluster* that starts with its
 write. The *zone* of a cluster lies between its earliest completion and its latest invocation
@@ -304,9 +303,7 @@ def _find_stale_read_of_key(subhistories: Subhistories, key: int, budget: Budget
 
 
 def _describe_each(subhistories: Subhistories, key: int, budget: Budget) -> Iterator[Violation]:
-    """Yields a violation for each wrong read and each conflicting value that the zones of a key
-    count.
-    """
+    """Yields a violation for each wrong read and conflicting value that a key's zones count."""
     part = single_key(subhistories, key)
     zones = _zones_of(part)
     for read in zones.wrong:
@@ -323,9 +320,7 @@ def _describe_each(subhistories: Subhistories, key: int, budget: Budget) -> Iter
 
 
 def _conflicting_pairs(zones: _Zones) -> Int64:
-    """Shape (k, 2): the clusters of one key that the kernel `conflicts` counts, each after its
-    rival.
-    """
+    """Shape (k, 2): one key's clusters that the kernel `conflicts` counts, each after its rival."""
     low = zones.low[zones.order]
     high = zones.high[zones.order]
     reach = np.maximum.accumulate(np.where(low < high, high, INITIAL_WRITE_TIME))
@@ -335,9 +330,7 @@ def _conflicting_pairs(zones: _Zones) -> Int64:
 
 
 def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> Violation:
-    """The violation of one key: the first read that cannot be explained, and what had replaced its
-    value.
-    """
+    """One key's violation: the first unexplainable read, and what had replaced its value."""
     time = _time_of_first_violation(subhistories, skew, budget)
     then = _prefix(subhistories, time, skew)
     clusters = clusters_of(then)
@@ -373,8 +366,9 @@ def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> V
 
 
 def _time_of_first_violation(subhistories: Subhistories, skew: int, budget: Budget) -> int:
-    """The earliest time by which the key's history has no linearization; a later one if the budget
-    runs out.
+    """The earliest time by which the key's history has no linearization.
+
+    The result is a later time if the budget runs out.
     """
     once = SETUP_STEPS + 3 * len(subhistories.key)
     ends = unique(subhistories.actions.end[subhistories.actions.end != NEVER])
@@ -514,9 +508,7 @@ def _describe_stale_read(
 
 
 def _pick(chosen: Bool, writes: Bool, start: Int64) -> int:
-    """Picks one of the chosen operations: a write if there is one, else the one that began
-    first.
-    """
+    """Picks one of the chosen operations: a write if there is one, else the first to begin."""
     entries = np.flatnonzero(chosen)
     return int(entries[order_by(~writes[entries], start[entries])[0]])
 

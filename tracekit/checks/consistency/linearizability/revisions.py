@@ -1,5 +1,4 @@
-"""Registers whose store numbers its changes, as etcd does: checks the one order that these
-revisions allow.
+"""Checks the one order that revisions allow, for a store that numbers register changes, like etcd.
 
 Updates of a key are sorted by revision, and every other operation follows the last update that is
 not newer than what it saw. If every response is right in that order and it respects real time, it

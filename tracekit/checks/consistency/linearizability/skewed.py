@@ -1,5 +1,4 @@
-"""Linearizability when the clocks do not order everything, because they may differ or are too
-coarse.
+"""Linearizability when clocks do not order everything, because they may differ or are too coarse.
 
 One operation precedes another if it ended more than the skew before the other began, or if one
 client called them in turn. Program order stays exact however wrong a clock is. If nothing bounds
@@ -169,9 +168,7 @@ def _span(subhistories: Subhistories) -> int:
 def _proven_by_messages(
     subhistories: Subhistories, key: int, broken: Broken, budget: Budget
 ) -> bool:
-    """Whether happens-before confirms every ordering that the witness of a violation takes from the
-    clocks.
-    """
+    """Whether happens-before confirms every ordering that a witness takes from the clocks."""
     execution = subhistories.history.execution
     operations = subhistories.history.operations
     part = of_keys(subhistories, np.arange(len(subhistories)) == key)
@@ -215,8 +212,9 @@ def judge(subhistories: Subhistories, skew_ns: int, budget: Budget) -> Findings:
 def find_excusing_skew(
     subhistories: Subhistories, key: int, skew: int, budget: Budget
 ) -> dict[str, int | None]:
-    """The fact that gives the smallest skew with which a broken key is linearizable, or None if no
-    skew helps.
+    """The fact that gives the smallest skew with which a broken key is linearizable.
+
+    The result is None if no skew helps.
 
     skew: one with which the key is broken. The search bisects. If the budget runs out, the fact
         gives the largest skew that is known not to help.
@@ -258,9 +256,7 @@ def find_excusing_skew(
 
 
 def widen(subhistories: Subhistories, skew_ns: int) -> Subhistories:
-    """Delays every completion, so that an operation precedes another only by more than
-    `skew_ns`.
-    """
+    """Delays every completion, so an operation precedes another only by more than `skew_ns`."""
     end = subhistories.actions.end
     later = np.where(end == NEVER, NEVER, np.minimum(end, registers.LATEST_END) + skew_ns)
     return replace(subhistories, actions=replace(subhistories.actions, end=later))

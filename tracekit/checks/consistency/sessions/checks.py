@@ -79,8 +79,9 @@ def recorded_ranks(execution: Execution) -> Int32:
 def _find_violations(
     history: SessionHistory, axioms: tuple[Axiom, ...], most: int
 ) -> tuple[Constraints, list[Callable[[], Violation]], int]:
-    """The constraints of some guarantees on the order of writes, the first violations, and the
-    number of all.
+    """Returns the constraints that some guarantees put on the order of writes.
+
+    It also returns the first violations, and the number of all violations.
     """
     sessions = history.sessions
     derive = history.execution.derive
@@ -139,8 +140,9 @@ def _judge(
 def _overwritten(
     history: SessionHistory, axioms: tuple[Axiom, ...], facts: dict[str, object]
 ) -> str:
-    """The remark about reads of the client's own overwritten writes, which read your writes alone
-    allows.
+    """The remark about reads of the client's own overwritten writes.
+
+    Read your writes alone allows such reads.
     """
     if Axiom.READ_YOUR_WRITES not in axioms:
         return ""

@@ -1,5 +1,4 @@
-"""The constraints that session guarantees put on the order of writes, as a graph with linearly many
-edges.
+"""The constraints of session guarantees on the order of writes, as a graph of linear size.
 
 The nodes are the entries of the `Sessions`, followed by auxiliary *gatherer* nodes. A gatherer
 comes after a growing set of writes, so one edge out of it replaces an edge out of each of them.
@@ -93,8 +92,9 @@ class Constraints:
         return replace(self, ahead=self.ahead or other.ahead, **both)
 
     def in_cycles(self, place: Int32) -> Int64:
-        """The edges that can lie on a cycle: those whose ends are both spanned by an edge that
-        points back in the file.
+        """The edges that can lie on a cycle.
+
+        Both of their ends are spanned by an edge that points back in the file.
 
         A cycle that goes forward must come back over every operation in between, so each of its
         nodes lies between the ends of one of its backward edges. O(e). place: see `cycles`.
@@ -141,8 +141,9 @@ class SessionKeyIndex:
 
 
 def missed(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> Int64:
-    """int64, shape (m, 2): reads of the initial value that should have seen a write, each with the
-    proof.
+    """The reads of the initial value that should have seen a write, each with the proof.
+
+    The result is int64, with shape (m, 2).
 
     The proof is the entry of the session's own write, or of its earlier read of another value.
     """
@@ -170,8 +171,9 @@ def stale_own_reads(sessions: Sessions, index: SessionKeyIndex) -> Int64:
 
 
 def could_break(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> bool:
-    """Whether some session makes the calls that a guarantee is about, so that other results could
-    break it. O(n).
+    """Whether some session makes the calls that a guarantee is about. O(n).
+
+    If so, other results could break the guarantee.
     """
     reads = ~sessions.write
     done = sessions.write & ~sessions.open
@@ -209,8 +211,7 @@ def constraints_of(sessions: Sessions, index: SessionKeyIndex, axiom: Axiom) -> 
 
 
 def _reads(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
-    """Monotonic reads: of two reads of a key in a session, the later one does not see an earlier
-    write.
+    """Monotonic reads: a session's later read of a key does not see an earlier write.
 
     Edges between consecutive reads are enough, by transitivity.
     """
@@ -240,8 +241,9 @@ def _writes(sessions: Sessions) -> Constraints:
 
 
 def _after_reads(sessions: Sessions) -> Constraints:
-    """Writes follow reads: whatever a session read precedes all its later writes, through a chain
-    of gatherers.
+    """Writes follow reads: whatever a session read precedes all its later writes.
+
+    The edges go through a chain of gatherers.
     """
     n = len(sessions)
     entry = np.arange(n)
@@ -310,9 +312,7 @@ def _own_writes(sessions: Sessions, index: SessionKeyIndex) -> Constraints:
 def _overwritten_own_writes(
     entry: Int64, own: Bool, last: Int64, reads: Int64, written: Int64
 ) -> tuple[Int64, Int64, Int64]:
-    """The edges from a session's writes that lie between one of its writes and a later read of that
-    write.
-    """
+    """The edges from a session's writes between one of its writes and a later read of it."""
     latest = order_by(written, reads)
     reads = reads[latest]
     written = written[latest]
@@ -333,8 +333,9 @@ def _overwritten_own_writes(
 
 
 def cycles(constraints: Constraints, place: Int32, most: int) -> tuple[int, list[Int64]]:
-    """The number of strongly connected components with a cycle, and a short cycle for each of the
-    first `most`.
+    """The number of strongly connected components with a cycle.
+
+    It also returns a short cycle for each of the first `most` of them.
 
     A cycle is an array of edges. O(nodes + edges), plus one breadth-first search per seed.
     place: shape (n,), the rank of each entry in the recording.
@@ -374,9 +375,7 @@ def _renumber(start: Int32, end: Int32, entries: int) -> tuple[Int64, Int64, int
 
 
 def _short_cycle(tail: Int64, head: Int64) -> Int64:
-    """The edges of a short cycle in one strongly connected component, whose edges are sorted by
-    their tail.
-    """
+    """The edges of a short cycle in a strongly connected component with edges sorted by tail."""
     members, tail = factorize(tail)
     head = np.searchsorted(members, head)
     size = len(members)

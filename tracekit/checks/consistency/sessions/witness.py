@@ -1,6 +1,4 @@
-"""Describes violations of session guarantees: who read what, and why no order of the writes
-explains it.
-"""
+"""Describes violations of session guarantees: who read what, and why no write order explains it."""
 
 from __future__ import annotations
 
@@ -17,8 +15,9 @@ MAX_WRITES = 10
 
 
 def initial_read(history: SessionHistory, axiom: Axiom, read: int, shown: int) -> Violation:
-    """The violation for a read of the initial value after the session wrote the key or read another
-    value.
+    """The violation for reading the initial value after writing the key or reading another value.
+
+    Both operations are in the same session.
 
     read, shown: the entries of the read and of that earlier operation.
     """

@@ -26,8 +26,9 @@ MAX_STEPS = 50
 
 @immutable
 class Staleness:
-    """For every read whose write is known, the writes that had certainly replaced its value when it
-    began.
+    """The writes that had certainly replaced each read's value when the read began.
+
+    It covers every read whose write is known.
 
     A write is *done* as soon as it has ended or a read of its value has. A read is behind by those
     writes of its key that began after its own write was done, and that were done before the read
@@ -66,8 +67,9 @@ class Staleness:
 
     @cached_property
     def behind_ns(self) -> Int64:
-        """Shape (stale reads,): the least time for which the value had been replaced when the read
-        began, or -1.
+        """Shape (stale reads,): at least how long ago each read's value was replaced, or -1.
+
+        The time is measured at the start of the read.
         """
         column = None if self.clock is None else self.history.execution.trace.get(self.clock)
         if column is None:
@@ -88,8 +90,9 @@ class Staleness:
 
     @cached_property
     def operations_behind(self) -> Int64:
-        """Shape (stale reads,): how many operations the reader began since the value was replaced,
-        with the read.
+        """Shape (stale reads,): the reader's operations begun since the value was replaced.
+
+        The count includes the read.
         """
         sessions = self.history.sessions
         base = np.minimum(self.start, NEVER - 1)
@@ -248,8 +251,9 @@ def staleness_of(execution: Execution) -> Staleness:
 
 
 def _clock(execution: Execution) -> str | None:
-    """The column for measuring time: the one that orders the history, or a clock recorded along
-    with the index.
+    """The column for measuring time.
+
+    It is the one that orders the history, or a clock recorded along with the index.
     """
     own = execution.operations.real_time.column
     if own in CLOCKS:
@@ -341,8 +345,9 @@ def _after(
     when: Int64,
     strictly: bool = True,
 ) -> Int64:
-    """In a list sorted by group and time, the first position of the wanted group after `when`, or
-    the group's end.
+    """The first position of the wanted group after `when`, or the group's end.
+
+    The list must be sorted by group and time.
 
     strictly: if false, a time equal to `when` also counts as after it.
     """

@@ -68,9 +68,7 @@ def raft_rule(
 
 
 def _require_terms(judge: Callable[[Raft], Finding]) -> Callable[[Raft], Finding]:
-    """Keeps a rule about leaders from passing over one whose term is neither recorded nor
-    implied.
-    """
+    """Keeps a rule about leaders from skipping one whose term is neither recorded nor implied."""
 
     @wraps(judge)
     def judge_leaders(raft: Raft) -> Finding:

@@ -25,9 +25,7 @@ from tracekit.results import Violation
 
 
 class Change(IntEnum):
-    """How the voters change: not at all, by a single one, through joint consensus, or by too many
-    at once.
-    """
+    """How the voters change: not at all, by one, by joint consensus, or by too many at once."""
 
     NONE, SINGLE, JOINT, APART, UNKNOWN = range(5)
 

@@ -66,8 +66,9 @@ def _ignores_vector_clocks(sample: Execution) -> bool:
 
 
 def _is_one_group(sample: Execution) -> bool:
-    """A sign of several clusters may be spread over the run, so only a run that cannot have one is
-    split.
+    """Only a run that can have no sign of several clusters is split.
+
+    Such a sign may be spread over the run.
     """
     trace = sample.trace
     if CLUSTER in trace or MEMBERS in trace or BOOTSTRAP in trace.names or sample.derive(groups_of):

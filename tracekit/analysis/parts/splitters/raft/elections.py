@@ -1,6 +1,4 @@
-"""Hands on the leaders of the last few terms, and what each server did in its own last few
-terms.
-"""
+"""Hands on the leaders of the last few terms, and what each server did in its own last few."""
 
 from __future__ import annotations
 
@@ -41,8 +39,9 @@ def _terms(handover: Handover) -> int:
 
 
 def _floors(handover: Handover, who: Int64, term: Int64, at: Int64) -> Int64:
-    """Shape (names,): the term below which earlier windows may have dropped such facts about each
-    process.
+    """Shape (names,): the term below which earlier windows may have dropped such facts.
+
+    There is one term for each process.
     """
     who = who[~handover.new[at]]
     term = term[~handover.new[at]]
@@ -84,9 +83,7 @@ def _hand_on_leaders(handover: Handover) -> None:
 
 
 def _hand_on_votes(handover: Handover) -> None:
-    """A server that is cut off may run through any number of terms, so each one has its own last
-    terms.
-    """
+    """Each server has its own last terms, since one that is cut off may run through any number."""
     raft = handover.raft
     votes = raft.votes + raft.received_votes
     changes = handover.changes(raft.term) | handover.changes(raft.role)

@@ -114,9 +114,7 @@ class Handover:
         return changes
 
     def highest(self, values: Int64, events: Bool | None = None) -> Int64:
-        """Shape (names,): each process's highest value, at these events or at all; -1 if it has
-        none.
-        """
+        """Shape (names,): each process's highest value, at these events or at all; -1 if none."""
         values = values if events is None else np.where(events, values, -1)
         highest = np.full(len(self.raft.names), -1)
         highest[self.raft.process[self.last]] = np.maximum.reduceat(
@@ -150,8 +148,9 @@ class Handover:
         self._doubts |= {rule: Statement(Why.OTHER_PART, why) for rule in rules}
 
     def retract(self, rules: Iterable[str], events: Bool | None = None) -> None:
-        """Notes that the new events may explain earlier violations of these rules: at some events,
-        or anywhere.
+        """Notes that the new events may explain earlier violations of these rules.
+
+        They may do so at some events, or anywhere.
         """
         for rule in rules:
             if self._retract.get(rule, True) is not None:

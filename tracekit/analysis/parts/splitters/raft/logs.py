@@ -135,9 +135,7 @@ class LogEnds:
             handover.give_up(["raft.*-quorum", "raft.configuration-*"], why)
 
     def _bases(self) -> Int64:
-        """Shape (names,): the last entry of each log that is forgotten; -1 to keep the log from its
-        beginning.
-        """
+        """Shape (names,): the last forgotten entry of each log; -1 to keep the whole log."""
         handover = self.handover
         raft = self.raft
         end = np.full(len(raft.names), -1)
@@ -192,9 +190,7 @@ class LogEnds:
         return change
 
     def keep_commits(self) -> None:
-        """Keeps what is committed, and who has heard of the entries that a leader may still
-        commit.
-        """
+        """Keeps what is committed, and who has heard of entries that a leader may still commit."""
         handover = self.handover
         raft = self.raft
         low = self.top - RECOMMITTED
@@ -260,9 +256,7 @@ class LogEnds:
 
     @cached_property
     def _detached(self) -> Int64:
-        """The changes after which a log is known to end with some entry, but not which entries lead
-        up to it.
-        """
+        """The changes after which a log's last entry is known, but not those before it."""
         logs = self.logs
         at = self.logs.changes.at
         is_snapshot = logs.spans[:, SNAPSHOT] >= 1
@@ -396,8 +390,9 @@ class LogEnds:
                 handover.give_up(TRUST_OWN_LOG, why)
 
     def doubt_refuted(self) -> None:
-        """Finds what earlier windows took for certain, and a new event shows to rest on an
-        incomplete recording.
+        """Finds what earlier windows took as certain, but rests on an incomplete recording.
+
+        A new event shows that the recording is incomplete.
         """
         handover = self.handover
         raft = self.raft

@@ -1,5 +1,6 @@
-"""Hands on the sends that may still arrive, and the messages by which processes have heard of what
-is kept.
+"""Hands on the sends that may still arrive.
+
+It also hands on the messages by which processes have heard of what is kept.
 """
 
 from __future__ import annotations
@@ -95,8 +96,9 @@ def _keep_news(handover: Handover, positions: Int64) -> None:
 
 
 def _hand_on_unmatched(handover: Handover, send_of: Int64, name: Int64, positions: Int64) -> None:
-    """A receive without a certain send makes the checks distrust the run, so one of each sort is
-    kept for good.
+    """Keeps one receive of each sort that has no certain send, for good.
+
+    Such a receive makes the checks distrust the run.
     """
     raft = handover.raft
     messages = handover.raft.execution.messages

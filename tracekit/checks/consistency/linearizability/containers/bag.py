@@ -18,9 +18,7 @@ from tracekit.checks.consistency.subhistories import Subhistories
 
 
 def with_receipts(subhistories: Subhistories) -> Subhistories:
-    """Treats an acknowledgment as the removal of its element, which may be received again until
-    then.
-    """
+    """Treats an acknowledgment as removing its element, which may be received again until then."""
     calls = subhistories.calls
     if "ack" not in calls.functions:
         return subhistories

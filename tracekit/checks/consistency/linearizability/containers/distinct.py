@@ -108,17 +108,16 @@ def decide(subhistories: Subhistories, scale: int = 1) -> Findings:
 
 
 def _as_searched(broken: Broken) -> Broken:
-    """Gives a violation the name and the count that the search would, because baselines match on
-    them.
-    """
+    """Gives a violation the name and count that the search would, since baselines match on them."""
     return Broken(
         broken.breaks, lambda budget: replace(broken.describe(budget), anomaly="no-linearization")
     )
 
 
 def _sound_elements(subhistories: Subhistories) -> tuple[Elements, dict[int, Broken]]:
-    """The elements of the keys on which no single element has an anomaly, and the violations of the
-    other keys.
+    """The elements of the keys on which no single element has an anomaly.
+
+    It also returns the violations of the other keys.
     """
     elements = elements_of(subhistories)
     if anomalous := elements.anomalies:
@@ -131,8 +130,9 @@ def _sound_elements(subhistories: Subhistories) -> tuple[Elements, dict[int, Bro
 def _hold_with_guessed_removals(
     elements: Elements, whole: Subhistories, unanswered: Bool, scale: int
 ) -> set[int]:
-    """The keys that hold if the open removals took the elements that never came out, the most
-    urgent ones first.
+    """The keys that hold if the open removals took the elements that never came out.
+
+    The most urgent elements are taken first.
 
     An open removal may have returned anything, so any guess that gives a linearization is a proof.
     """

@@ -1,6 +1,4 @@
-"""Groups container operations by element, and puts the times of all keys on one line of
-positions.
-"""
+"""Groups container operations by element, and puts all keys' times on one line of positions."""
 
 from __future__ import annotations
 
@@ -116,8 +114,9 @@ class Elements:
 
     @property
     def first_seen(self) -> Int32:
-        """Shape (m,): the earliest end of an operation that saw each element at the head, or
-        "never".
+        """Shape (m,): the earliest end of an operation that saw each element at the head.
+
+        It is "never" if there is none.
         """
         return np.where(self.first >= 0, self.line.end[self.first], self.line.never[self.key])
 
@@ -269,17 +268,16 @@ def by_key(subhistories: Subhistories, at: Int32 | Int64, rank: Int64) -> dict[i
 
 
 def next_possibly_empty(elements: Elements) -> Int32:
-    """Shape (positions + 1,): the next position, from each one on, at which the container may be
-    empty.
-    """
+    """Shape (positions + 1,): from each position on, the first where the container may be empty."""
     following = np.zeros(elements.line.length + 1, np.int32)
     kernels("containers", work=len(following)).next_free(elements.enter, elements.leave, following)
     return following
 
 
 def find_cover(elements: Elements, members: Int64, low: int, high: int) -> list[int]:
-    """Picks a few elements that together keep the container occupied strictly between two
-    positions.
+    """Picks a few elements that together keep the container occupied between two positions.
+
+    The two positions themselves are excluded.
 
     The `members` must be enough for that. Each element enters before the previous one leaves.
     O(m log m).
@@ -309,8 +307,7 @@ def describe_blocked(
     what: str,
     between: tuple[int, int] | None = None,
 ) -> Broken:
-    """The violation for an operation that was blocked by one of the `members` throughout its
-    interval.
+    """The violation for an operation that one of the `members` blocked throughout its interval.
 
     Parameters
     ----------

@@ -88,9 +88,7 @@ def _describe_inversion(
 
 
 def _priority(elements: Elements) -> Int64:
-    """A 64-bit number for each element with the same order as the values, which may be arbitrarily
-    large.
-    """
+    """A 64-bit number for each element, ordered like the values, which may be arbitrarily large."""
     calls = elements.subhistories.calls
     given = calls.given[elements.insert]
     values = calls.values

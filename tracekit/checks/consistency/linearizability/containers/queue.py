@@ -54,8 +54,9 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
 
 
 def _ties(elements: Elements, v: int, w: int) -> tuple[int, int] | None:
-    """Why v precedes w: two enqueues, or two operations at the head, of which one ended before the
-    other began.
+    """Why v precedes w: two operations, of which one ended before the other began.
+
+    They are two enqueues, or two operations at the head.
     """
     if elements.enter[v, 1] < elements.enter[w, 0]:
         return elements.entered_by(v), int(elements.insert[w])

@@ -76,8 +76,9 @@ def _number_points(elements: Elements, lasting: Int64) -> tuple[Int32, Int64]:
 
 
 def deadlines(elements: Elements, lost: Int64) -> Int32:
-    """For elements that were never popped, sorted by the end of their push: when each was in the
-    way of a pop.
+    """When each element that was never popped was in the way of a pop.
+
+    The elements are sorted by the end of their push.
     """
     line = elements.line
     popped = np.flatnonzero(elements.remove >= 0)

@@ -1,5 +1,6 @@
-"""A beam search for queues and stacks with repeated values: sweeps the events and tracks the
-possible orders.
+"""A beam search for queues and stacks with repeated values.
+
+It sweeps the events and tracks the possible orders.
 
 `queues` and `stacks` each define their own compact configurations. A few configurations are usually
 enough, so only the most likely ones are followed. If they all fail, the sweep backs up and follows
@@ -80,8 +81,9 @@ class Sweep:
         raise NotImplementedError
 
     def on_complete(self, configuration: Any, entry: int) -> Iterator[Any]:
-        """The configurations in which a completing operation has taken effect, with the fewest
-        others first.
+        """The configurations in which a completing operation has taken effect.
+
+        Those with the fewest other operations come first.
         """
         raise NotImplementedError
 
@@ -90,8 +92,9 @@ class Sweep:
         return configurations
 
     def describe_alternatives(self, configurations: Any) -> tuple[list[str], list[int]]:
-        """Describes what a failing operation could have found, and returns the inserts of those
-        values.
+        """Describes what a failing operation could have found.
+
+        It also returns the inserts of those values.
         """
         raise NotImplementedError
 
@@ -142,8 +145,9 @@ class Sweep:
         return None
 
     def _advance(self, configurations: Iterable[Any], entry: int) -> dict[Any, None]:
-        """The successors of all configurations at a completion, taken round-robin until the beam is
-        full.
+        """The successors of all configurations at a completion.
+
+        They are taken round-robin until the beam is full.
         """
         successors: dict[Any, None] = {}
         waiting = [self.on_complete(configuration, entry) for configuration in configurations]
@@ -204,9 +208,7 @@ class Sweep:
 def decide(
     subhistories: Subhistories, budget: Budget, sweep: Callable[[Subhistories, int, Budget], Sweep]
 ) -> Findings:
-    """Judges every key, shortest first, so that an exhausted budget leaves as few as possible
-    undecided.
-    """
+    """Judges every key, shortest first, so that an exhausted budget leaves the fewest undecided."""
     broken: dict[int, Broken] = {}
     undecided: dict[int, Undecided] = {}
     sizes = subhistories.sizes

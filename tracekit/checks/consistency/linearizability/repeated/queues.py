@@ -1,5 +1,4 @@
-"""A sweep for queues with repeated values that fixes the order of members only when a dequeue
-reveals it.
+"""A sweep for queues with repeated values that orders members only when a dequeue reveals it.
 
 A search over queue states must choose an order for every two overlapping enqueues, long before
 anyone observes it. This sweep chooses nothing. The order of enqueues only has to extend real time,
@@ -104,8 +103,9 @@ class Queue(Sweep):
         self.takers = [e for e in self.open if e not in self.member]
 
     def _apply(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
-        """The configurations in which an operation has taken effect, with only the other operations
-        that it needs.
+        """The configurations in which an operation has taken effect.
+
+        They include only the other operations that it needs.
         """
         value = self.answer[entry]
         members, head, done = configuration
@@ -125,8 +125,9 @@ class Queue(Sweep):
                     yield self._remove(ready, chosen, entry)
 
     def _apply_peek(self, configuration: Configuration, entry: int) -> Iterator[Configuration]:
-        """The configurations in which a peek sees a member, after any open dequeues, since it may
-        stay forever.
+        """The configurations in which a peek sees a member.
+
+        The peek comes after any open dequeues, since the member may stay forever.
         """
         visited = {configuration}
         waiting = [configuration]
@@ -164,8 +165,9 @@ class Queue(Sweep):
                         waiting.append(after)
 
     def _blockers(self, configuration: Configuration, chosen: int) -> int:
-        """The remaining members that must leave before the chosen one, because their enqueue ended
-        before its began.
+        """The remaining members that must leave before the chosen one.
+
+        Their enqueues ended before its enqueue began.
         """
         members, head, _ = configuration
         if head == chosen:
@@ -181,8 +183,9 @@ class Queue(Sweep):
     def _dequeue_all(
         self, configuration: Configuration, members: int, spared: int
     ) -> Iterator[Configuration]:
-        """The configurations in which open dequeues other than `spared` have taken some members,
-        earliest first.
+        """The configurations in which open dequeues other than `spared` took some members.
+
+        The earliest member is taken first.
         """
         if not members:
             yield configuration
@@ -194,8 +197,9 @@ class Queue(Sweep):
     def _dequeue(
         self, configuration: Configuration, member: int, spared: int
     ) -> Iterator[Configuration]:
-        """Lets an open dequeue take a member: one that returned its value, or else one that never
-        completed.
+        """Lets an open dequeue take a member.
+
+        The dequeue is one that returned the member's value, or else one that never completed.
         """
         _, head, done = configuration
         if head >= 0 and head != member:
@@ -219,17 +223,16 @@ class Queue(Sweep):
         return self._satisfy_empty((members & ~(1 << member), -1, done | saw | {taker}))
 
     def _satisfy_empty(self, configuration: Configuration) -> Configuration:
-        """Satisfies the open operations that found the queue empty, if no member is certainly
-        present.
-        """
+        """Satisfies open operations that found the queue empty, if no member is certainly there."""
         members, head, done = configuration
         if members & self.settled or head >= 0:
             return configuration
         return members, head, done | {e for e in self.takers if self.answer[e] == ABSENT}
 
     def _drain(self, configuration: Configuration) -> Iterator[Configuration]:
-        """If an open operation has yet to find the queue empty, dequeues all members that are
-        certainly present.
+        """Dequeues all members that are certainly present.
+
+        It does so only if an open operation has yet to find the queue empty.
         """
         members, head, done = configuration
         if all(e in done or self.answer[e] != ABSENT for e in self.takers):

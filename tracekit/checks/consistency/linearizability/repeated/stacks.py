@@ -1,5 +1,4 @@
-"""A sweep for stacks with repeated values that fixes the order of members only when a pop reveals
-it.
+"""A sweep for stacks with repeated values that fixes the members' order only when a pop reveals it.
 
 Two overlapping pushes allow two orders, and a search would have to choose one long before anyone
 pops. Here each member keeps the interval of events in which it may have been pushed, and lies as
@@ -80,8 +79,9 @@ class Stack(Sweep):
         """For each function and value, the open operations as (index of the invocation, bit)."""
 
     def unlikelihood(self, configuration: Configuration) -> int:
-        """Counts the pops that took effect in the first half of their interval, or have not by the
-        second half.
+        """Counts the pops that took effect early or are late.
+
+        Early means in the first half of their interval, and late means not yet by the second half.
         """
         now = self.events[self.place][0]
         over = 0
@@ -136,8 +136,9 @@ class Stack(Sweep):
                 return
 
     def merge(self, configurations: Iterable[Configuration]) -> Configurations:
-        """Merges stacks in which the same operations took effect, and their top members if those
-        are equal.
+        """Merges stacks in which the same operations took effect.
+
+        It also merges their top members if those are equal.
         """
         tops: dict[int, dict[tuple[int, int, int], set[int]]] = {}
         for numbers, mask in configurations:
@@ -168,9 +169,7 @@ class Stack(Sweep):
         return tops
 
     def _apply(self, top: Tops, mask: int, entry: int) -> Iterator[Configuration]:
-        """The configurations after a pop or peek takes effect, with only the other operations that
-        it needs.
-        """
+        """The configurations after a pop or peek, with only the other operations that it needs."""
         called = self.called[entry]
         wanted = self.answer[entry]
         peeks = self.function[entry] == "peek"
@@ -210,9 +209,7 @@ class Stack(Sweep):
     def _uncover(
         self, number: int, above: tuple[Member, ...], mask: int, entry: int
     ) -> Iterator[Configuration]:
-        """Uncovers a member or the bottom for an operation, either now or right before a later
-        push.
-        """
+        """Uncovers a member or the bottom for an operation, now or right before a later push."""
         member = self.members[number]
         called = self.called[entry]
         later = sum(one.at > called for one in above)
@@ -249,8 +246,9 @@ class Stack(Sweep):
         return masks
 
     def _free(self, mask: int, function: str, value: int, event: int) -> Iterator[tuple[int, int]]:
-        """The open pushes or pops of a value that can take effect at an event, without those that
-        others dominate.
+        """The open pushes or pops of a value that can take effect at an event.
+
+        Those that others dominate are left out.
         """
         latest = -1
         for wanted in (value, UNANSWERED) if function == "pop" else (value,):

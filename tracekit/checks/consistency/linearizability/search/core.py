@@ -174,9 +174,7 @@ class _Window:
     scale: int
 
     def breaks(self, kept: Bool) -> bool:
-        """Whether there is still no linearization when all operations but the kept ones are
-        relaxed.
-        """
+        """Whether there is still no linearization when all but the kept operations are relaxed."""
         if self.budget.left < 0:
             return False
         attempt = without_unobserved(relax(self.subhistories, ~kept))
@@ -232,9 +230,7 @@ def _superfluous(subhistories: Subhistories, chosen: Bool) -> Bool:
 
 
 def _minimize(window: _Window, kept: Bool) -> tuple[Bool, bool]:
-    """Relaxes halves, quarters and so on down to single operations, as long as the rest still
-    fails.
-    """
+    """Relaxes halves, quarters and so on down to single operations, while the rest still fails."""
     kept = kept.copy()
     size = len(kept)
     while size > 1:

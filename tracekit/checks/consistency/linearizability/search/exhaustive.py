@@ -98,8 +98,9 @@ def decide(
 
 @immutable
 class _Searched:
-    """What `Findings` says about some keys, and the most operations and configurations that one had
-    at once.
+    """What `Findings` says about some keys.
+
+    It also has the most operations and configurations that one key had at once.
     """
 
     broken: dict[int, Broken]
@@ -296,8 +297,9 @@ def _list_stuck_facts(
 
 
 def _ties(subhistories: Subhistories, shown: Sequence[int]) -> list[Tie]:
-    """The edges among a core's operations: program order, and real time from each one's nearest
-    predecessors.
+    """The edges among a core's operations.
+
+    They are program order, and real time from each operation's nearest predecessors.
     """
     actions = subhistories.actions
     operation_of = subhistories.actions.operation

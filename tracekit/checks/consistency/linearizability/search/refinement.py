@@ -124,9 +124,7 @@ class _Refinement:
                 return status
 
     def _overcome(self, obstacle: int) -> Stuck | Undecided | None:
-        """Gets past an event (None), proves that the key has no linearization, or reaches a
-        limit.
-        """
+        """Gets past an event (None), proves that the key has no linearization, or hits a limit."""
         sweep = self._sweep
         last = self._checkpoints[-1]
         turn = 0
@@ -161,9 +159,7 @@ class _Refinement:
         return self._sweep.give_up(reason)
 
     def _widen(self, obstacle: int, turn: int) -> int:
-        """Tries beams of about equal cost: a wide one from close by, and narrower ones from further
-        back.
-        """
+        """Tries beams of similar cost: a wide one from nearby, narrower ones from further back."""
         for distance, checkpoint in enumerate(self._before(obstacle, turn)):
             level = turn - distance
             width = min(NARROW.width * GROWTH ** (level + 1), UNLIMITED)
@@ -213,8 +209,9 @@ class _Refinement:
         return self._refute_one_value(obstacle, turn, self._all_states)
 
     def _refute_one_value(self, obstacle: int, turn: int, states: Sequence[int]) -> Stuck | None:
-        """Tells only the value that the obstacle expects from the others, so that many values cost
-        no more than two.
+        """Distinguishes only the value that the obstacle expects from all the others.
+
+        Many values then cost no more than two.
         """
         sweep = self._sweep
         actions = sweep.subhistories.actions

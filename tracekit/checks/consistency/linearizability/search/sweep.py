@@ -75,8 +75,9 @@ MERGED = Precision(merging=True)
 
 @immutable_value
 class Checkpoint:
-    """A sweep between two events, with the `slots` of its open operations and the `rows` of its
-    configurations.
+    """A sweep between two events.
+
+    It has the `slots` of its open operations and the `rows` of its configurations.
     """
 
     progress: Int64
@@ -121,8 +122,7 @@ def words_of(slots: Any) -> Any:
 
 
 class Sweep:
-    """The arrays for running the kernel over some keys, and the handling of each reason for which
-    it stops.
+    """The arrays for running the kernel over some keys, and the handling of each reason it stops.
 
     Attributes
     ----------
@@ -203,8 +203,9 @@ class Sweep:
         return [int(state) for state in unique(self.configs[side, :count, sets.VALUE_OF])]
 
     def all_states(self, initial: Sequence[int]) -> list[int] | None:
-        """The initial states and every value that an operation assigns; None if operations compute
-        values.
+        """The initial states and every value that an operation assigns.
+
+        The result is None if operations compute values.
         """
         actions = self.subhistories.actions
         if actions.calls is not None or (actions.effect == COMPUTED).any():
@@ -212,8 +213,9 @@ class Sweep:
         return sorted({*initial, *unique(actions.effect[actions.effect >= 0]).tolist()})
 
     def beginning(self, states: Sequence[int]) -> Checkpoint:
-        """The checkpoint before the first event of the only key, if it may begin in any of these
-        states.
+        """The checkpoint before the first event of the only key.
+
+        The key may begin in any of these states.
         """
         progress = self.progress.copy()
         work = self.work[: self._first_stamp].copy()
@@ -222,8 +224,9 @@ class Sweep:
         return Checkpoint(progress, work, np.zeros(0, np.int64), self._rows(states))
 
     def loosen(self, checkpoint: Checkpoint, states: Sequence[int]) -> Checkpoint:
-        """A checkpoint at the same event, with any of these states, and any use of the open
-        operations.
+        """A checkpoint at the same event, with any of these states.
+
+        It also allows any use of the open operations.
         """
         free = np.zeros(checkpoint.progress[layout.WORDS], np.int64)
         np.bitwise_or.at(
@@ -280,8 +283,9 @@ class Sweep:
     def run(
         self, precision: Precision, budget: Budget, scale: int
     ) -> Iterator[tuple[int, Stuck | Undecided | None]]:
-        """Sweeps all keys, and yields those that are violated or undecided, or None where the
-        precision is too low.
+        """Sweeps all keys, and yields those that are violated or undecided.
+
+        It yields None where the precision is too low.
         """
         while self.progress[layout.KEY] < len(self.keys):
             status = self.advance(precision, budget, scale)
@@ -315,7 +319,9 @@ class Sweep:
     def advance(
         self, precision: Precision, budget: Budget, scale: int, steps: int = layout.UNLIMITED
     ) -> int:
-        """Runs until all keys are done (HOLDS), one is STUCK, the steps are used (PAUSED), or it
+        """Runs the sweep until it has to stop.
+
+        It stops when all keys are done (HOLDS), one is STUCK, the steps are used up (PAUSED), or it
         hits a `limit`.
         """
         self.progress[layout.WIDTH] = precision.width
@@ -393,8 +399,9 @@ class Sweep:
         return True
 
     def _compute_transitions(self) -> int:
-        """Computes the transition that the kernel lacks, and those that it will ask for next from
-        the same state.
+        """Computes the transition that the kernel lacks.
+
+        It also computes those that the kernel will ask for next from the same state.
 
         Returns the budget steps that this took.
         """
@@ -452,8 +459,9 @@ class Sweep:
         )
 
     def orders(self) -> Iterator[tuple[int, Int64]]:
-        """Yields each key that holds with its linearization, unless the history was too large to
-        log.
+        """Yields each key that holds, with its linearization.
+
+        It yields nothing if the history was too large to log.
         """
         if not self._logged:
             return
@@ -478,9 +486,7 @@ class Sweep:
         return self._linearization(events, node)
 
     def _linearization(self, events: Int64, node: int) -> list[int]:
-        """Reconstructs a configuration's linearization by replaying the logged steps that led to
-        it.
-        """
+        """Reconstructs a configuration's linearization by replaying the logged steps to it."""
         steps: list[tuple[int, int]] = []
         while node >= 0:
             steps.append((int(self.log[node, 1]), int(self.log[node, 2])))

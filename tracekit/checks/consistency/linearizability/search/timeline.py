@@ -26,8 +26,9 @@ def timeline(subhistories: Subhistories) -> Int64:
 
 
 def previous(subhistories: Subhistories) -> Int64:
-    """Shape (k,): the last completed operation of the same client and key; -1 if none or without
-    program order.
+    """Shape (k,): the last completed operation of the same client and key.
+
+    It is -1 if there is none, or without program order.
     """
     predecessor = np.full(len(subhistories.key), -1, np.int64)
     if subhistories.program is None:
@@ -62,9 +63,7 @@ def open_at_once(subhistories: Subhistories, events: Int64 | None = None) -> Int
 
 
 def key_spans(subhistories: Subhistories) -> tuple[Int64, Int64, Int64]:
-    """The keys that have operations, and where the events of each begin and end in the
-    `timeline`.
-    """
+    """The keys that have operations, and where each one's events begin and end in `timeline`."""
     crashed = subhistories.key[subhistories.actions.end == NEVER]
     events = 2 * subhistories.sizes - np.bincount(crashed, minlength=len(subhistories))
     keys = np.flatnonzero(events)

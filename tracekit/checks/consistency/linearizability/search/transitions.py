@@ -1,6 +1,4 @@
-"""The transitions that only Python can compute: appends, and the calls of a model with a step
-function.
-"""
+"""The transitions that only Python can compute: appends, and calls of a model's step function."""
 
 from __future__ import annotations
 
@@ -36,9 +34,7 @@ class Transitions:
         return self.table.nbytes * STATE_FACTOR
 
     def compute(self, state: int, arguments: Iterable[int]) -> int:
-        """Adds the missing transitions from a state, and returns the budget steps that this
-        took.
-        """
+        """Adds the missing transitions from a state, and returns the budget steps that it took."""
         missing = [argument for argument in arguments if (state, argument) not in self._known]
         seconds_before = self._seconds_in_model()
         for argument in missing:
