@@ -233,9 +233,10 @@ def value_after_key(text: Bytes, at: int, stop: int) -> tuple[int, int]:
         return value_at(text, at + 1, stop)
     colon = at + 1 if at < stop and text[at] == APOSTROPHE else at
     if colon < stop and text[colon] == COLON:
-        return value_at(
-            text, colon + 2 if colon + 1 < stop and text[colon + 1] == SPACE else colon + 1, stop
-        )
+        begin = colon + 1
+        if begin < stop and text[begin] == SPACE:
+            begin += 1
+        return value_at(text, begin, stop)
     if at + 1 >= stop or text[at] != SPACE or not DIGITS[text[at + 1]]:
         return -1, -1
     end = at + 1
@@ -254,14 +255,16 @@ def values_of_key(text: Bytes, offsets: Int64, key: Bytes, spans_out: Int64) -> 
         start = offsets[row]
         stop = offsets[row + 1]
         for at in range(start, stop - len(key) + 1):
-            if text[at] != key[0] or (
-                at > start and (WORD[text[at - 1]] or text[at - 1] in (DOT, DASH))
-            ):
+            if text[at] != key[0]:
                 continue
+            if at > start and (WORD[text[at - 1]] or text[at - 1] in (DOT, DASH)):
+                continue  # It is inside a longer name.
             same = 1
             while same < len(key) and text[at + same] == key[same]:
                 same += 1
-            begin, end = value_after_key(text, at + same, stop) if same == len(key) else (-1, -1)
+            if same < len(key):
+                continue
+            begin, end = value_after_key(text, at + same, stop)
             if begin >= 0:
                 spans_out[row, 0] = begin
                 spans_out[row, 1] = end

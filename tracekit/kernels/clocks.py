@@ -247,7 +247,8 @@ def only_own_differs(
     differ = 0
     for c in range(wide):
         differ += clock[here + c] != max(clock[earlier + c], clock[brought + c])
-    return bool(differ == (clock[here + own] != max(clock[earlier + own], clock[brought + own])))
+    own_differs = clock[here + own] != max(clock[earlier + own], clock[brought + own])
+    return bool(differ == own_differs)
 
 
 @kernel

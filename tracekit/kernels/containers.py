@@ -15,6 +15,16 @@ NEVER = 2**63 - 1
 NONE = 2**62
 """An empty leaf of a tree. It is larger than every position."""
 
+# The rows of `bounds` and `sorted_by` in `queue_order`.
+ENTER_START, ENTER_END, HEAD_START, HEAD_END = range(4)
+# The bits of an element's state there. It is ready once no other must enter or leave before it.
+MAY_ENTER = 1
+MAY_LEAVE = 2
+READY = MAY_ENTER | MAY_LEAVE
+PLACED = 4
+# The rows of the result of `find_sightings`.
+REMOVAL, FIRST_SIGHTING, LAST_SIGHTING = range(3)
+
 
 @kernel
 def rank_times(
@@ -85,6 +95,8 @@ def find_inserts(
             if inserting[by_key[last]]:
                 table[given[by_key[last]]] = last + 1
             last += 1
+
+        # What earlier keys left in the table is at most `first`, so it need not be cleared.
         for entry in by_key[first:last]:
             insert = 0 if inserting[entry] or answered[entry] < 0 else table[answered[entry]]
             insert_out[entry] = by_key[insert - 1] if insert > first else -1
@@ -106,12 +118,12 @@ def find_sightings(
         v = element[entry]
         if v < 0 or inserting[entry]:
             continue
-        if removing[entry] and (out[0, v] < 0 or end[entry] <= end[out[0, v]]):
-            out[0, v] = entry
-        if out[1, v] < 0 or end[entry] <= end[out[1, v]]:
-            out[1, v] = entry
-        if out[2, v] < 0 or start[entry] >= start[out[2, v]]:
-            out[2, v] = entry
+        if removing[entry] and (out[REMOVAL, v] < 0 or end[entry] <= end[out[REMOVAL, v]]):
+            out[REMOVAL, v] = entry
+        if out[FIRST_SIGHTING, v] < 0 or end[entry] <= end[out[FIRST_SIGHTING, v]]:
+            out[FIRST_SIGHTING, v] = entry
+        if out[LAST_SIGHTING, v] < 0 or start[entry] >= start[out[LAST_SIGHTING, v]]:
+            out[LAST_SIGHTING, v] = entry
 
 
 @kernel
@@ -167,53 +179,67 @@ def queue_order(
             height -= 1
             order_out[placed] = ready[height]
             placed += 1
-            state[ready[height]] = 4
+            state[ready[height]] = PLACED
             continue
-        while entered < n and state[sorted_by[1, entered]] >= 4:
+
+        # Of the remaining elements, find the first that has entered and the first at the head.
+        while entered < n and state[sorted_by[ENTER_END, entered]] >= PLACED:
             entered += 1
         if entered == n:
             return placed
-        while state[sorted_by[3, headed]] >= 4:
+        while state[sorted_by[HEAD_END, headed]] >= PLACED:
             headed += 1
-        enters = sorted_by[1, entered]
-        heads = sorted_by[3, headed]
-        while entering < n and bounds[0, sorted_by[0, entering]] <= bounds[1, enters]:
-            v = sorted_by[0, entering]
+        first_in = sorted_by[ENTER_END, entered]
+        first_out = sorted_by[HEAD_END, headed]
+
+        # Nothing precedes the elements that began before those two ended.
+        while (
+            entering < n
+            and bounds[ENTER_START, sorted_by[ENTER_START, entering]] <= bounds[ENTER_END, first_in]
+        ):
+            element = sorted_by[ENTER_START, entering]
             entering += 1
-            if state[v] < 4:
-                state[v] |= 1
-                if state[v] == 3:
-                    ready[height] = v
+            if state[element] < PLACED:
+                state[element] |= MAY_ENTER
+                if state[element] == READY:
+                    ready[height] = element
                     height += 1
-        while heading < n and bounds[2, sorted_by[2, heading]] <= bounds[3, heads]:
-            v = sorted_by[2, heading]
+        while (
+            heading < n
+            and bounds[HEAD_START, sorted_by[HEAD_START, heading]] <= bounds[HEAD_END, first_out]
+        ):
+            element = sorted_by[HEAD_START, heading]
             heading += 1
-            if state[v] < 2:
-                state[v] |= 2
-                if state[v] == 3:
-                    ready[height] = v
+            if state[element] < MAY_LEAVE:
+                state[element] |= MAY_LEAVE
+                if state[element] == READY:
+                    ready[height] = element
                     height += 1
+
         # An element does not block itself, although it may stay at the head for a while.
         second = max(second, headed + 1)
-        while second < n and state[sorted_by[3, second]] >= 4:
+        while second < n and state[sorted_by[HEAD_END, second]] >= PLACED:
             second += 1
-        if state[heads] < 2 and (
-            second == n or bounds[2, heads] <= bounds[3, sorted_by[3, second]]
+        if state[first_out] < MAY_LEAVE and (
+            second == n
+            or bounds[HEAD_START, first_out] <= bounds[HEAD_END, sorted_by[HEAD_END, second]]
         ):
-            state[heads] |= 2
-            if state[heads] == 3:
-                ready[height] = heads
+            state[first_out] |= MAY_LEAVE
+            if state[first_out] == READY:
+                ready[height] = first_out
                 height += 1
+
+        # If nothing is ready, the key has no order, and its other elements are skipped.
         if height == 0:
-            k = key[enters]
-            stuck_out[k, 0] = enters
-            stuck_out[k, 1] = heads
+            k = key[first_in]
+            stuck_out[k, 0] = first_in
+            stuck_out[k, 1] = first_out
             if second < n:
-                stuck_out[k, 2] = sorted_by[3, second]
-            place = entered
-            while place < n and key[sorted_by[1, place]] == k:
-                state[sorted_by[1, place]] |= 4
-                place += 1
+                stuck_out[k, 2] = sorted_by[HEAD_END, second]
+            position = entered
+            while position < n and key[sorted_by[ENTER_END, position]] == k:
+                state[sorted_by[ENTER_END, position]] |= PLACED
+                position += 1
 
 
 @kernel

@@ -476,13 +476,14 @@ def integer_at(text: Array, start: int, end: int) -> tuple[bool, int]:
     The integer must be closer to 0 than 9e18.
     """
     first = start + int(text[start] == DASH)
-    number = 0
-    if (
-        first >= end
-        or end - first > (18 if text[first] == NINE else 19)
-        or (text[first] == ZERO and end - start > 1)
-    ):
+    if first >= end:
         return False, 0
+    max_digits = 18 if text[first] == NINE else 19
+    has_leading_zero = text[first] == ZERO and end - start > 1
+    if end - first > max_digits or has_leading_zero:
+        return False, 0
+
+    number = 0
     for i in range(first, end):
         digit = int(text[i & UNSIGNED]) - ZERO
         if digit < 0 or digit > 9:
@@ -520,8 +521,10 @@ def write_fraction(
     for i in range(point + 1, end):
         if text[i] < ZERO or text[i] > NINE:
             return -1
-        zeros += int(text[i] == ZERO and zeros == i - point - 1)
-        stop = stop if text[i] == ZERO else i + 1
+        if text[i] != ZERO:
+            stop = i + 1
+        elif stop == point:  # No other digit has followed the point yet.
+            zeros += 1
 
     if stop == point:
         if not may_be_whole or point - first > 15:
@@ -538,13 +541,12 @@ def symbol(text: Array, start: int, end: int) -> bool:
 
     It is if it has a letter, and then letters, digits or ordinary punctuation.
     """
-    i = start
-    while i < end and (
-        LETTER_A <= text[i] | LOWERCASE <= LETTER_Z
-        or (i > start and (EXCLAMATION_MARK <= text[i] <= QUESTION_MARK or text[i] == UNDERSCORE))
-    ):
-        i += 1
-    return i == end
+    for i in range(start, end):
+        is_letter = LETTER_A <= text[i] | LOWERCASE <= LETTER_Z
+        is_digit_or_mark = EXCLAMATION_MARK <= text[i] <= QUESTION_MARK or text[i] == UNDERSCORE
+        if not (is_letter or (i > start and is_digit_or_mark)):
+            return False
+    return True
 
 
 @kernel

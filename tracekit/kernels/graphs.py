@@ -161,6 +161,7 @@ def reachability(
     bit = np.zeros(len(source), np.int64)
     begin = steps = 0
     while begin < len(source) and steps < limit:
+        # Give a bit to each source that lies before the targets of the earlier ones.
         end = begin
         used = 0
         last = source[begin]
@@ -173,6 +174,8 @@ def reachability(
             bit[end] = 1 << (used - 1)
             last = max(last, target[end])
             end += 1
+
+        # Push the bits along the edges, in topological order.
         for place in range(source[begin], last + 1):
             bits[order[place]] = 0
         for pair in range(begin, end):
@@ -184,8 +187,9 @@ def reachability(
                 steps += first[node + 1] - first[node]
                 for edge in range(first[node], first[node + 1]):
                     bits[head[edge]] |= bits[node]
+
         for pair in range(begin, end):
-            reached_out[pair] = bits[order[target[pair]]] & bit[pair] != 0
+            reached_out[pair] = (bits[order[target[pair]]] & bit[pair]) != 0
         begin = end
     return steps
 

@@ -147,10 +147,10 @@ def next_write(
             continue
         if best >= 0 and rank[u] > rank[best]:
             continue
-        now = current[steps[u, KEY]]
-        if pending[now if now >= 0 else n + steps[u, KEY]] > 0 or is_blocked(
-            u, nodes, heads, edges, cursor
-        ):
+        # The initial value of a key is counted after the nodes.
+        key = steps[u, KEY]
+        overwritten = current[key] if current[key] >= 0 else n + key
+        if pending[overwritten] > 0 or is_blocked(u, nodes, heads, edges, cursor):
             continue
         best = u
     return best

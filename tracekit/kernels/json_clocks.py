@@ -109,6 +109,7 @@ def json_clocks(
         closed = good and i < end and text[i] == CLOSE_BRACE
         i = i + 1 if closed else i
         while good and not closed:
+            # The name, whose quotes are escaped if the clock is inside a string.
             escaped = i < end and text[i] == BACKSLASH
             i = i + 1 if escaped else i
             start = i + 1
@@ -123,23 +124,28 @@ def json_clocks(
             good = (
                 good and i < end and text[i] == QUOTE and (not escaped or text[i - 1] == BACKSLASH)
             )
+
+            # The colon and the number.
             i = blank(text, i + 1, end)
             good = good and i < end and text[i] == COLON
             i = blank(text, i + 1, end)
             digits = i
             value = 0
-            # so that it fits in 64 bits
+            # The limit keeps it within 64 bits.
             limit = min(end, i + (18 if i < end and text[i] == NINE else 19))
             while i < limit and ZERO <= text[i & UNSIGNED] <= NINE:
                 value = value * 10 + (int(text[i & UNSIGNED]) - ZERO)
                 i += 1
             good = good and i > digits
+
+            # A comma, or the end of the clock.
             i = blank(text, i, end)
             good = good and i < end and (text[i] == COMMA or text[i] == CLOSE_BRACE)
             if not good:
                 break
             closed = text[i] == CLOSE_BRACE
             i = i + 1 if closed else blank(text, i + 1, end)
+
             number = name_number(text, start, stop, hashed, table, names_out, known)
             if number < 0:
                 return -1
@@ -147,6 +153,7 @@ def json_clocks(
             name_out[count] = number
             value_out[count] = value
             count += 1
+
         good = good and blank(text, i, end) == end
         bad_out[row] = not good
         count = count if good else first

@@ -340,9 +340,9 @@ def extend(
         op = open_operation(progress, work, position)
         if actions[op, EFFECT] == STAYS or work[stamps + actions[op, SAME]] == progress[STAMP]:
             continue
-        if not is_free(progress, actions, configs, row, op) or waits(
-            progress, actions, configs, row, op
-        ):
+        if not is_free(progress, actions, configs, row, op):
+            continue
+        if waits(progress, actions, configs, row, op):
             continue
         # After a merge, an operation that is free but not needed may have taken effect, so it
         # stands for no other.

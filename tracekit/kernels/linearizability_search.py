@@ -405,9 +405,8 @@ def find_survivors(
         if progress[STEPS] <= 0:
             return PAUSED
         progress[STEPS] -= 1
-        if progress[RESERVE_QUEUE] < progress[ROUND_END] and progress[COUNT] < longest_queue(
-            progress
-        ):
+        is_in_round = progress[RESERVE_QUEUE] < progress[ROUND_END]
+        if is_in_round and progress[COUNT] < longest_queue(progress):
             row = progress[RESERVE_QUEUE]
             status = resolve_from_reserve(
                 progress, actions, work, configs, transitions, log, row, op

@@ -15,6 +15,8 @@ HIGH = 1
 # The columns of `sorting`: the clusters sorted by low, and by high.
 BY_LOW = 0
 BY_HIGH = 1
+# The state of a cluster. It is free once real time puts no remaining cluster before it.
+BLOCKED, FREE, PLACED = range(3)
 
 
 @kernel
@@ -42,41 +44,45 @@ def values_order(
     """
     n = len(zone)
     tail = 0
-    place = 0
+    placed = 0
     lowest = 0
     second = 1
     reach = 0
-    while place < n:
-        while lowest < n and free_out[sorting[lowest, BY_LOW]] == 2:
+    while placed < n:
+        # Find the two remaining clusters with the lowest lows.
+        while lowest < n and free_out[sorting[lowest, BY_LOW]] == PLACED:
             lowest += 1
         second = max(second, lowest + 1)
-        while second < n and free_out[sorting[second, BY_LOW]] == 2:
+        while second < n and free_out[sorting[second, BY_LOW]] == PLACED:
             second += 1
-        m = sorting[lowest, BY_LOW]
-        while reach < n and zone[sorting[reach, BY_HIGH], HIGH] <= zone[m, LOW]:
+        earliest = sorting[lowest, BY_LOW]
+
+        # The lowest bounds all others, and the second one bounds the lowest.
+        while reach < n and zone[sorting[reach, BY_HIGH], HIGH] <= zone[earliest, LOW]:
             c = sorting[reach, BY_HIGH]
             reach += 1
-            if free_out[c] == 0:
-                free_out[c] = 1
+            if free_out[c] == BLOCKED:
+                free_out[c] = FREE
                 if waits[c] == 0:
                     order_out[tail] = c
                     tail += 1
-        if free_out[m] == 0 and (
-            second >= n or zone[m, HIGH] <= zone[sorting[second, BY_LOW], LOW]
+        if free_out[earliest] == BLOCKED and (
+            second >= n or zone[earliest, HIGH] <= zone[sorting[second, BY_LOW], LOW]
         ):
-            free_out[m] = 1
-            if waits[m] == 0:
-                order_out[tail] = m
+            free_out[earliest] = FREE
+            if waits[earliest] == 0:
+                order_out[tail] = earliest
                 tail += 1
-        if place == tail:
+
+        if placed == tail:
             break
-        c = order_out[place]
-        place += 1
-        free_out[c] = 2
+        c = order_out[placed]
+        placed += 1
+        free_out[c] = PLACED
         for e in range(first_edge[c], first_edge[c + 1]):
             d = edges[e]
             waits[d] -= 1
-            if waits[d] == 0 and free_out[d] == 1:
+            if waits[d] == 0 and free_out[d] == FREE:
                 order_out[tail] = d
                 tail += 1
-    return place
+    return placed

@@ -15,11 +15,15 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Int64
 from tracekit.kernels.engine import kernel
 
+# The columns of `nodes`.
 PARENT, JUMP, DEPTH, TERM, DIGEST, CHANGE, FIRST = range(7)
-LOG_FROM, KNOWN_FROM, FIRST_ENTRY, ENTRIES, SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM = range(
-    8
-)
+# The columns of `changes`.
+LOG_FROM, KNOWN_FROM, FIRST_ENTRY, ENTRIES = range(4)
+SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM = range(4, 8)
+# The columns of `states`.
 LOG, FLOOR, REPLACED, TAKEN_FOR, AGREES = range(5)
+# The columns of `commits` and `leaders`. They begin with `LOG` and `FLOOR` too.
+IN_TERM, GROUP = range(2, 4)
 ROOT = 0
 UNKNOWN = -1
 BASE = -2
@@ -72,6 +76,8 @@ def child(
         slot = (slot + 1) & mask
 
     table[slot] = count
+
+    # If the parent's jump and the one after it are equally long, one jump covers both.
     up = nodes[parent, JUMP]
     upper = nodes[up, JUMP]
     far = nodes[parent, DEPTH] - nodes[up, DEPTH] == nodes[up, DEPTH] - nodes[upper, DEPTH]
@@ -299,6 +305,8 @@ def one_change(
     depth = nodes[old, DEPTH] if old >= 0 else UNKNOWN
     agrees = 0
     another = False  # Whether the log differs from the one that was rebuilt so far.
+
+    # A snapshot, or a stated last entry, may not fit the log as it was rebuilt.
     if installs:
         known = UNKNOWN
         another = not has_entry(nodes, tip, floor, index, term) if old >= 0 else start == index + 1
@@ -328,11 +336,15 @@ def one_change(
         count = max(count, tip + 1)
         floor = nodes[tip, FIRST]
         states[k, TAKEN_FOR] = tip if nodes[tip, TERM] >= 0 else UNKNOWN
+
+    # Entries below `known` were not recorded.
     if known > floor:
         floor = known
         if start < 0 and (tip < 0 or nodes[tip, DEPTH] < known):
             tip = child(nodes, table, count, ROOT, known - 1, BASE, known - 1, k)
             count = max(count, tip + 1)
+
+    # Cut the log before `start`, and append the new entries.
     if start >= 1:
         if old >= 0 and not installs:
             if start == depth + 1:
@@ -359,6 +371,7 @@ def one_change(
                     named[slot] = tip
             count = max(count, tip + 1)
 
+    # Find the lowest index that the change removed or overwrote.
     replaced = 0
     if old >= 0 and tip >= 0 and old != tip and agrees >= 0:
         if nodes[old, DEPTH] > nodes[tip, DEPTH]:
@@ -432,24 +445,30 @@ def incomplete_leaders(
     c = 0
     full = False
     for k in range(len(leaders)):
-        group = leaders[k, 3]
-        if k > 0 and leaders[k - 1, 3] != group:
+        # Collect the logs that were committed in the leader's group before its term.
+        group = leaders[k, GROUP]
+        if k > 0 and leaders[k - 1, GROUP] != group:
             count = 0
-        while c < len(commits) and commits[c, 3] < group:
+        while c < len(commits) and commits[c, GROUP] < group:
             c += 1
-        while c < len(commits) and commits[c, 3] == group and commits[c, 2] < leaders[k, 2]:
-            count = _include(nodes, heads, count, commits[c, 0], commits[c, 1])
+        while (
+            c < len(commits)
+            and commits[c, GROUP] == group
+            and commits[c, IN_TERM] < leaders[k, IN_TERM]
+        ):
+            count = _include(nodes, heads, count, commits[c, LOG], commits[c, FLOOR])
             if count > len(heads):
                 count = len(heads)
                 full = True
             c += 1
+
         out[k, 0] = 0
-        log = leaders[k, 0]
+        log = leaders[k, LOG]
         if log < 0:
             continue
         for h in range(count):
             head = heads[h, 0]
-            low = max(heads[h, 1], leaders[k, 1])
+            low = max(heads[h, 1], leaders[k, FLOOR])
             lowest = lowest_difference(nodes, head, log, low)
             if lowest == 0 and nodes[log, DEPTH] < nodes[head, DEPTH]:
                 lowest = max(nodes[log, DEPTH] + 1, low)

@@ -221,14 +221,14 @@ def contradictions(
                     back_out[i] = i - 1
                     why_out[i, 0] = c + 1
                     break
-                known = last_kept(
-                    back_out, place_of(known_from, starts[c], starts[c + 1], value), starts[c]
-                )
+                position = place_of(known_from, starts[c], starts[c + 1], value)
+                known = last_kept(back_out, position, starts[c])
                 if known < starts[c]:
                     continue
-                heard = place_of(
-                    known_from, starts[p], starts[p + 1], entry(offsets, values, chain[known], p)
-                )
+
+                # Find the last event of this process that the known event knows in turn.
+                known_of_own = entry(offsets, values, chain[known], p)
+                heard = place_of(known_from, starts[p], starts[p + 1], known_of_own)
                 if heard >= i or not (closed[i] or at_most(offsets, values, chain[known], row)):
                     back_out[i] = i - 1
                     back_out[known] = known - 1

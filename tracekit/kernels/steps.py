@@ -21,6 +21,7 @@ def split_list(
 
     Returns how many steps it has, or -1.
     """
+    # The depth is 1 between steps, 2 between the members of a step, and more inside a member.
     size = ends_out[first]
     member = first
     depth = previous = 0

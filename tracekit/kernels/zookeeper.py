@@ -24,9 +24,9 @@ CLOSE_SESSION = 2**32 - 11
 @kernel
 def uint32(data: Array, at: int) -> int:
     """The big-endian 32-bit number at an offset."""
-    return ((int(data[at]) * 256 + int(data[at + 1])) * 256 + int(data[at + 2])) * 256 + int(
-        data[at + 3]
-    )
+    high = int(data[at]) * 256 + int(data[at + 1])
+    low = int(data[at + 2]) * 256 + int(data[at + 3])
+    return high * 65536 + low
 
 
 @kernel
