@@ -79,35 +79,31 @@ def read_runs(
     inputs = Inputs(errors=dict(files.errors))
     if inputs.errors and config.given.get("join"):
         return inputs
-    groups = defaultdict(list)
+
+    # Only files that fall under the same `join` setting can be one run.
+    sections = defaultdict(list)
     for path in files.paths:
-        groups[config.join_section(path)].append(path)
+        sections[config.join_section(path)].append(path)
 
     unread: dict[str, TracekitError] = {}
-    for paths in groups.values() or [[]]:
+    for paths in sections.values() or [[]]:
         join = config.settings(*paths[:1]).join
         logs, failed = _read_logs(paths, files, config, read, join, in_parallel)
         logs = dict.fromkeys(loaded, ()) | logs
+        inputs.skipped |= _skip_strays(failed, files, logs, join)
         unread |= failed
-        for path, error in failed.items():
-            if not _may_skip(path, error, files, join, beside_others=bool(logs)):
-                continue
-            if error.kind is ErrorKind.UNKNOWN_FORMAT and (late := late_start(files.paths[path])):
-                failed[path] = unread[path] = late
-            else:
-                inputs.skipped[path] = error.summary
-        inputs.skipped |= (
-            _server_logs(failed, files, logs) if failed and logs and join is not False else {}
-        )
-        if join and not failed.keys() <= inputs.skipped.keys():
+        if join and any(path not in inputs.skipped for path in failed):
             continue  # a part of a run may show false violations
+
         runs = _group(logs, join, merge_spans)
-        guesses = _guess_runs(runs, config) if join is None and len(logs) > 1 else [()] * len(runs)
-        for group, guessed in zip(runs, guesses, strict=True):
-            _add_run(inputs, group, config, guessed)
+        guesses: list[tuple[str, ...]] = [()] * len(runs)
+        if join is None and len(logs) > 1:
+            guesses = _guess_runs(runs, config)
+        for run_logs, guessed in zip(runs, guesses, strict=True):
+            _add_run(inputs, run_logs, config, guessed)
 
     for paths in files.folders:  # a folder without any recording must not pass
-        if inputs.skipped.keys() >= set(paths):
+        if all(path in inputs.skipped for path in paths):
             inputs.skipped = {
                 path: why for path, why in inputs.skipped.items() if path not in paths
             }
@@ -118,6 +114,27 @@ def read_runs(
         _with_files(run, own, inputs.skipped, files): own for run, own in inputs.runs.items()
     }
     return inputs
+
+
+def _skip_strays(
+    failed: dict[str, TracekitError], files: Files, logs: Origins, join: bool | None
+) -> dict[str, str]:
+    """Returns the unreadable files that are not recordings, with the reason to skip each.
+
+    A recording that only starts late in its file is not skipped. Its error in `failed` says so.
+    """
+    skipped = {}
+    for path, error in failed.items():
+        if not _may_skip(path, error, files, join, beside_others=bool(logs)):
+            continue
+        if error.kind is ErrorKind.UNKNOWN_FORMAT and (late := late_start(files.paths[path])):
+            failed[path] = late
+        else:
+            skipped[path] = error.summary
+
+    if failed and logs and join is not False:
+        skipped |= _server_logs(failed, files, logs)
+    return skipped
 
 
 def _with_files(run: Trace, own: Sequence[str], skipped: Mapping[str, str], files: Files) -> Trace:
@@ -242,9 +259,10 @@ def _read_logs(
         failed |= errors
 
     # Settings may declare only some logs of a run complete.
-    return {
+    declared = {
         log.declaring(config.settings(*own).complete, None): own for log, own in logs.items()
-    }, failed
+    }
+    return declared, failed
 
 
 def _read_with_function(formats: Sequence[str], files: Mapping[str, Path], join: bool) -> Origins:
@@ -294,9 +312,8 @@ def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]
 def _group_by_content(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]:
     if join is False or len(logs) < 2:
         return [{log: files} for log, files in logs.items()]
-    if not join and (
-        excerpts := {log: files for log, files in logs.items() if EXCERPT in log.run.other}
-    ):
+    excerpts = {log: files for log, files in logs.items() if EXCERPT in log.run.other}
+    if excerpts and not join:
         others = {log: files for log, files in logs.items() if log not in excerpts}
         return _group(others, join, merge_spans) + _group(excerpts, False, merge_spans)
 

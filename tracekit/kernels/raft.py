@@ -24,6 +24,9 @@ SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM = range(4, 8)
 LOG, FLOOR, REPLACED, TAKEN_FOR, AGREES = range(5)
 # The columns of `commits` and `leaders`. They begin with `LOG` and `FLOOR` too.
 IN_TERM, GROUP = range(2, 4)
+# The values of `AGREES`: whether the earlier log matched the recording.
+DISAGREES, MAY_AGREE, DOES_AGREE = -1, 0, 1
+
 ROOT = 0
 UNKNOWN = -1
 BASE = -2
@@ -276,6 +279,39 @@ def log_up_to(
 
 
 @kernel
+def _append(
+    nodes: Int64,
+    table: Int64,
+    named: Int64,
+    count: int,
+    tip: int,
+    term: int,
+    digest: int,
+    change: int,
+) -> int:
+    """The log with one more entry. The first node of each index and term is noted in `named`."""
+    depth = nodes[tip, DEPTH] + 1
+    node = child(nodes, table, count, tip, depth, term, digest, change)
+    is_new = node == count
+    if is_new and term >= 0:
+        slot = entry_slot(nodes, named, depth, term)
+        if named[slot] < 0:
+            named[slot] = node
+    return node
+
+
+@kernel
+def _lowest_replaced(nodes: Int64, old: int, new: int, low: int) -> int:
+    """The lowest index that a change overwrote from `low` on, or else removed; 0 if none."""
+    overwritten = lowest_difference(nodes, old, new, low)
+    if overwritten:
+        return overwritten
+    if nodes[old, DEPTH] > nodes[new, DEPTH]:
+        return int(nodes[new, DEPTH] + 1)
+    return 0
+
+
+@kernel
 def one_change(
     k: int,
     changes: Int64,
@@ -303,25 +339,25 @@ def one_change(
     tip = old
     floor = floors[p]
     depth = nodes[old, DEPTH] if old >= 0 else UNKNOWN
-    agrees = 0
-    another = False  # Whether the log differs from the one that was rebuilt so far.
+    agrees = MAY_AGREE
+    is_other_log = False  # Whether the log differs from the one that was rebuilt so far.
 
     # A snapshot, or a stated last entry, may not fit the log as it was rebuilt.
     if installs:
         known = UNKNOWN
-        another = not has_entry(nodes, tip, floor, index, term) if old >= 0 else start == index + 1
+        if old >= 0:
+            is_other_log = not has_entry(nodes, tip, floor, index, term)
+        else:
+            is_other_log = start == index + 1
     elif start < 1 and changes[k, LAST_INDEX] >= 0:
         index = changes[k, LAST_INDEX]
         term = changes[k, LAST_TERM]
-        another = index > depth or not has_entry(nodes, tip, floor, index, term)
-        if old >= 0:
-            if another:
-                agrees = -1
-            elif index == depth:
-                agrees = 1
-            else:
-                agrees = 0
-        if not another and index < depth:
+        is_other_log = index > depth or not has_entry(nodes, tip, floor, index, term)
+        if old >= 0 and is_other_log:
+            agrees = DISAGREES
+        elif old >= 0 and index == depth:
+            agrees = DOES_AGREE
+        if not is_other_log and index < depth:
             tip = ancestor(nodes, tip, index)
             if nodes[tip, DEPTH] != index:
                 tip = child(nodes, table, count, ROOT, index, BASE, index, k)
@@ -329,7 +365,7 @@ def one_change(
             floor = min(floor, index + 1)
 
     states[k, TAKEN_FOR] = UNKNOWN
-    if another or term == ANY:
+    if is_other_log or term == ANY:
         tip = log_up_to(nodes, table, named, count, index, term, k, give_up)
         if tip < 0:
             return -1
@@ -346,13 +382,8 @@ def one_change(
 
     # Cut the log before `start`, and append the new entries.
     if start >= 1:
-        if old >= 0 and not installs:
-            if start == depth + 1:
-                agrees = 1
-            elif start > depth:
-                agrees = -1
-            else:
-                agrees = 0
+        if old >= 0 and not installs and start > depth:
+            agrees = DOES_AGREE if start == depth + 1 else DISAGREES
         if start == 1:
             tip = ROOT
             floor = 1
@@ -363,22 +394,12 @@ def one_change(
         else:
             tip = ancestor(nodes, tip, start - 1)
         for e in range(changes[k, FIRST_ENTRY], changes[k, FIRST_ENTRY] + changes[k, ENTRIES]):
-            depth = nodes[tip, DEPTH] + 1
-            tip = child(nodes, table, count, tip, depth, entries[e, 0], entries[e, 1], k)
-            if tip == count and entries[e, 0] >= 0:
-                slot = entry_slot(nodes, named, depth, entries[e, 0])
-                if named[slot] < 0:
-                    named[slot] = tip
+            tip = _append(nodes, table, named, count, tip, entries[e, 0], entries[e, 1], k)
             count = max(count, tip + 1)
 
-    # Find the lowest index that the change removed or overwrote.
     replaced = 0
-    if old >= 0 and tip >= 0 and old != tip and agrees >= 0:
-        if nodes[old, DEPTH] > nodes[tip, DEPTH]:
-            replaced = nodes[tip, DEPTH] + 1
-        lowest = lowest_difference(nodes, old, tip, 1 if installs else max(start, 1))
-        if lowest:
-            replaced = lowest
+    if old >= 0 and tip >= 0 and old != tip and agrees != DISAGREES:
+        replaced = _lowest_replaced(nodes, old, tip, 1 if installs else max(start, 1))
 
     tips[p] = tip
     floors[p] = floor
@@ -574,8 +595,7 @@ def committed_heads(nodes: Int64, commits: Int64, heads_out: Int64) -> int:
         if c > 0 and commits[c - 1, 2] != commits[c, 2]:
             first += count
             count = 0
-        count = min(
-            _include(nodes, heads_out[first : first + HEADS], count, commits[c, 0], commits[c, 1]),
-            HEADS,
-        )
+        heads = heads_out[first : first + HEADS]
+        count = _include(nodes, heads, count, commits[c, LOG], commits[c, FLOOR])
+        count = min(count, HEADS)
     return first + count

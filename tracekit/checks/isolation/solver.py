@@ -133,19 +133,22 @@ class Solver:
             self._sat.conf_budget(CONFLICTS_PER_TURN)
             # This leaves Ctrl-C to Python.
             answer = self._sat.solve_limited(list(self._order_by_assumption), expect_interrupt=True)
-            self.budget.take(
-                self._sat.accum_stats()["propagations"]
-                - before
-                + len(self._order_by_assumption)
-                + 100
-            )
+            propagations = self._sat.accum_stats()["propagations"] - before
+            self.budget.take(propagations + len(self._order_by_assumption) + 100)
             if answer:
                 return True
-            core = list(self._order_by_assumption) if answer is None else self._sat.get_core() or []
-            self.impossible = answer is False and not core
-            nearest = min(map(self._order_by_assumption.__getitem__, core), default=0)
-            for literal in core:
-                if self._order_by_assumption[literal] <= 2 * nearest:
+
+            # The answer is None if the turn ended without a proof. Any assumption may then be to blame.
+            if answer is None:
+                core = list(self._order_by_assumption)
+            else:
+                core = self._sat.get_core() or []
+                self.impossible = not core
+
+            distances = {literal: self._order_by_assumption[literal] for literal in core}
+            nearest = min(distances.values(), default=0)
+            for literal, distance in distances.items():
+                if distance <= 2 * nearest:
                     del self._order_by_assumption[literal]
         return False
 
@@ -156,22 +159,26 @@ class Solver:
         """
         while self._solve():
             self.budget.take(4 * len(self._of_edge))
-            true = (
-                np.array(self._sat.get_model(), np.int64)[np.abs(self._of_option) - 1]
-                == self._of_option
-            )
-            chosen = self.choices.best(np.where(true, self._cost, 2**62))[self.choices.option]
-            literals, first = np.unique(self._of_edge[chosen], return_index=True)
-            graph = known.extended(self.choices.edges[np.flatnonzero(chosen)[first]], in_front=True)
+
+            # Add the edges of the cheapest options that the solver has made true.
+            model = np.array(self._sat.get_model(), np.int64)
+            is_true = model[np.abs(self._of_option) - 1] == self._of_option
+            is_best = self.choices.best(np.where(is_true, self._cost, 2**62))
+            chosen_edges = np.flatnonzero(is_best[self.choices.option])
+            literals, first = np.unique(self._of_edge[chosen_edges], return_index=True)
+            graph = known.extended(self.choices.edges[chosen_edges[first]], in_front=True)
             order = graph.sorted(self._hint)
             if order is not None:
                 return order
-            guessed = np.arange(len(graph.edges)) < len(literals)
-            through = np.flatnonzero(graph.scc_of_edge[: len(literals)] != NONE)
-            cycles = graph.cycles(through, guessed, effort=50 * len(graph.edges))
-            for clause in sorted(
-                {tuple(sorted((-literals[cycle[guessed[cycle]]]).tolist())) for cycle in cycles}
-            ):
+
+            # Each cycle gives a clause: one of its chosen edges must be reversed.
+            is_chosen = np.arange(len(graph.edges)) < len(literals)
+            on_cycle = np.flatnonzero(graph.scc_of_edge[: len(literals)] != NONE)
+            clauses = set()
+            for cycle in graph.cycles(on_cycle, is_chosen, effort=50 * len(graph.edges)):
+                reversed_edges = -literals[cycle[is_chosen[cycle]]]
+                clauses.add(tuple(sorted(reversed_edges.tolist())))
+            for clause in sorted(clauses):
                 self._demand(NONE, list(clause))
         return None
 
@@ -180,11 +187,12 @@ class Solver:
 
         Call it only if the choices are `impossible`.
         """
+        # Each step gets a selector, which is a new variable that switches its clauses on.
         top = self._variables.top + 1
         core = sorted({top + at for at, _ in self._clauses if at != NONE})
-        with Minicard(
-            [clause if at == NONE else [*clause, -top - at] for at, clause in self._clauses]
-        ) as sat:
+        clauses = [clause if at == NONE else [*clause, -(top + at)] for at, clause in self._clauses]
+
+        with Minicard(clauses) as sat:
             for limit in self._limits:
                 sat.add_atmost(*limit)
             for attempt in range(50):  # Try all of them first, then leave out one at a time.

@@ -52,11 +52,12 @@ def explain(
     rows = list(rows)
     operations = execution.operations
     operation_of = np.full(len(execution.trace) + 1, -1)
-    operation_of[operations.invoke] = operation_of[operations.completion] = np.arange(
-        len(operations)
-    )
+    operation_of[operations.invoke] = np.arange(len(operations))
+    operation_of[operations.completion] = np.arange(len(operations))
+
     explainer = _Explainer(execution, result, thorough)
-    explained = explainer.of_operations(sorted(set(operation_of[rows].tolist()) - {-1}))
+    asked = set(operation_of[rows].tolist()) - {-1}
+    explained = explainer.of_operations(sorted(asked))
     return {
         row: explained.get(int(operation_of[row])) or explainer.of_other_event(row) for row in rows
     }
@@ -68,14 +69,16 @@ class _Explainer:
         self.thorough = thorough
         self.checks = {check.check: check for check in result.checks}
         self.violated = [check for check in result.required if check.verdict is Verdict.VIOLATED]
+
+        # By culprit, the violation of the first check, and of one that is not merely implied.
         self.findings: dict[str, Violation] = {}
-        for check in sorted(
+        ranked = sorted(
             self.violated, key=lambda check: (check.implied_by is not None, check.position)
-        ):
+        )
+        for check in ranked:
             for violation in check.violations:
-                self.findings.setdefault(
-                    violation.culprit or "", replace(violation, check=check.check)
-                )
+                finding = replace(violation, check=check.check)
+                self.findings.setdefault(violation.culprit or "", finding)
         budget_s = execution.options.budget_s
         self.budget = Budget(budget_s if thorough else min(budget_s, QUICK_BUDGET_S))
 
@@ -104,10 +107,11 @@ class _Explainer:
             return explained | {one: Explanation(self._subject(one), "", (why,)) for one in left()}
 
         for attempt in self._attempts():
-            explained |= attempt(left()) if left() else ()
-        explained |= {
-            one: Explanation(self._subject(one), "", tuple(self._why_none(one))) for one in left()
-        }
+            if remaining := left():
+                explained.update(attempt(remaining))
+        for operation in left():
+            sentences = tuple(self._why_none(operation))
+            explained[operation] = Explanation(self._subject(operation), "", sentences)
         return {
             operation: self._with_context(operation, one) for operation, one in explained.items()
         }
@@ -142,12 +146,9 @@ class _Explainer:
             if name.startswith("consistency.")
         ]
         guarantees = [partial(by_model, name) for name in RULES if name.startswith("session.")]
-        return [
-            *models,
-            *(() if self.checks.keys().isdisjoint(LEVELS) else levels),
-            by_own_key,
-            *guarantees,
-        ]
+        if self.checks.keys().isdisjoint(LEVELS):
+            levels = []
+        return [*models, *levels, by_own_key, *guarantees]
 
     def _holds(self, name: str) -> CheckResult | None:
         """The result of a model if it holds.
@@ -155,36 +156,41 @@ class _Explainer:
         A thorough search runs those that were skipped or only implied.
         """
         known = self.checks.get(name)
-        refuted = any(
-            self.checks.get(weaker, CheckResult()).violations for weaker in ladder.implied(name)
-        )
-        if self.thorough and not refuted and (known is None or (known and known.implied_by)):
-            judged = next(
-                (one for one in analyze(self.execution, check=name).checks if one.check == name),
-                None,
-            )
+        is_open = known is None or (known.verdict is Verdict.HOLDS and bool(known.implied_by))
+        weaker_checks = [
+            self.checks[other] for other in ladder.implied(name) if other in self.checks
+        ]
+        is_refuted = any(weaker.violations for weaker in weaker_checks)
+
+        if self.thorough and is_open and not is_refuted:
+            results = analyze(self.execution, check=name).checks
+            judged = next((result for result in results if result.check == name), None)
+            # Linearizability is kept even if it is unknown, since single keys may still hold.
             if judged is not None and (
                 judged.verdict is not Verdict.UNKNOWN or name == ladder.LINEARIZABLE
             ):
-                known = self.checks[name] = replace(judged, required=False)
-        return known or None
+                known = replace(judged, required=False)
+                self.checks[name] = known
+
+        if known is not None and known.verdict is Verdict.HOLDS:
+            return known
+        return None
 
     def _subject(self, operation: int) -> WitnessEvent:
         step = self.phrases.step(operation)
         if self.phrases.transactions:
-            step = replace(
-                step, text=self.execution.text(self.phrases.history.row(operation, completed=True))
-            )
+            response = self.phrases.history.row(operation, completed=True)
+            step = replace(step, text=self.execution.text(response))
         return step
 
     def _events(self, operation: int) -> set[str]:
         return {self.phrases.history.event(operation, completed) for completed in (False, True)}
 
     def _finding_at(self, operation: int) -> Explanation | None:
-        violation = next(
-            filter(None, map(self.findings.get, sorted(self._events(operation)))), None
-        )
-        violation = violation or (self._unlisted_violation(operation) if self.thorough else None)
+        events = sorted(self._events(operation))
+        violation = next((self.findings[event] for event in events if event in self.findings), None)
+        if violation is None and self.thorough:
+            violation = self._unlisted_violation(operation)
         if violation is None:
             return None
         return Explanation(self._subject(operation), violation.check, (), violation=violation)
@@ -194,23 +200,21 @@ class _Explainer:
 
         Without the key's other reads, a later one comes first.
         """
-        if self.execution.excerpt or all(
-            check.check != ladder.LINEARIZABLE or check.implied_by for check in self.violated
-        ):
+        is_violated = any(
+            check.check == ladder.LINEARIZABLE and not check.implied_by for check in self.violated
+        )
+        if self.execution.excerpt or not is_violated:
             return None
         subhistories = self.execution.derive(timed_subhistories)
         if subhistories is None or subhistories.history.execution is not self.execution:
             return None
-        if self.execution.derive(doubts_of).missing or len(subhistories.actions.lost) + len(
-            subhistories.actions.malformed
-        ):
+        actions = subhistories.actions
+        if self.execution.derive(doubts_of).missing or len(actions.lost) or len(actions.malformed):
             return None
 
-        actions = subhistories.actions
         key = int(subhistories.history.keys[0][operation])
-        kept = (subhistories.key == key) & (
-            (actions.effect != ANY) | (actions.operation == operation)
-        )
+        is_update = actions.effect != ANY
+        kept = (subhistories.key == key) & (is_update | (actions.operation == operation))
         judgement = readings.judge_all_readings(select_entries(subhistories, kept), self.budget)
         broken = judgement.found.broken.get(key)
         violation = broken.describe(self.budget) if broken else None
@@ -255,9 +259,8 @@ class _Explainer:
     def _by_certificate(
         self, check: CheckResult, operations: list[int]
     ) -> Iterator[tuple[int, Explanation]]:
-        certificate = (CommitOrder if check.check in LEVELS else SessionCertificate)(
-            self.execution, check
-        )
+        certificate_type = CommitOrder if check.check in LEVELS else SessionCertificate
+        certificate = certificate_type(self.execution, check)
         for operation in operations:
             if explained := certificate.explain(operation):
                 yield operation, Explanation(self._subject(operation), check.check, *explained)
@@ -298,9 +301,8 @@ class _Explainer:
         """Names the weakest model that is not required and has a finding at one of the events."""
         for name in ladder.in_turn(ladder.RELATED & self.checks.keys())[::-1]:
             check = self.checks[name]
-            if not check.required and any(
-                violation.culprit in events for violation in check.violations
-            ):
+            has_finding = any(violation.culprit in events for violation in check.violations)
+            if has_finding and not check.required:
                 yield f"This response violates {name}, which is not required of this run."
                 return
 

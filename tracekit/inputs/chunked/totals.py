@@ -80,21 +80,24 @@ class Totals:
         (account,) = chunk.accounts
         self.set_aside += chunk.set_aside
         self._add_account(account, chunk, used_before)
+
+        # A value of the mapping stays unmatched only as long as every chunk says so.
         unmatched = [note for note in account.notes if UNMATCHED in facts_of(note)]
-        self.unmatched = [
-            note for note in unmatched if self.unmatched is None or note in self.unmatched
-        ]
-        notes = tuple(
-            note for note in account.notes if note not in unmatched or note in self.unmatched
-        )
-        self.sampled = self.sampled or chunk.run.other.get(SAMPLED)
-        run = chunk.run
-        if self.sampled:
-            run = replace(run, other={**run.other, SAMPLED: self.sampled})
+        if self.unmatched is None:
+            self.unmatched = unmatched
+        else:
+            self.unmatched = [note for note in unmatched if note in self.unmatched]
+        matched_earlier = [note for note in unmatched if note not in self.unmatched]
+        notes = tuple(note for note in account.notes if note not in matched_earlier)
         accounts = tuple(
             replace(one, notes=notes) if one.source == account.source else one
             for one in self.accounts
         )
+
+        self.sampled = self.sampled or chunk.run.other.get(SAMPLED)
+        run = chunk.run
+        if self.sampled:
+            run = replace(run, other={**run.other, SAMPLED: self.sampled})
         return replace(
             chunk,
             set_aside=self.set_aside,
@@ -108,34 +111,33 @@ class Totals:
             self.accounts.append(Account(new.source, new.reader, new.unit, 0, 0))
         if len(self.accounts) > MAX_ACCOUNTS:
             self.accounts[:2] = [replace(_sum(*self.accounts[:2]), source="earlier files")]
+
+        # The chunk may show that the shapes of earlier lines could have recorded more.
         judged = {_form(shape): shape for shape in new.shapes if shape.fields}
-        known = {_form(shape) for account in self.accounts for shape in account.shapes}
-        self.accounts = [
-            replace(
-                account,
-                shapes=tuple(self._judge_again(shape, judged, chunk) for shape in account.shapes),
-            )
-            for account in self.accounts
-        ]
+        known_forms = self._forms()
+        for number, account in enumerate(self.accounts):
+            rejudged = tuple(self._judge_again(shape, judged, chunk) for shape in account.shapes)
+            self.accounts[number] = replace(account, shapes=rejudged)
 
         # A line that gave an event may prove to lack a field that the log records only later.
         late = [
-            s
-            for form, s in judged.items()
-            if not s.count and form not in known and s.place in used_before
+            replace(shape, count=1)
+            for form, shape in judged.items()
+            if not shape.count and form not in known_forms and shape.place in used_before
         ]
-        shapes = [
-            *(shape for shape in new.shapes if shape.count),
-            *(replace(shape, count=1) for shape in late),
-        ]
+        shapes = [shape for shape in new.shapes if shape.count] + late
         new = replace(new, used=new.used - len(late), shapes=tuple(shapes))
         self.accounts = [
             _sum(account, new) if account.source == new.source else account
             for account in self.accounts
         ]
+
         self.harmless |= {_form(shape) for shape in shapes if not _matters(shape, chunk)}
         self.harmless -= {form for form, shape in judged.items() if _matters(shape, chunk)}
-        self.harmless &= {_form(shape) for account in self.accounts for shape in account.shapes}
+        self.harmless &= self._forms()
+
+    def _forms(self) -> set[str]:
+        return {_form(shape) for account in self.accounts for shape in account.shapes}
 
     def _judge_again(self, shape: Shape, judged: Mapping[str, Shape], chunk: Trace) -> Shape:
         """Returns a shape of earlier lines with what they could have recorded.
@@ -145,19 +147,17 @@ class Totals:
         form = _form(shape)
         if form not in judged:
             return shape
-        shape = replace(shape, fields=tuple(dict.fromkeys(shape.fields + judged[form].fields)))
-        if (
-            form in self.harmless
-            and _matters(shape, chunk)
-            and self.set_aside.counts.get(NO_EVENT, 0) >= shape.count
-        ):
+        fields = dict.fromkeys(shape.fields + judged[form].fields)
+        shape = replace(shape, fields=tuple(fields))
+
+        # Lines that seemed harmless and now matter are counted under another reason.
+        matters_now = form in self.harmless and _matters(shape, chunk)
+        if matters_now and self.set_aside.counts.get(NO_EVENT, 0) >= shape.count:
             entry = SetAside(shape.place, LIKE_LATER_EVENTS, shape.example)
-            total = self.set_aside + SetAsides(
-                {LIKE_LATER_EVENTS: shape.count, NO_EVENT: -shape.count}, (entry,)
-            )
-            self.set_aside = SetAsides(
-                {reason: n for reason, n in total.counts.items() if n}, total.first
-            )
+            moved = SetAsides({LIKE_LATER_EVENTS: shape.count, NO_EVENT: -shape.count}, (entry,))
+            total = self.set_aside + moved
+            counts = {reason: count for reason, count in total.counts.items() if count}
+            self.set_aside = SetAsides(counts, total.first)
         return shape
 
     def _inferred(self, chunk: Trace) -> tuple[str, ...]:
@@ -165,30 +165,31 @@ class Totals:
 
         Its reader saw the context.
         """
+        # Guesses and tallies only reserve their positions here, and are filled in below.
         current: dict[str | Tally, str] = {}
         for statement in chunk.inferred:
-            if (
-                isinstance(statement, Guess)
-                and statement.code is Assumed.READER
-                and SO_FAR not in statement.facts
-            ):
-                current[self._add_guess(statement.frozen())] = ""
+            if isinstance(statement, Guess) and _is_handed_on(statement):
+                subject = self._add_guess(statement.frozen())
+                current[subject] = ""
             elif counted := tally_of(statement):
                 tally, rows = counted
                 self.tallies[tally] = self.tallies.get(tally, 0) + rows
                 current[tally] = ""
+            elif isinstance(statement, Guess):
+                current[statement] = statement.frozen()
             else:
-                current[statement] = (
-                    statement.frozen() if isinstance(statement, Guess) else statement
-                )
+                current[statement] = statement
 
-        subjects = [facts_of(note)[UNMATCHED] for note in self.unmatched or ()]
-        stand = {
-            key: g for key, g in self.guesses.items() if g.facts.get(UNMATCHED) in (None, *subjects)
+        # A guess about an unmatched value is dropped once some chunk has matched it.
+        still_unmatched = [facts_of(note)[UNMATCHED] for note in self.unmatched or ()]
+        self.guesses = {
+            subject: guess
+            for subject, guess in self.guesses.items()
+            if guess.facts.get(UNMATCHED) in (None, *still_unmatched)
         }
-        self.guesses = stand
         sums = {tally: tally.statement(rows) for tally, rows in self.tallies.items()}
-        return tuple(filter(None, (current | stand | sums).values()))
+        statements = current | self.guesses | sums
+        return tuple(filter(None, statements.values()))
 
     def _add_guess(self, guess: Guess) -> str:
         """Adds a guess or its new alternatives, and returns its key."""
@@ -216,6 +217,11 @@ class Totals:
 
 def _subject(guess: Guess) -> str:
     return guess.declare if "period_ns" in guess.facts else f"{guess.chosen}\0{guess.declare}"
+
+
+def _is_handed_on(guess: Guess) -> bool:
+    """Whether a guess about one chunk also holds for the later ones."""
+    return guess.code is Assumed.READER and SO_FAR not in guess.facts
 
 
 def _tallies_from(checkpoint: Mapping[str, Any]) -> dict[Tally, int]:
