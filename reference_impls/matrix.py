@@ -120,9 +120,8 @@ def main() -> int:
         parser.error(f"unknown protocol {', '.join(sorted(unknown))}")
     print(HEAD)
     as_expected = True
-    for name in arguments.protocols or [
-        name for name, protocol in known.items() if protocol.mutants
-    ]:
+    with_mutants = [name for name, protocol in known.items() if protocol.mutants]
+    for name in arguments.protocols or with_mutants:
         results = rows(known[name], arguments.seeds, arguments.operations)
         as_expected &= all(row.as_expected for row in results)
         print(table(known[name], results), flush=True)

@@ -138,9 +138,8 @@ class Analyst:
     def _read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:
         is_local = self.resources.engine in (None, "local")
         estimates = [file_bytes(file, self._room) for file in files.paths.values()]
-        peak = sum(one.loaded for one in estimates) + max(
-            (one.extra for one in estimates), default=0
-        )
+        largest_extra = max((one.extra for one in estimates), default=0)
+        peak = sum(one.loaded for one in estimates) + largest_extra
         if more.get("loaded") or (is_local and peak <= self._room):
             with suppress(MemoryError):
                 inputs = read_runs(files, config, read, in_parallel=True, **more)

@@ -88,9 +88,8 @@ class Generals(Timeline):
             & self.honest[self.process]
             & (self.peer >= 0)
         )
-        for at in np.flatnonzero(here & (heard | self.named("generals.command", "generals.obey")))[
-            :MAX_PICTURED
-        ]:
+        is_pictured = here & (heard | self.named("generals.command", "generals.obey"))
+        for at in np.flatnonzero(is_pictured)[:MAX_PICTURED]:
             order = self.value("generals.order", at)
             verb = "commands" if self.named("generals.command")[at] else "obeys"
             column, what = (
@@ -109,9 +108,8 @@ class Generals(Timeline):
     def broken_assumptions(self) -> tuple[Statement, ...]:
         """Oral messages need more than 3m generals to tolerate m traitors (section 3)."""
         traitors = self.byzantine
-        n = self.trace.run.n or len(
-            unique(self.process[self.named("generals.init", "generals.obey")])
-        )
+        recorded_generals = unique(self.process[self.named("generals.init", "generals.obey")])
+        n = self.trace.run.n or len(recorded_generals)
         if 3 * len(traitors) < n:
             return ()
         who = (

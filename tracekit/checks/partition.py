@@ -188,9 +188,8 @@ class Partitions(Timeline):
             return None
 
         for records, verb in ((self.appended, "appends"), (self.delivered, "gets")):
-            for at in records.at[
-                (records.partition == self.partition[positions[-1]]) & isin(records.offset, near)
-            ]:
+            in_partition = records.partition == self.partition[positions[-1]]
+            for at in records.at[in_partition & isin(records.offset, near)]:
                 record = (
                     self.value("partition.record", at) if "partition.record" in self.trace else None
                 )

@@ -95,9 +95,8 @@ class Contents(Watches):
         _, same = np.unique(writes.codes("key", "value"), return_inverse=True)
         unsettled = np.bincount(same, invoked) > np.bincount(same, settled)
         open_writes = writes[unsettled[same] | (acknowledged & ~settled)]
-        recorded = isin(events.key, writes.key) & ~isin(
-            events.key, writes.key[writes.value == UNKNOWN]
-        )
+        has_unknown_write = isin(events.key, writes.key[writes.value == UNKNOWN])
+        recorded = isin(events.key, writes.key) & ~has_unknown_write
         return recorded & (events.value >= 0) & ~events.among(open_writes, "key", "value")
 
     def holds(self, at: int) -> str:

@@ -148,12 +148,12 @@ class Terminal:
             return
 
         waiting = status.silent.keys() & status.holding_back.keys()
-        is_urgent = last is not None and bool(
-            waiting - (last.silent.keys() & last.holding_back.keys())
-        )
-        has_changed = (last is None or _gist(last) != _gist(status)) and bool(
-            status.events or not status.is_behind
-        )
+        is_urgent = False
+        if last is not None:
+            was_waiting = last.silent.keys() & last.holding_back.keys()
+            is_urgent = bool(waiting - was_waiting)
+        has_news = bool(status.events) or not status.is_behind
+        has_changed = has_news and (last is None or _gist(last) != _gist(status))
         if is_urgent or (has_changed and now >= self._due):
             emit(line, err=True)
             self._last = status

@@ -236,9 +236,8 @@ class Ledger(Rejects):
     def use_between(self, firsts: Int64, lasts: Int64) -> None:
         """Records as used all the lines of records, given the first and the last line of each."""
         size = len(self.status) + 1
-        opened = np.bincount(firsts - self.offset, minlength=size) - np.bincount(
-            lasts - self.offset + 1, minlength=size
-        )
+        opened = np.bincount(firsts - self.offset, minlength=size)
+        opened -= np.bincount(lasts - self.offset + 1, minlength=size)
         self.status[np.cumsum(opened)[:-1] > 0] = USED
 
     def ignore(self, lines: Numbers) -> None:

@@ -132,9 +132,9 @@ class Part(NamedTuple):
         for row in unusual.tolist():
             text = source.text(*spans[row].tolist())
             try:
-                kind[row], number[row] = parsed.get(text) or parsed.setdefault(
-                    text, _parse(source, text, others)
-                )
+                if text not in parsed:
+                    parsed[text] = _parse(source, text, others)
+                kind[row], number[row] = parsed[text]
             except ValueError as error:
                 if is_remark:
                     kind[row], number[row] = parsed[text] = OTHER, len(others)

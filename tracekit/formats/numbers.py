@@ -94,9 +94,8 @@ def notation_of(texts: pa.Array, usual: Notation | None = None) -> Notation | No
         return DECIMAL_COMMA
     if has(_FRACTION_AFTER_COMMA):
         return EITHER_MARK
-    if has(rf"{_FIRST_GROUP}(?:,\d{{2,3}})+(?:,\d{{3}}|\.\d+){_UNIT}") or has_only_thousands_after(
-        ","
-    ):
+    commas_group_digits = has(rf"{_FIRST_GROUP}(?:,\d{{2,3}})+(?:,\d{{3}}|\.\d+){_UNIT}")
+    if commas_group_digits or has_only_thousands_after(","):
         return DECIMAL_POINT
     return usual or (DECIMAL_POINT if has(rf"^[-+]?\d+\.\d+{_UNIT}") else None)
 

@@ -148,9 +148,8 @@ def repeated_hour(times: Int64, *, has_year: bool) -> int | None:
     They must do so on a night when clocks go back.
     """
     for row in np.flatnonzero(np.diff(times) < -HOUR // 2)[:MAX_STEPS].tolist():
-        if _may_end_summer_time(times, row, has_year=has_year) and not _repeats_earlier_times(
-            times, row
-        ):
+        may_be_clock_change = _may_end_summer_time(times, row, has_year=has_year)
+        if may_be_clock_change and not _repeats_earlier_times(times, row):
             return int(times[row]) // HOUR * HOUR
     return None
 

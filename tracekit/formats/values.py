@@ -358,9 +358,8 @@ def _numbers(texts: pa.Array) -> pa.Array | None:
     start = [text for text in texts[:SAMPLE].to_pylist() if text is not None]
     if not all(text[0] in "-0123456789" for text in start):
         return None  # a cast that fails takes as long as one that succeeds
-    for kind in (
-        (pa.float64(),) if any("." in text for text in start) else (pa.int64(), pa.float64())
-    ):
+    has_point = any("." in text for text in start)
+    for kind in (pa.float64(),) if has_point else (pa.int64(), pa.float64()):
         try:
             numbers = texts.cast(kind)
         except pa.ArrowInvalid:

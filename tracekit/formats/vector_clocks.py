@@ -166,9 +166,8 @@ def parse_clock(value: Any) -> list[int] | dict[str, int]:
     if isinstance(value, str):
         text = re.sub(r"^\w+(?=[(\[{])", "", value.strip().replace('\\"', '"'))
         entries = {"".join(name): number for *name, number in _ENTRY.findall(text)}
-        if re.search(
-            r"[^\s,;|()<>\[\]{}]", _ENTRY.sub("", text) if entries else re.sub(r"\d", "", text)
-        ):
+        rest = _ENTRY.sub("", text) if entries else re.sub(r"\d", "", text)
+        if re.search(r"[^\s,;|()<>\[\]{}]", rest):
             raise ValueError(value)
         value = entries or ({} if text == "{}" else re.findall(r"\d+", text))
     if isinstance(value, dict):

@@ -397,9 +397,9 @@ def _answers_earlier_call(
     """The completions that follow another one, or repeat the second-to-last call's value."""
     completes = trace.kind[ordered] != Kind.INVOKE
     follows_completion = np.append(False, completes[:-1]) & ~first & ~after_gap
-    repeats_earlier = _same_call(trace, ordered, 2, ("value",)) & ~_same_call(
-        trace, ordered, 1, ("value",)
-    )
+    value_fits_earlier = _same_call(trace, ordered, 2, ("value",))
+    value_fits_last = _same_call(trace, ordered, 1, ("value",))
+    repeats_earlier = value_fits_earlier & ~value_fits_last
     answers_earlier: Bool = completes & (
         follows_completion | (np.append(False, again[:-1]) & repeats_earlier)
     )

@@ -177,9 +177,9 @@ def _may_be_folders_of_servers(files: Collection[Path], processes: set[str]) -> 
     folders = {file.parent.name for file in files}
     if all(map(RUN_NAME.match, folders)):
         return False
-    return any(map(SERVER_NAME.fullmatch, folders)) or not all(
-        map(SERVER_NAME.fullmatch, processes)
-    )
+    if any(map(SERVER_NAME.fullmatch, folders)):
+        return True
+    return not all(map(SERVER_NAME.fullmatch, processes))
 
 
 def _period(logs: Origins) -> tuple[int, int] | None:

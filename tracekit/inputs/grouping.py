@@ -230,9 +230,8 @@ def seem_one_run(logs: Sequence[Trace]) -> bool:
         {name.partition(".")[0] for name in log.columns if name == "f" or "." in name}
         for log in logs
     ]
-    if len({(log.run.claims, log.run.model) for log in logs}) > 1 or not set.intersection(
-        *subjects
-    ):
+    declarations = {(log.run.claims, log.run.model) for log in logs}
+    if len(declarations) > 1 or not set.intersection(*subjects):
         return False
     if all(len(own) == 1 for own in recorded):
         return _time_between(logs) < MAX_ZONE_HOURS * HOUR_NS + HOUR_NS

@@ -61,9 +61,8 @@ def with_guessed_lines(
             format = with_file_names(format_of_lines(lines), names)
             described = {file: read_traces(file, format) for file in drafted}
             run = finish_run(join(_flatten(described)))
-            if all(use.count for use in joint_uses(run.accounts)) and have_same_events(
-                join(_flatten(drafted)), run
-            ):
+            all_are_used = all(use.count for use in joint_uses(run.accounts))
+            if all_are_used and have_same_events(join(_flatten(drafted)), run):
                 return {
                     file: _with_uses(traces, described[file]) for file, traces in drafted.items()
                 }

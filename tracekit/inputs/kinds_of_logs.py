@@ -87,9 +87,8 @@ class Kinds:
         drafts = self._with_like_together(drafts, ignored)
         rest = [log for log in logs if log not in drafts]
         other = self._try(rest, ignored) if rest else None
-        return drafts | dict.fromkeys(
-            rest, other if other and other.checkable else next(iter(drafts.values()))
-        )
+        for_rest = other if other and other.checkable else next(iter(drafts.values()))
+        return drafts | dict.fromkeys(rest, for_rest)
 
     def _with_like_together(
         self, drafts: dict[Path, Draft], ignored: Sequence[str]

@@ -137,9 +137,8 @@ class Logs:
         alike = self._read_like_the_others(files, outcomes)
         outcomes |= alike
         if is_asked:
-            return outcomes | self._read_as_drafted(
-                {p: file for p, file in files.items() if p not in alike}, is_asked
-            )
+            remaining = {paths: file for paths, file in files.items() if paths not in alike}
+            return outcomes | self._read_as_drafted(remaining, is_asked)
 
         unknown = {
             p: file for p, file in files.items() if p[0] in self.named and needs_draft(outcomes[p])

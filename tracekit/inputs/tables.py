@@ -64,9 +64,9 @@ def is_trace(path: Path) -> bool:
     """Whether a Parquet file says that it is a trace, or has the required columns."""
     with open_parquet(path) as file:
         schema = file.schema_arrow
-    return b"tracekit.version" in (schema.metadata or {}) or set(REQUIRED) <= set(
-        schema_spelling(schema.names)
-    )
+    if b"tracekit.version" in (schema.metadata or {}):
+        return True
+    return set(REQUIRED) <= set(schema_spelling(schema.names))
 
 
 def is_declared(path: Path) -> bool:
@@ -245,9 +245,8 @@ def without_false_order(trace: Trace, file: Path) -> Trace:
     rows = np.arange(len(trace)) if trace.kept is None else trace.kept
     rows = line.values - 1 if line is not None and trace.accounts[-1].reader != "parquet" else rows
     folder = np.asarray(folders.indices)[origin.files[rows]]
-    is_split = len(unique(trace.process.astype(np.int64) * len(origin.names) + folder)) > len(
-        unique(trace.process)
-    )
+    process_and_folder = trace.process.astype(np.int64) * len(origin.names) + folder
+    is_split = len(unique(process_and_folder)) > len(unique(trace.process))
     if is_split and not origin.note:
         other = Alternative(
             "they happened in a different order",

@@ -66,9 +66,8 @@ def _rest(match: re.Match[str]) -> str:
 
 def _mostly(expression: str, matches: Sequence[re.Match[str]]) -> bool:
     """Whether half of the lines go on with an expression."""
-    return 2 * sum(bool(re.search(expression, _rest(match)[:2000])) for match in matches) >= len(
-        matches
-    )
+    matching = sum(bool(re.search(expression, _rest(match)[:2000])) for match in matches)
+    return 2 * matching >= len(matches)
 
 
 def _are_line_numbers(matches: Sequence[re.Match[str]]) -> bool:
@@ -138,9 +137,8 @@ def _is_added_time(matches: Sequence[re.Match[str]]) -> bool:
         rf"^\S+\s+{LEVEL[4:].upper()}", matches
     ):
         return False
-    return all(re.search(r"\.\d{9}", match["time"]) for match in matches) or _mostly(
-        rf"{OWN_TIME}|^\{{", matches
-    )
+    has_nanoseconds = all(re.search(r"\.\d{9}", match["time"]) for match in matches)
+    return has_nanoseconds or _mostly(rf"{OWN_TIME}|^\{{", matches)
 
 
 def _are_times_of_operations(matches: Sequence[re.Match[str]]) -> bool:

@@ -213,9 +213,8 @@ def score(configs: Array, side: int, count: int, unanswered: Array, scores_out: 
         for row in range(count):
             used = free_in_some & ~configs[side, row, MASKS + w]
             needed = configs[side, row, MASKS + words + w] & ~needed_in_all
-            scores_out[row] += count_bits(used & ~unanswered[w]) + count_bits(
-                needed & ~unanswered[w]
-            )
+            scores_out[row] += count_bits(used & ~unanswered[w])
+            scores_out[row] += count_bits(needed & ~unanswered[w])
             scores_out[row] += UNANSWERED_COST * count_bits(used & unanswered[w])
 
 

@@ -283,9 +283,9 @@ def _is_wildcard(most: int, body: Any) -> bool:
     if most != op.MAXREPEAT:
         return False
     words = Expression(rf"^(?:{_Writer({}, other_groups='?:', end='$').sequence(body)})+$", ())
-    return not re2_problem(words) and bool(
-        words.found_in(pa.array(["a 1", " a 1", "a 1 ", " a=1 b=1"])).any()
-    )
+    if re2_problem(words):
+        return False
+    return bool(words.found_in(pa.array(["a 1", " a 1", "a 1 ", " a=1 b=1"])).any())
 
 
 def mentions_escape(text: str) -> bool:

@@ -221,9 +221,9 @@ class Event:
         if self._process == other._process:
             return self._end < other._start
         order = self._table.execution.happens_before
-        return other._receive >= 0 and bool(
-            order.vectors.item(other._receive, self._process) > self._end
-        )
+        if other._receive < 0:
+            return False
+        return bool(order.vectors.item(other._receive, self._process) > self._end)
 
     def __getitem__(self, field: str) -> Any:
         value = self._table.column(field)[self._number]

@@ -34,11 +34,7 @@ def load(sources: Sequence[object]) -> dict[str, Check]:
     """
     monitors: dict[str, Monitor] = {}
     for source in sources:
-        for monitor in (
-            _in_file(os.fspath(source)) if isinstance(source, str | os.PathLike) else [source]
-        ):
-            if not is_monitor(monitor):
-                raise _unusable("this is not a monitor", "monitors", repr(monitor), WANTED)
+        for monitor in _in_source(source):
             own = (monitor.function if isinstance(monitor, Rule) else monitor).__name__
             if not isinstance(monitor, Rule) and not monitor._actions:
                 raise _unusable(f"{own} has no @action", str(source), None, WANTED)
@@ -47,11 +43,20 @@ def load(sources: Sequence[object]) -> dict[str, Check]:
                 raise _unusable(
                     "two monitors have the same name", name, own, "a unique name for each"
                 )
+
     # A monitor that matches no event is unknown, so that a mistyped name cannot pass.
     return {
-        n: replace(as_check(n, m), applies=lambda _: True, asked=lambda _: True)
-        for n, m in monitors.items()
+        name: replace(as_check(name, monitor), applies=lambda _: True, asked=lambda _: True)
+        for name, monitor in monitors.items()
     }
+
+
+def _in_source(source: object) -> list[Monitor]:
+    if isinstance(source, str | os.PathLike):
+        return _in_file(os.fspath(source))
+    if not is_monitor(source):
+        raise _unusable("this is not a monitor", "monitors", repr(source), WANTED)
+    return [source]
 
 
 def is_monitor(value: object) -> TypeGuard[Monitor]:

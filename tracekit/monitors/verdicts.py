@@ -87,9 +87,8 @@ def as_check(name: str, monitor: Monitor) -> Check:
 
     def applies(execution: Execution) -> bool:
         try:
-            return any(p.named(execution.trace).any() for p in patterns) and bool(
-                execution.derive(chosen)
-            )
+            has_named_events = any(pattern.named(execution.trace).any() for pattern in patterns)
+            return has_named_events and bool(execution.derive(chosen))
         except NotRecorded:
             return True
 

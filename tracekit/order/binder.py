@@ -189,9 +189,8 @@ class Binder:
             )
         if column.values.dtype != np.int64:
             used = column.values[column.present]
-            if not bool(
-                (np.isfinite(used) & (np.floor(used) == used) & (np.abs(used) < 2**53)).all()
-            ):
+            is_exact_integer = np.isfinite(used) & (np.floor(used) == used) & (np.abs(used) < 2**53)
+            if not is_exact_integer.all():
                 raise_error(
                     self.text, field.at, f"{field.name} is not always an integer", want="integers"
                 )

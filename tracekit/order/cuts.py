@@ -46,9 +46,7 @@ class Cut:
 
     def __post_init__(self) -> None:
         sizes = np.diff(self.order.program.starts)
-        if self.counts.shape != sizes.shape or bool(
-            ((self.counts < 0) | (self.counts > sizes)).any()
-        ):
+        if self.counts.shape != sizes.shape or ((self.counts < 0) | (self.counts > sizes)).any():
             raise ValueError(
                 f"a cut needs one count per process, from 0 to {sizes.tolist()}, "
                 f"but got {self.counts.tolist()}"

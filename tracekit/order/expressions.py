@@ -260,9 +260,8 @@ class _Reader:
 
     def place(self, node: ast.AST) -> int:
         # Python's offsets count UTF-8 bytes.
-        return self.indent + len(
-            self.line[: getattr(node, "col_offset", 0)].decode(errors="ignore")
-        )
+        bytes_before = self.line[: getattr(node, "col_offset", 0)]
+        return self.indent + len(bytes_before.decode(errors="ignore"))
 
     def refuse(self, node: ast.AST, summary: str, want: str = "") -> NoReturn:
         raise_error(self.text, self.place(node), summary, want=want or _EXAMPLE)

@@ -67,9 +67,9 @@ class Messages:
             return True
         whole = self.trace.whole
         ids = whole.get("message") if whole is not self.trace and "message" in self.trace else None
-        return ids is not None and bool(
-            (ids.present & whole.is_kind(Kind.SEND, Kind.RECEIVE)).any()
-        )
+        if ids is None:
+            return False
+        return bool((ids.present & whole.is_kind(Kind.SEND, Kind.RECEIVE)).any())
 
     @cached_property
     def receives(self) -> NDArray[np.int64]:

@@ -273,9 +273,9 @@ def _possibly(scope: Scope, condition: Condition) -> Detection:
 
 def _any(detections: list[Detection]) -> Detection:
     """Combines the results for the parts of a disjunction."""
-    best = next((one for one in detections if one.answer), None) or next(
-        (one for one in detections if one.answer is None), detections[0]
-    )
+    positive = [one for one in detections if one.answer]
+    undecided = [one for one in detections if one.answer is None]
+    best = (positive or undecided or detections)[0]
     method = "; ".join(dict.fromkeys(one.method for one in detections))
     return replace(best, method=method, examined=sum(one.examined for one in detections))
 

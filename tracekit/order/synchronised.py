@@ -138,9 +138,8 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
         return Statement(Why.FIELD_MISSING, f"the trace has no clock readings ({clock})")
 
     readings = column.values[column.present]
-    if not 0 <= skew_ns < READING_LIMIT or bool(
-        ((readings >= READING_LIMIT) | (readings <= -READING_LIMIT)).any()
-    ):
+    is_out_of_range = (readings >= READING_LIMIT) | (readings <= -READING_LIMIT)
+    if not 0 <= skew_ns < READING_LIMIT or is_out_of_range.any():
         return Statement(Why.UNSUPPORTED, f"readings of {clock} and the skew must be below 2^62 ns")
 
     places = []

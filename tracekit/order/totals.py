@@ -285,9 +285,8 @@ def between(scope: Scope, condition: Sum, low: Cut, high: Cut) -> Cut | Statemen
     for end in (first, second):
         on_way = np.flatnonzero((index >= both[process]) & (index < end[process]))
         on_way = on_way[order_by(place[on_way])]  # An event that knows more comes later.
-        total = value(condition.levels, relevant.cut(both)) + np.concatenate(
-            [[0], np.cumsum(weights[on_way])]
-        )
+        changes = np.concatenate([[0], np.cumsum(weights[on_way])])
+        total = value(condition.levels, relevant.cut(both)) + changes
         hit = np.flatnonzero(total == condition.number)
         if len(hit):
             return relevant.cut(both + np.bincount(process[on_way[: hit[0]]], minlength=len(both)))

@@ -77,9 +77,8 @@ class Mark:
             return trace
         order = order_by(trace.process, trace.seq)
         seq = np.empty(len(trace), np.int64)
-        seq[order] = np.arange(len(trace)) - np.searchsorted(
-            trace.process[order], trace.process[order]
-        )
+        first_of_process = np.searchsorted(trace.process[order], trace.process[order])
+        seq[order] = np.arange(len(trace)) - first_of_process
         return replace(trace, seq=seq, columns={**trace.columns, RUN_SEQ: Column(trace.seq)})
 
     def stored_in(self, run: Run) -> Run:

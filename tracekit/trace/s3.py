@@ -39,9 +39,9 @@ def find_server() -> Server:
         variables.get("AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"),
     )
     endpoint = variables.get("AWS_ENDPOINT_URL_S3") or variables.get("AWS_ENDPOINT_URL")
-    ignore = variables.get("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS") or profile.get(
-        "ignore_configured_endpoint_urls", ""
-    )
+    ignore = variables.get("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")
+    if not ignore:
+        ignore = profile.get("ignore_configured_endpoint_urls", "")
     if not endpoint and ignore.lower() != "true":
         endpoint = profile.get("endpoint_url")
     region = variables.get("AWS_REGION") or variables.get("AWS_DEFAULT_REGION")

@@ -184,9 +184,9 @@ class Backlog:
         """As in `tracekit.analysis.parts.clocks`."""
         time = self._traffic.get("time_ns")
         if "message" not in sample or time is None:
-            return "vclock" in sample or bool(
-                sample.run.channels and sample.is_kind(Kind.RECEIVE).any()
-            )
+            if "vclock" in sample:
+                return True
+            return bool(sample.run.channels and sample.is_kind(Kind.RECEIVE).any())
         return arrives_early(self._messages, time)
 
     @cached_property

@@ -137,9 +137,8 @@ def _excuse(rows: Trace, events: Sequence[str]) -> Trace:
     wanted = np.array(
         [(rows.process_code(process) << 40) + int(seq) for process, _, seq in names], np.int64
     )
-    chosen = isin((rows.process.astype(np.int64) << 40) + rows.seq, wanted) & rows.is_kind(
-        Kind.OK, Kind.FAIL
-    )
+    process_and_seq = (rows.process.astype(np.int64) << 40) + rows.seq
+    chosen = isin(process_and_seq, wanted) & rows.is_kind(Kind.OK, Kind.FAIL)
     return replace(rows, kind=np.where(chosen, np.int8(Kind.INFO), rows.kind))
 
 

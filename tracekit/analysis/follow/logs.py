@@ -66,9 +66,9 @@ class Log:
     @property
     def has_calls(self) -> bool:
         """Whether it has recorded a client's operation."""
-        return self.summary is not None and bool(
-            self.sample.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO).any()
-        )
+        if self.summary is None:
+            return False
+        return bool(self.sample.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO).any())
 
     @property
     def is_of_server(self) -> bool:

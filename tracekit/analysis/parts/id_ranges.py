@@ -37,9 +37,9 @@ def are_in_ranges(numbers: Int64, ranges: Int64) -> Bool:
     """
     firsts = ranges[::2]
     lasts = ranges[1::2]
-    return np.searchsorted(firsts, numbers, side="right") > np.searchsorted(
-        lasts, numbers, side="left"
-    )
+    ranges_begun = np.searchsorted(firsts, numbers, side="right")
+    ranges_ended = np.searchsorted(lasts, numbers, side="left")
+    return ranges_begun > ranges_ended
 
 
 def add_to_ranges(numbers: Int64, ranges: Int64) -> Int64:

@@ -247,9 +247,8 @@ def hash_strings(texts: pa.StringArray) -> Int64:
     offsets = np.frombuffer(offset_bytes, np.int32)[texts.offset : texts.offset + len(texts) + 1]
     characters = np.frombuffer(data, np.uint8)[offsets[0] : offsets[-1]]
     offsets = offsets - offsets[0]
-    position = np.arange(len(characters), dtype=np.int32) - np.repeat(
-        offsets[:-1], np.diff(offsets)
-    )
+    start_of_string = np.repeat(offsets[:-1], np.diff(offsets))
+    position = np.arange(len(characters), dtype=np.int32) - start_of_string
     sums = np.append(0, np.cumsum(splitmix64(64)[position & 63] * characters))
     hashes: Int64 = np.diff(sums[offsets])
     return hashes

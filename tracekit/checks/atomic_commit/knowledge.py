@@ -49,13 +49,11 @@ def did_before(
         # A participant's log may be cut. Then only the log of the original decider shows that
         # nothing came from it.
         whole = transactions.among(transactions.gaps.declared_whole)
-        shown = whole[members.process] | members.among(
-            decisions[~repeats(transactions, decisions)], "txn"
-        )
+        first_decisions = decisions[~repeats(transactions, decisions)]
+        shown = whole[members.process] | members.among(first_decisions, "txn")
         # So does its own log, if that has both its vote and its decision.
-        shown |= (members.process == made.process) & members.among(
-            transactions.done[VOTE], "txn", "process"
-        )
+        has_voted = members.among(transactions.done[VOTE], "txn", "process")
+        shown |= (members.process == made.process) & has_voted
         never = shown & would_record(transactions, members, act, before=members.at)
         answers[unseen] = answer(heard, heard | np.where(recorded, late, never))
     return answers

@@ -299,9 +299,8 @@ class Transactions(Timeline):
     @cached_property
     def crashes(self) -> Bool:
         """Crashes, and restarts, which imply a crash that may not be recorded."""
-        crashes: Bool = self.kind(Kind.CRASH, Kind.RESTART) | self.named(
-            "commit.crash", "commit.restart"
-        )
+        by_name = self.named("commit.crash", "commit.restart")
+        crashes: Bool = self.kind(Kind.CRASH, Kind.RESTART) | by_name
         return crashes
 
     def lost_message(self, parties: Parties) -> Bool:

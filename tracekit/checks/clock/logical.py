@@ -269,9 +269,8 @@ class LogicalClocks(RowView):
 
     def must_tick(self, rows: Int64) -> Bool:
         """Which of some events must advance their process's clock."""
-        must: Bool = self.convention.must[self.trace.kind[rows]] & ~isin(
-            rows, np.append(self.copies, self.printed)
-        )
+        is_exempt = isin(rows, np.append(self.copies, self.printed))
+        must: Bool = self.convention.must[self.trace.kind[rows]] & ~is_exempt
         return must
 
     def judge(self) -> Errors:

@@ -127,6 +127,6 @@ def _crosses_runs(clocks: CountingClocks, run: Int64) -> Bool:
     sends = messages.sends
     receives = messages.receives
     in_run = messages.identity * (run.max() + 1) + run
-    return isin(messages.identity[receives], messages.identity[sends]) & ~isin(
-        in_run[receives], in_run[sends]
-    )
+    is_sent = isin(messages.identity[receives], messages.identity[sends])
+    is_sent_in_own_run = isin(in_run[receives], in_run[sends])
+    return is_sent & ~is_sent_in_own_run

@@ -327,9 +327,10 @@ class VectorClocks(CountingClocks):
         """Whether receives are recorded, and each advances its process's own component by one."""
         rows = np.flatnonzero((self.trace.kind == Kind.RECEIVE) & self.timed.present)
         before = self.timed.before[rows]
-        return len(rows) > 0 and bool(
-            (self.clock[rows] - np.where(before >= 0, self.clock[before], 0) == 1).all()
-        )
+        if not len(rows):
+            return False
+        steps = self.clock[rows] - np.where(before >= 0, self.clock[before], 0)
+        return bool((steps == 1).all())
 
     def _link_causes(self, errors: Errors) -> Errors:
         """Separates real errors from those that only look wrong next to them.

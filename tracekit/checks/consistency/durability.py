@@ -401,9 +401,8 @@ class _Counter:
         amounts = np.array(
             [1 if code == ABSENT else calls.values.value(code) for code in codes.tolist()], np.int64
         )
-        self.by = amounts[code_index] * np.where(
-            _are(subhistories, "decrement"), -1, ~_are(subhistories, "read")
-        )
+        sign = np.where(_are(subhistories, "decrement"), -1, ~_are(subhistories, "read"))
+        self.by = amounts[code_index] * sign
         self.initial = 0 if declared in (None, "any") else int(str(declared))
         self.budget = budget
 

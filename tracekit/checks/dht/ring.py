@@ -176,9 +176,8 @@ class Ring(Timeline):
     @cached_property
     def stops(self) -> Bool:
         """Where processes stop or start."""
-        return self.kind(Kind.CRASH, Kind.RESTART) | self.named(
-            "dht.init", "dht.crash", "dht.restart"
-        )
+        by_name = self.named("dht.init", "dht.crash", "dht.restart")
+        return self.kind(Kind.CRASH, Kind.RESTART) | by_name
 
     @cached_property
     def incarnation(self) -> Int64:
@@ -487,9 +486,8 @@ class Ring(Timeline):
         silent = ~self.recorded_to_end | ~records | self.shows(stored & ~keyed)
         silent = silent[known] & ~self.gone[known]
         unknown = unique(self.members.successor[~isin(self.members.successor, self.states.node)])
-        return int(silent.sum()) + max(
-            (self.trace.run.n or 0) - len(known), int((unknown >= 0).sum())
-        )
+        declared_but_unseen = (self.trace.run.n or 0) - len(known)
+        return int(silent.sum()) + max(declared_but_unseen, int((unknown >= 0).sum()))
 
     @cached_property
     def unsettled(self) -> Statement | None:

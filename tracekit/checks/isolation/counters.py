@@ -91,9 +91,8 @@ class Counters:
                 changes.f == F.WRITE,
             )
         )
-        unreachable = ((first.value < low) | (first.value > high)) & before_changes(
-            txns, first, changes
-        )
+        is_out_of_range = (first.value < low) | (first.value > high)
+        unreachable = is_out_of_range & before_changes(txns, first, changes)
         return isin(self.reads.key, first.key[(sets == 0) & (unreachable | txns.any_initial)])
 
 

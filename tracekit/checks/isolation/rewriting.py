@@ -98,9 +98,8 @@ def expand_steps(
         sizes[row] = len(new)
 
     txns.skip(np.array(malformed), "with a cas, scan or set read in an unknown form")
-    return steps[~chosen] + MicroOps(
-        old.at.repeat(sizes), old.txn.repeat(sizes), *np.asarray(made).reshape(-1, 3).T
-    )
+    new_columns = np.asarray(made).reshape(-1, 3).T
+    return steps[~chosen] + MicroOps(old.at.repeat(sizes), old.txn.repeat(sizes), *new_columns)
 
 
 def _conditional(txns: Transactions, steps: MicroOps) -> MicroOps:

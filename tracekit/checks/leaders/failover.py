@@ -174,8 +174,8 @@ def outages(execution: Execution) -> Int64:
     closes = np.searchsorted(successes, end)
     np.minimum.at(first, opens, begin)
     np.maximum.at(last, closes, end)
-    waiting = np.searchsorted(np.sort(begin), starts) > np.searchsorted(
-        np.sort(end), starts, side="right"
-    )
+    calls_begun = np.searchsorted(np.sort(begin), starts)
+    calls_ended = np.searchsorted(np.sort(end), starts, side="right")
+    waiting = calls_begun > calls_ended
     lengths: Int64 = last - np.where(waiting, starts, first)
     return lengths[lengths > max(OUTAGE_FACTOR * int(np.median((end - begin)[ok])), MIN_OUTAGE_NS)]

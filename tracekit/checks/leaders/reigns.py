@@ -131,9 +131,8 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
     log_ends = (stop == len(leads)) | view.first[following]
 
     # These events show that the process has lost the lead, but not when.
-    noticed_late = view.kind(Kind.RESTART) | view.named(
-        "raft.restart", "raft.init", "zab.start", "lock.lack"
-    )
+    noticed_late = view.named("raft.restart", "raft.init", "zab.start", "lock.lack")
+    noticed_late = noticed_late | view.kind(Kind.RESTART)
     crashed = (view.kind(Kind.CRASH) | view.named("raft.crash"))[following]
     ending = np.select(
         [log_ends | noticed_late[following], crashed], [UNKNOWN, CRASHED], STEPPED_DOWN

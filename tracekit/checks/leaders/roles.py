@@ -188,9 +188,8 @@ def _locks(view: Timeline) -> Roles:
 
 
 def _lease(view: Timeline, name: str, group: str) -> Roles:
-    own = (view.texts("lock.name", lambda text: int(text == name)) == 1) & ~view.present(
-        "lock.holder"
-    )
+    is_about_lock = view.texts("lock.name", lambda text: int(text == name)) == 1
+    own = is_about_lock & ~view.present("lock.holder")
     leads = _between(view, own & view.named(*HOLDS_LEASE), own & view.named(*LOSES_LEASE))
     never = _never(view)
     return Roles(

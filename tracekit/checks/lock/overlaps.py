@@ -336,9 +336,8 @@ def _ended_unrecorded(holdings: Holdings, which: Int64, at: Int64, other: Int64)
     events = holdings.events
     ends = holdings.ends
     missed = may_have_missed(holdings, holdings.given_back, periods.process, periods.holder, at)
-    missed &= ~isin(which, events.holding[events.what == END]) & ~_claims_throughout(
-        holdings, which, at
-    )
+    missed &= ~isin(which, events.holding[events.what == END])
+    missed &= ~_claims_throughout(holdings, which, at)
 
     # Its holder has the lock for as long as it runs.
     if "lease_ns" in holdings.locks.trace.run.bounds:

@@ -319,9 +319,8 @@ class Pbft(Timeline):
         named = self.named(name)
         at = np.flatnonzero(named)
         lacking = self.process[at[~self._has_fields(name, at)]]
-        known: Bool = self.starts & self.records_in_run(
-            lambda run: run.named(name) & run.kind(Kind.RECEIVE)
-        )
+        records_receipts = self.records_in_run(lambda run: run.named(name) & run.kind(Kind.RECEIVE))
+        known: Bool = self.starts & records_receipts
         return known & ~isin(np.arange(len(self.names)), lacking)
 
     @cached_property

@@ -226,9 +226,8 @@ def _rows_by_generation(trace: Trace, rows: Int64, is_wipe: Bool, term: Int64) -
 
 
 def _concerns_server(trace: Trace) -> Bool:
-    stops = trace.is_kind(Kind.CRASH, Kind.RESTART, Kind.FAULT) | trace.named(
-        "raft.init", "raft.restart", "raft.crash"
-    )
+    by_name = trace.named("raft.init", "raft.restart", "raft.crash")
+    stops = trace.is_kind(Kind.CRASH, Kind.RESTART, Kind.FAULT) | by_name
     return (stops | having(trace, CLUSTER)) & ~having(trace, *STATE)
 
 

@@ -615,9 +615,8 @@ class Logs:
         O(removals) per doubtful commit.
         """
         removals = self.changes[self.changes.replaced > 0]
-        for case in np.flatnonzero(
-            doubtful & (commits.index >= removals.replaced.min(initial=MAX_INDEX))
-        ):
+        lowest_removed = removals.replaced.min(initial=MAX_INDEX)
+        for case in np.flatnonzero(doubtful & (commits.index >= lowest_removed)):
             cut = removals.at[removals.replaced <= commits.index[case]]
             cut = cut[past.includes(cut, commits.at[case])]
             entry = self.entries(cut - 1, commits.index[case])
@@ -631,9 +630,8 @@ class Logs:
         """
         raft = self.raft
         cases = np.flatnonzero(doubtful)
-        responses = raft.named(*(f"{name}_response" for name in CARRY_ENTRIES)) & raft.kind(
-            Kind.RECEIVE
-        )
+        response_names = [f"{name}_response" for name in CARRY_ENTRIES]
+        responses = raft.named(*response_names) & raft.kind(Kind.RECEIVE)
         responses &= (raft.numbers("raft.message_reject") == 0) & (raft.peer >= 0)
 
         # Responses count within one term.

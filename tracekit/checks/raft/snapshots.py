@@ -101,9 +101,8 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     others = answer((highest_seen >= snapshots.index[installed][:, None]).any(axis=1))
     runs = raft.members[raft.members < len(raft.trace.processes)]
     has_partial_log = raft.count_by_section(runs[~raft.assumed_whole.intact[runs]]) > 0
-    doubt = has_partial_log[snapshots.group[installed]] | ~logs.past.is_whole(
-        snapshots.at[installed]
-    )
+    has_whole_past = logs.past.is_whole(snapshots.at[installed])
+    doubt = has_partial_log[snapshots.group[installed]] | ~has_whole_past
     if not logs.past.by_messages:  # Then the past may include what followed the last line of a log.
         ended = ~raft.assumed_whole.reaches(runs, snapshots.at[installed][:, None])
         doubt |= (ended & same_group[:, runs]).any(axis=1)

@@ -187,9 +187,8 @@ def _all_votes_recorded(raft: ServerStates, won: Leaders) -> Bool:
     unclear = (reject != 1) & (np.minimum.reduce([reject, term, raft.peer]) < 0)
     at = np.flatnonzero(raft.named(RESPONSE) & raft.kind(Kind.RECEIVE) & unclear)
     responses = _UnclearResponse(at, raft.process[at], term[at])
-    lost = won.among(responses, "process", "term") | won.among(
-        responses[responses.term < 0], "process"
-    )
+    lost = won.among(responses, "process", "term")
+    lost |= won.among(responses[responses.term < 0], "process")
     stood = raft.carry_forward(np.arange(len(term)), raft.term != raft.before(raft.term))[won.at]
     whole = ~raft.first[stood] | raft.named("raft.become_candidate")[stood]
     counted: Bool = whole & ~lost & raft.assumed_whole.records_receipts(RESPONSE)[won.process]

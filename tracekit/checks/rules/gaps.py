@@ -281,9 +281,8 @@ class Gaps:
         coverage = self.trace.run.coverage
         order = self.execution.program_order if trace is self.trace else ProgramOrder.of(trace)
         eventless = np.flatnonzero(np.diff(order.starts) == 0)
-        named = {trace.processes[code] for code in eventless} | set(coverage).difference(
-            trace.processes
-        )
+        only_in_coverage = set(coverage).difference(trace.processes)
+        named = {trace.processes[code] for code in eventless} | only_in_coverage
         idle = set(coverage) - self.partial
         return frozenset(named - idle - {NEMESIS})
 

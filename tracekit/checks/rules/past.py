@@ -185,9 +185,8 @@ class Past:
         starts = self.timeline.execution.program_order.starts
         until = np.empty((len(at), len(starts) - 1), np.int64)
         indexed = self._by_index(at)
-        until[~indexed] = starts[:-1] + timeline.execution.happens_before.frontiers(
-            timeline.rows[at[~indexed]]
-        )
+        frontiers = timeline.execution.happens_before.frontiers(timeline.rows[at[~indexed]])
+        until[~indexed] = starts[:-1] + frontiers
         for process, (start, end) in enumerate(pairwise(starts) if indexed.any() else ()):
             length = np.searchsorted(self._index[start:end], self._index[at[indexed]], side="right")
             until[indexed, process] = start + length

@@ -100,9 +100,9 @@ class Timeline:
         whole = self.of_run
         if whole is self:
             return processes(self)
-        return processes(self) | self.among(
-            {whole.names[code] for code in np.flatnonzero(processes(whole)).tolist()}
-        )
+        chosen_here = processes(self)
+        chosen_in_sample = {whole.names[code] for code in np.flatnonzero(processes(whole)).tolist()}
+        return chosen_here | self.among(chosen_in_sample)
 
     def records_in_run(self, events: Callable[[Self], Bool]) -> Bool:
         """Like `AssumedWhole.records`, but events in other parts of the run count too."""

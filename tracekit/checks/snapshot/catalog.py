@@ -169,9 +169,8 @@ class Verdicts:
         if check.check == RESULTS:
             return catalog.spread(catalog.r.has_all_states)
         channels = catalog.s.channels(unique(catalog.id))
-        return isin(catalog.id, channels.snapshot) & ~isin(
-            catalog.id, catalog.s.unfinished(channels)
-        )
+        is_unfinished = isin(catalog.id, catalog.s.unfinished(channels))
+        return isin(catalog.id, channels.snapshot) & ~is_unfinished
 
     def _add_violations(self, check: CheckResult, covered: Bool) -> None:
         """Applies the rules again, because a result describes only its first violations."""

@@ -203,9 +203,9 @@ class Ledgers:
         """Whether a channel's state is empty, or names its messages as the run does."""
         if not channel.is_listed:
             return channel.amount == 0 and bool((self.sums.amounts.carried[in_flight] > 0).all())
-        return not channel.messages or bool(
-            self.s.lists_names[receiver] and self._has_name[in_flight].all()
-        )
+        if not channel.messages:
+            return True
+        return bool(self.s.lists_names[receiver] and self._has_name[in_flight].all())
 
     def _find_missing(self, channel: Channel, in_flight: Int64) -> Iterator[Entry]:
         listed = Counter(entry.name for entry in channel.messages if channel.is_listed)

@@ -497,9 +497,8 @@ class Snapshots(Timeline):
         happened = self.named(event.name) & (True if event.kind is None else self.kind(event.kind))
         vague = happened.copy()
         vague[self.notes[sort].at] = False
-        known: Bool = self.assumed_whole.records(happened) & ~isin(
-            np.arange(len(self.names)), self.process[vague]
-        )
+        has_vague_event = isin(np.arange(len(self.names)), self.process[vague])
+        known: Bool = self.assumed_whole.records(happened) & ~has_vague_event
         # Then rules also miss events that would have come after a process's last line.
         if self.ended:
             known &= self.assumed_whole.processes
@@ -516,9 +515,8 @@ class Snapshots(Timeline):
         number = np.flatnonzero(sent.received == UNRECORDED)
         received = sent.received < UNRECORDED
         sort = sent.receiver * (names.max(initial=0) + 2) + names[sent.at]
-        evident = isin(sort[number], sort[received]) & ~isin(
-            sent.receiver[number], sent.receiver[sent.stray]
-        )
+        receiver_has_strays = isin(sent.receiver[number], sent.receiver[sent.stray])
+        evident = isin(sort[number], sort[received]) & ~receiver_has_strays
         evident |= np.append(self.among(self.gaps.declared_all), False)[sent.receiver[number]]
         whole = np.append(self.assumed_whole.processes & self.started, False)
         lost: Int64 = number[evident & whole[sent.receiver[number]]]
@@ -539,9 +537,8 @@ class Snapshots(Timeline):
         received = ~under_way
         under_way[self.lost] = False
         sends = isin(c.sender, sent.sender[~sent.stray]) & ~isin(c.sender, sent.sender[sent.stray])
-        receives = isin(c.receiver, sent.receiver[received]) & ~isin(
-            c.receiver, sent.receiver[under_way]
-        )
+        may_lack_receipt = isin(c.receiver, sent.receiver[under_way])
+        receives = isin(c.receiver, sent.receiver[received]) & ~may_lack_receipt
         whole_log = self.assumed_whole.intact
         whole: Bool = sends & receives & whole_log[c.sender] & whole_log[c.receiver]
         return whole

@@ -146,9 +146,8 @@ class Search:
             distinct, group = factorize(codes)
             largest_first = order_by(-np.bincount(group, minlength=len(distinct)))
             for code in largest_first[:MAX_GROUPS].tolist():
-                kept = ~isin(self.unit, self.unit[group[left] == code]) | self._whole_units(
-                    self.pinned
-                )
+                is_dropped = isin(self.unit, self.unit[group[left] == code])
+                kept = ~is_dropped | self._whole_units(self.pinned)
                 if self._attempt(kept):
                     left[left] = kept
 

@@ -69,9 +69,9 @@ _PROCESS = re.compile(rb':(?:process|value|f)\s|"process"\s*:\s*["\d-]')
 def can_read(path: Path, head: bytes) -> bool:
     """Whether the text starts with operations, or has some among other text."""
     head = with_plain_spaces(head)
-    return all((_BEFORE.match(head), TYPE.search(head), _PROCESS.search(head))) or has_operations(
-        head
-    )
+    if _BEFORE.match(head) and TYPE.search(head) and _PROCESS.search(head):
+        return True
+    return has_operations(head)
 
 
 class _Rows:

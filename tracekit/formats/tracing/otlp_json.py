@@ -47,9 +47,8 @@ def can_read(path: Path, head: bytes) -> bool:
         return False
     if any(f'"{name}"'.encode() in start for name in RESOURCES):
         return True
-    return any(f'"{name}"'.encode() in start[:64] for name in OTHER_SIGNALS) and occurs_in(
-        path, _SPANS
-    )
+    starts_with_other = any(f'"{name}"'.encode() in start[:64] for name in OTHER_SIGNALS)
+    return starts_with_other and occurs_in(path, _SPANS)
 
 
 def read(path: Path) -> list[Trace]:

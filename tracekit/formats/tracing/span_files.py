@@ -41,9 +41,9 @@ def merge_traced(traces: Sequence[Trace], always: bool = True) -> list[Trace]:
 
 
 def _only_spans(trace: Trace) -> bool:
-    return "span.kind" in trace and bool(
-        trace.named("span.start", "span.end", "span.send", "span.receive").all()
-    )
+    if "span.kind" not in trace:
+        return False
+    return bool(trace.named("span.start", "span.end", "span.send", "span.receive").all())
 
 
 def _share_requests(traces: Sequence[Trace]) -> bool:

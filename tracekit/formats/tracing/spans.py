@@ -511,9 +511,8 @@ class _TraceMaker:
             return trace
 
         program = ProgramOrder.of(trace)
-        dropped = backward & isin(
-            receives, HappensBefore.of(trace, program, match(trace, program)).unordered
-        )
+        unordered = HappensBefore.of(trace, program, match(trace, program)).unordered
+        dropped = backward & isin(receives, unordered)
         if not dropped.any():
             return trace
 

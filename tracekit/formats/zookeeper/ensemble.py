@@ -39,9 +39,8 @@ def _combine(fragments: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]
     latest: dict[str, tuple[int, int, str | None]] = {}
     stretches = [(trace.fragment.contents, trace) for trace in fragments if trace.fragment]
     system = next((other.run.system for other in others if other.run.system), "ZooKeeper")
-    for (first, last), trace in sorted(
-        stretches, key=lambda pair: (sorted(pair[1].processes), pair[0])
-    ):
+    stretches.sort(key=lambda pair: (sorted(pair[1].processes), pair[0]))
+    for (first, last), trace in stretches:
         before = np.array([events[name] for name in trace.processes], np.int64)
         for name, number in zip(trace.processes, np.bincount(trace.process).tolist(), strict=True):
             if name in latest and (first == latest[name][0] or first < latest[name][1]):

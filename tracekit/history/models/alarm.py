@@ -22,9 +22,8 @@ def time_limit(seconds: float) -> Iterator[None]:
 
     This needs a signal, so it does nothing outside the main thread or on a system without signals.
     """
-    if threading.current_thread() is not threading.main_thread() or not hasattr(
-        signal, "setitimer"
-    ):
+    is_main_thread = threading.current_thread() is threading.main_thread()
+    if not is_main_thread or not hasattr(signal, "setitimer"):
         yield
         return
 

@@ -27,9 +27,8 @@ def require_working() -> None:
 
     A test that has passed is remembered in the cache.
     """
-    if compiler.processor()[0] in TESTED_PLATFORMS and llvmlite.__version__.startswith(
-        TESTED_VERSIONS
-    ):
+    is_tested_platform = compiler.processor()[0] in TESTED_PLATFORMS
+    if is_tested_platform and llvmlite.__version__.startswith(TESTED_VERSIONS):
         return
     name = machine_code.cache_name(cast(FunctionType, probe), ())
     if cache.read(name) is None:

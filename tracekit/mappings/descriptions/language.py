@@ -53,9 +53,9 @@ class Clause:
     @property
     def is_instant(self) -> bool:
         """Whether it is a whole call with ``took=0``, so that its place in the log orders it."""
-        return "f" in self.verb.constants and bool(
-            re.fullmatch(r"0[a-z]*", self.settings.get("took", ""))
-        )
+        if "f" not in self.verb.constants:
+            return False
+        return bool(re.fullmatch(r"0[a-z]*", self.settings.get("took", "")))
 
     @property
     def references(self) -> list[str]:

@@ -190,9 +190,8 @@ class Clocks:
 
     def _grows(self, path: str) -> bool:
         sizes = [step.size for step in self._steps(dict.fromkeys(ACTS, path)) if step.is_later]
-        return sizes.count(1) * 3 > len(sizes) and sum(size > 0 for size in sizes) >= MOST * len(
-            sizes
-        )
+        increases = sum(size > 0 for size in sizes)
+        return sizes.count(1) * 3 > len(sizes) and increases >= MOST * len(sizes)
 
     def _lacks_messages(self, own: Mapping[str, str]) -> bool:
         for act in (SEND, RECEIVE):

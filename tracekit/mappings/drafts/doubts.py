@@ -233,9 +233,8 @@ class _Trial:
     def dividers(self, rows: Sequence[int]) -> Iterator[tuple[str, Strings]]:
         """Yields the spare columns that split the rows into groups, except servers and amounts."""
         for path, cells in self.spare.items():
-            known = is_named(path, "duration", "time", "to", "from", "thread") or has_word(
-                path, "@measures @server"
-            )
+            has_known_role = is_named(path, "duration", "time", "to", "from", "thread")
+            known = has_known_role or has_word(path, "@measures @server")
             known |= words(path)[-1:] != ["id"] and is_named(path, "process")
             if not known and 1 < len({cells[k] for k in rows}) <= len(rows) / 2:
                 yield path, cells
@@ -245,9 +244,8 @@ class _Trial:
 
         Everything depends on that.
         """
-        if self.targets & {"start", "duration", "op", "transaction"} or not self.where(
-            "f", "read", "cas"
-        ):
+        has_intervals = self.targets & {"start", "duration", "op", "transaction"}
+        if has_intervals or not self.where("f", "read", "cas"):
             return
         who = self.of["process"]
         begun = self.where("kind", "invoke")
@@ -551,9 +549,8 @@ class _Trial:
             explained = any(
                 _is_determined(cells, rows, self.of[cause]) for cause in (target, "name")
             )
-            explained |= _is_determined(cells, rows, who) and _is_determined(
-                who, rows, cells
-            )  # another name for the process
+            # It may be another name for the process.
+            explained |= _is_determined(cells, rows, who) and _is_determined(who, rows, cells)
             if not explained and (target == "lock.name" or all(cells[k] for k in rows)):
                 question = (
                     f"Does `{path}` change what a line means? If so, map it, or select lines with "

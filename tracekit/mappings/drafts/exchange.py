@@ -129,18 +129,16 @@ class Exchange(Parties):
         kind = self.log.line(
             "kind", self.kind or MEANING, values=self.kinds, absent=INTERNAL, default=INTERNAL
         )
-        return (kind if self.kinds else ['kind = { constant = "internal" }']) + self.log.line(
-            "seq", self.seq
-        )
+        kind_lines = kind if self.kinds else ['kind = { constant = "internal" }']
+        return kind_lines + self.log.line("seq", self.seq)
 
     def peer_sources(self) -> list[Source]:
         """Returns the sources of the other end of a message."""
         apart = [
             self.name_source(self.sources({act: path})[0], act) for act, path in self.peers.items()
         ]
-        is_one = len({*self.peers.values()}) == 1 and apart[0].get("values") == apart[-1].get(
-            "values"
-        )
+        is_one_column = len(set(self.peers.values())) == 1
+        is_one = is_one_column and apart[0].get("values") == apart[-1].get("values")
         return [self.name_source(self.sources(self.peers)[0])] if is_one else apart
 
     def message_lines(self) -> list[str]:

@@ -233,7 +233,8 @@ def unit_of(path: str, texts: Iterable[str]) -> str | None:
     if unit := unit_of_times(sample):
         return unit
     numbers = [text for text in sample if re.match(r"-?\d+([.,]\d+)? ?([a-zµ][a-zµ\d.]*)?$", text)]
-    has_one_odd_cell = len(sample) - 1 == len(numbers) > 0 and is_named(
+    are_all_but_one_numbers = len(sample) - 1 == len(numbers) > 0
+    has_one_odd_cell = are_all_but_one_numbers and is_named(
         path, "start", "end", "duration", "time"
     )
     if len(numbers) <= 0.9 * len(sample) and not has_one_odd_cell:

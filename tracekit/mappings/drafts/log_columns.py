@@ -290,9 +290,8 @@ class LogColumns:
                 "guess."
             )
         ]
-        return (note if self.has_guessed_unit(path) else []) + self.line(
-            target, path, unit=self.units[path]
-        )
+        notes = note if self.has_guessed_unit(path) else []
+        return notes + self.line(target, path, unit=self.units[path])
 
     def actors(self, rows: Bool, *roles: str) -> list[str]:
         """Returns the columns that may say who acts in the given rows.

@@ -157,9 +157,8 @@ class Omissions:
         Rows that only say that the transaction is under way are left out.
         """
         rows = self._has("commit.txn") & ~self._has("commit.vote", "commit.decision")
-        is_under_way = self._matching(rows, _any_word("@undecided")) & ~self._matching(
-            rows, _any_word("@hedges")
-        )
+        is_undecided = self._matching(rows, _any_word("@undecided"))
+        is_under_way = is_undecided & ~self._matching(rows, _any_word("@hedges"))
         return rows & ~is_under_way
 
     def _unread_receipts(self) -> Bool:
@@ -201,9 +200,8 @@ class Omissions:
             if path not in used and not is_named(path, "client", "process")
         ]
         for target, (what, field) in NAMES.items():
-            names = {name for name in self._labels(target) if not name.isdecimal()} - self._labels(
-                "process"
-            )
+            names = {name for name in self._labels(target) if not name.isdecimal()}
+            names -= self._labels("process")
             for path in spare if target in part.columns and len(names) > 1 else ():
                 values = part.log.table.column(path).spread(part.drafted)
                 if len(values.distinct) <= len(names) and names.issuperset(values.labels):

@@ -125,9 +125,8 @@ class Parties:
                     (name or "", int(cell or 0))
                     for name, cell in zip(who, log.cells(path), strict=True)
                 ]
-                if len({*places}) == len(places) and sorted(places) != sorted(
-                    places, key=itemgetter(0)
-                ):
+                are_distinct = len(set(places)) == len(places)
+                if are_distinct and sorted(places) != sorted(places, key=itemgetter(0)):
                     log.sample = log.sample[sorted(range(len(places)), key=places.__getitem__)]
                     log.strings.clear()
                     return log.take(path)

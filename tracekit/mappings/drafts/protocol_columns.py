@@ -294,9 +294,8 @@ def _applied_commands(log: LogColumns, group: str | None) -> list[str]:
     index, command = (log.covering(rows, role, share=0.3) for role in ("smr.index", "smr.command"))
     if not index or not command:
         return []
-    lines = log.line("smr.index", log.take(index), when=when) + log.line(
-        "smr.command", log.take(command), when=when
-    )
+    lines = log.line("smr.index", log.take(index), when=when)
+    lines += log.line("smr.command", log.take(command), when=when)
     return lines + log.line("smr.machine", group)
 
 
@@ -505,9 +504,8 @@ def replicas(log: LogColumns) -> Fields | None:
     if not state or (log.table.column(update).present & shows).any():
         return None
 
-    lines = log.translation("name", log.take(event), REPLICAS) + log.line(
-        "replica.update", log.take(update)
-    )
+    lines = log.translation("name", log.take(event), REPLICAS)
+    lines += log.line("replica.update", log.take(update))
     return Fields(
         [*lines, f'"replica.digest" = {inline("{" + str(log.take(state)) + "}")}'],
         log.present(event),

@@ -370,7 +370,8 @@ class _Snapshots:
             unless = {"unless": {path: sorted(named)}} if named else {}
             peers.insert(0, {"constant": EVERYONE, "when": self.of_markers(SEND), **unless})
         elif self.id_in(self.arrivals + self.transfers) and not self.meanings("broadcast"):
-            return log.lines("peer", peers) + log.lines(
+            peer_lines = log.lines("peer", peers)
+            return peer_lines + log.lines(
                 "message", exchange.sources(exchange.ids, per=exchange.per)
             )
 

@@ -83,9 +83,8 @@ class Translator:
             inverse_permutation(order), np.cumsum([len(part.rows) for part in parts])
         )
         columns = {}
-        for name in dict.fromkeys(
-            ["process", "kind", *(name for part in parts for name in part.columns)]
-        ):
+        names = [name for part in parts for name in part.columns]
+        for name in dict.fromkeys(["process", "kind", *names]):
             own = [
                 (at, part.columns[name])
                 for at, part in zip(positions, parts, strict=False)

@@ -212,9 +212,10 @@ def _settle_line_order(trace: Trace, *, has_sections: bool) -> Trace:
     index = trace.get("index")
     if index is None or not has_line_order(trace):
         return trace
-    is_concatenated = has_sections and 0 < np.count_nonzero(np.diff(trace.process)) < len(
-        first_seqs(trace)
-    )
+    is_concatenated = False
+    if has_sections:
+        process_switches = int(np.count_nonzero(np.diff(trace.process)))
+        is_concatenated = 0 < process_switches < len(first_seqs(trace))
     has_broadcasts = "broadcast.broadcast" in trace.names and not (
         "f" in trace or "lock.grant" in trace.names
     )

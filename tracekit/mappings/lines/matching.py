@@ -211,9 +211,8 @@ def _say_more(line: Line, expressions: Expressions, texts: pa.Array) -> Bool:
     if not expressions.takes_rest:  # A quotation mark ends the message, and other columns follow.
         says_more |= matching(behind, r'^[^"]*[\pL\d]')
     if line.template.startswith("{process}"):
-        says_more |= matching(groups[0], r"^\pL+$") & matching(
-            before, r"(?:^|[\s\[])\pL[\w-]*\d\]?:?\s+$"
-        )
+        follows_name = matching(before, r"(?:^|[\s\[])\pL[\w-]*\d\]?:?\s+$")
+        says_more |= matching(groups[0], r"^\pL+$") & follows_name
     return says_more
 
 

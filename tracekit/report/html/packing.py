@@ -48,9 +48,9 @@ def numbers(values: NDArray[Any]) -> dict[str, Any]:
     differences = np.diff(offsets, prepend=0)
     steps = (differences << 1) ^ (differences >> 63)  # Zigzag encoding: small for either sign.
     sample = slice(0, SAMPLE)
-    by_steps = len(zlib.compress(_planes(steps[sample])[1], 1)) < len(
-        zlib.compress(_planes(offsets[sample])[1], 1)
-    )
+    size_of_steps = len(zlib.compress(_planes(steps[sample])[1], 1))
+    size_of_offsets = len(zlib.compress(_planes(offsets[sample])[1], 1))
+    by_steps = size_of_steps < size_of_offsets
     width, data = _planes(steps if by_steps else offsets)
     return {
         "count": len(values),

@@ -64,9 +64,8 @@ def _carry(window: Window) -> Carry:
     trace = window.execution.trace
     touches = {SEND: without_send(window)}
     keep = window.recent | in_flight(window) | last_of_each(stops(trace), trace.process)
-    keep |= _last(window, np.ones(len(trace), np.bool_)) | mask(
-        window, execution.messages.sends[-1:]
-    )
+    keep |= _last(window, np.ones(len(trace), np.bool_))
+    keep |= mask(window, execution.messages.sends[-1:])
     for name, view in CHECKS.items():
         if any(map(execution.unusable, FIELDS[view])):
             continue

@@ -24,9 +24,8 @@ def _shared(chunk: Trace) -> Bool:
     offsets = chunk.get("partition.offset")
     has_offset = having(chunk, "partition.offset") & (offsets is not None and offsets.texts is None)
     has_offset &= offsets is None or offsets.values >= 0
-    nameless = chunk.named(*RECORDS, "partition.assign", "partition.revoke") & ~having(
-        chunk, "partition.name"
-    )
+    needs_name = chunk.named(*RECORDS, "partition.assign", "partition.revoke")
+    nameless = needs_name & ~having(chunk, "partition.name")
     return (
         stops(chunk)
         | chunk.named("partition.miss")

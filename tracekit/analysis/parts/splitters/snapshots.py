@@ -75,9 +75,8 @@ def _carry(window: Window) -> Carry:
     # A state may be recorded after the red receive that caused it, and so in the next window.
     red = s.computation.received[(s.colors > latest) & (s.computation.received < UNRECORDED)]
     waits = last_of_each(trace.is_kind(Kind.RECEIVE), trace.process)
-    unsettled = with_messages(window, waits & mask(window, s.rows[red])) | mask(
-        window, messages.undelivered
-    )
+    waiting_red = with_messages(window, waits & mask(window, s.rows[red]))
+    unsettled = waiting_red | mask(window, messages.undelivered)
 
     declares = having(trace, "snapshot.outgoing") | trace.named(INIT)
     keep = waits | declares | _while_taken(window, kept, unfinished) | mask(window, s.rows[s.first])

@@ -129,9 +129,8 @@ def _judge(
         if apart:
             facts["with_" + besides.name.lower()] = cycle_of_writes(history, both, cycle[0]).summary
             words = axioms[0].name.lower().replace("_", "-")
-            remark = f"{words} holds alone, but not together with {what}" + _overwritten(
-                history, axioms, facts
-            )
+            remark = f"{words} holds alone, but not together with {what}"
+            remark += _overwritten(history, axioms, facts)
     return SessionFindings(
         facts=facts, remark=remark, certificate=_certificate(history, axioms, constraints)
     )
