@@ -190,7 +190,7 @@ def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Tr
 def in_sequence(earlier: Trace, later: Trace) -> Trace:
     """Concatenates two stretches of one log. The result has the metadata of the later one."""
     traces = earlier, later
-    names = list(dict.fromkeys(earlier.processes + later.processes))
+    names = earlier.processes + later.processes
     processes, count = process_order(names, list(_components(traces)))
     codes = _new_codes(traces, processes)
     column_names = dict.fromkeys([*earlier.columns, *later.columns])

@@ -683,14 +683,12 @@ def _json(value: Any) -> str:
 def process_order(
     names: Sequence[str], declared: Sequence[str] = ()
 ) -> tuple[tuple[str, ...], int]:
-    """Orders the processes, declared ones first.
-
-    It returns them with the number of vector components.
+    """Lists each process once, declared ones first, and counts the vector components.
 
     Undeclared processes get components only if no order was declared at all.
     """
     declared = [name for name in declared if name != NEMESIS]
     known = {*declared, NEMESIS}
-    rest = [name for name in names if name not in known]
+    rest = [name for name in dict.fromkeys(names) if name not in known]
     ends = [NEMESIS] if NEMESIS in names else []
     return (*declared, *rest, *ends), len(declared) if declared else len(rest)
