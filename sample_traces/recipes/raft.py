@@ -13,7 +13,7 @@ from .sample import Row, Sample, simulated, trace
 SIMULATED_RAFT = (
     simulated(
         "raft-healthy",
-        "Three nodes, two clients, ten operations under faults; everything holds.",
+        "Three nodes with drifting clocks serve ten operations of two clients; everything holds.",
         "",
         "",
         Simulation(nodes=3, seed=1, operations=10, clients=2),
