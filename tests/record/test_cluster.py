@@ -27,6 +27,7 @@ from tracekit.trace.run import Run
 
 pytestmark = [pytest.mark.usefixtures("scratch"), needs_unix]
 SOURCE = Path(toy_system.__file__).read_text()
+LINE_OF_ADDRESS = SOURCE[: SOURCE.index("self.address(node)")].count("\n") + 1
 SHORT = ("--duration=300ms", "--timeout=60s", "--settle=0s", "--clients=3")
 
 
@@ -183,7 +184,7 @@ def test_a_crash_keeps_the_logs_and_a_history_that_cannot_pass(capsys, monkeypat
     ("old", "new", "message"),
     [
         ('self.proxy("n1", "client")', 'self.address("n1")', "a partition would have no effect"),
-        ("self.address(node)", "self.adress(node)", "system.py:12"),
+        ("self.address(node)", "self.adress(node)", f"system.py:{LINE_OF_ADDRESS}"),
         ('return node == "n1"', "return nod", "NameError"),
         ("[sys.executable,", '["no-such-server",', "no-such-server is not installed"),
         ("toy_server.__file__", '"server.py"', "absolute paths"),
