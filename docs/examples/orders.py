@@ -14,6 +14,7 @@ import signal
 import sys
 import urllib.error
 import urllib.request
+from http.client import HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Thread
 from typing import Any
@@ -31,7 +32,7 @@ def call(recorder: Recorder, url: str, to: str, name: str) -> tuple[int, Any]:
     except urllib.error.HTTPError as error:  # an answer as well
         recorder.extract(error.headers, f"{name}.answer")
         return error.code, None
-    except OSError as error:  # no answer: nobody knows whether the request arrived
+    except (OSError, HTTPException) as error:  # no answer, or half of one: the outcome is unknown
         recorder.event(f"{name}.unanswered", {"http.error": str(error)})
         return 503, None
 

@@ -10,8 +10,7 @@ from __future__ import annotations
 import socket
 import subprocess
 import sys
-import time
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from pathlib import Path
 from typing import Any
 
@@ -48,8 +47,7 @@ def main() -> None:
                 return [threads.submit(call, customer, url, "orders", "order") for _ in range(count)]
 
             answers = order(40)
-            while not answers[20].done():
-                time.sleep(0.001)
+            wait(answers[:20])
             stock.kill()  # SIGKILL, in the middle of whatever it is doing
             stock.wait()
             stock = start("stock", str(back))

@@ -27,8 +27,10 @@ def test_the_service_survives_a_kill(folder: Path) -> None:
         [sys.executable, "run.py"], cwd=folder, capture_output=True, text=True, timeout=120
     )
     assert done.returncode == 0, done.stderr
+    assert "Traceback" not in done.stderr
     taken, refused = map(int, re.findall(r"\d+", done.stdout))
-    assert taken >= 40 and taken + refused == 60
+    assert taken >= 40  # 20 are answered before the kill, and 20 are sent after the restart.
+    assert taken + refused == 60
     assert '"kind":"restart"' in (folder / "stock.jsonl").read_text()
     for name in ("orders", "stock", "customer"):
         assert (folder / f"{name}.jsonl").read_text().endswith('{"tracekit.complete":true}\n')
