@@ -240,7 +240,7 @@ def rollback_line(
 
     A failed process goes back at least to its last checkpoint. The others keep their state unless
     they received a message whose send was undone. Rollbacks can cascade down to the initial state,
-    which is the domino effect (Randell 1975; Elnozahy, Alvisi, Wang and Johnson, "A LogShapes of
+    which is the domino effect (Randell 1975; Elnozahy, Alvisi, Wang and Johnson, "A Survey of
     Rollback-Recovery Protocols in Message-Passing Systems", ACM Computing Surveys 2002).
     O(c log c + p^2 log r), plus O(p log r) for each step back.
 
