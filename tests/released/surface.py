@@ -26,10 +26,28 @@ from contextlib import redirect_stderr, redirect_stdout
 from importlib import resources
 from io import StringIO
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 MANUAL = Path(__file__).parents[2] / "docs/reference/compatibility.md"
 LISTS = ("checks", "models", "formats", "protocols", "samples")
+ORDER_MEMBERS = (
+    "concurrent", "edges", "frontiers", "future", "lamport", "linearized", "past", "path",
+    "precedes", "to_networkx", "unordered", "words",
+)  # fmt: skip
+"""What the manual shows of ``Execution.happens_before``, whose class has no public import path."""
+OWN_SYSTEM = """
+from tracekit.record.cluster import Cluster
+
+class Servers(Cluster):
+    def command(self, node): ...
+
+class Store:
+    def __init__(self, endpoint): ...
+    def read(self, key): ...
+    def write(self, key, value): ...
+"""
+"""A file for ``tracekit record FILE.py``, a command that no list shows."""
 Surface = dict[str, Any]  # a name for each thing that is offered; for a callable, its parameters
 
 
@@ -68,7 +86,7 @@ def surface(before: Surface | None = None) -> Surface:
         if kind == "python":
             module, _, name = path.partition(":")
             paths.setdefault(module, set()).add(name.partition(".")[0])
-    return python(paths) | commands() | listed() | result_keys()
+    return python(paths) | order_members() | commands() | listed() | result_keys()
 
 
 # ---- Python
@@ -88,6 +106,15 @@ def python(paths: dict[str, set[str]]) -> Surface:
                 for member, value in members(thing).items():
                     found[f"python {module}:{name}.{member}"] = parameters(value)
     return found
+
+
+def order_members() -> Surface:
+    """The documented members of a run's happens-before order."""
+    import tracekit
+
+    order = tracekit.Execution(tracekit.read_trace("lamport-went-back")).happens_before
+    offered = [name for name in ORDER_MEMBERS if hasattr(order, name)]
+    return {f"order {name}": parameters(getattr(order, name)) for name in offered}
 
 
 def members(cls: type) -> dict[str, Any]:
@@ -169,6 +196,12 @@ def commands() -> Surface:
                     walk(below, f"{path} {name}")
 
     walk(tracekit_command, "tracekit")
+    record = tracekit_command.get_command(click.Context(tracekit_command), "record")
+    with TemporaryDirectory() as folder:
+        file = Path(folder, "own_system.py")
+        file.write_text(OWN_SYSTEM, "utf-8")
+        _, command, _ = record.resolve_command(click.Context(record), [str(file)])
+        walk(command, "tracekit record FILE.py")
     return found
 
 

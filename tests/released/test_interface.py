@@ -25,7 +25,7 @@ RELEASES = {
     path.stem.removeprefix("surface-"): json.loads(path.read_text())
     for path in HERE.glob("surface-*.json")
 }
-LATEST = RELEASES["9c30a57"]
+LATEST = RELEASES["4e0c9d8"]
 REORDERED = {"6eb85e2": ["python tracekit:CheckResult", "python tracekit:Run"]}
 VIOLATIONS = dict(
     ChainMap(*(json.loads(path.read_text()) for path in sorted(HERE.glob("violations-*.json"))))
@@ -55,10 +55,11 @@ def test_the_comparison_notices_breaks(today):
         "gone: check raft.log-matching",
         "narrowed: python tracekit:read_trace: the parameter path is gone",
         "narrowed: python tracekit:read_trace: the parameter format is gone",
+        "narrowed: python tracekit:read_trace: the parameter lines is gone",
     ]
 
 
-@pytest.mark.parametrize("release", ["8ebfef3", "9c30a57"])
+@pytest.mark.parametrize("release", sorted(RELEASES.keys() - REORDERED.keys()))
 def test_new_fields_are_keyword_only(release, today):
     def positional(parameters):
         return [name for name in parameters if not name.startswith("*")]

@@ -75,9 +75,9 @@ def edit_progress(old, new):
     write_state(head | {"sizes": [len(text), *others], "checksum": zlib.crc32(blocks)}, blocks)
 
 
-def move_to_the_default_path_of_9c30a57():
+def move_to_the_default_path():
     head, _ = read_state()
-    task = {key: head[key] for key in ("schema", "tool", "logs", "settings")}
+    task = {key: head[key] for key in ("schema", "tool", "logs", "settings") if key in head}
     path = Path(
         "home", "tracekit", f"follow-{hashlib.sha256(json.dumps(task).encode()).hexdigest()[:16]}"
     )
@@ -106,7 +106,7 @@ def assert_uninterrupted_result(case, code, result):
 def test_a_released_state_resumes(name, is_named, capsys):
     case = unpack(name)
     if not is_named:
-        move_to_the_default_path_of_9c30a57()
+        move_to_the_default_path()
     code, result, errors = follow(capsys, case, *(["--state", "state"] if is_named else []))
     assert f"resuming after {case['saved_after']} event" in errors
     assert_uninterrupted_result(case, code, result)
@@ -191,7 +191,7 @@ def test_an_unusable_state_is_an_error_if_named_and_otherwise_a_fresh_start(edit
     code, _, errors = follow(capsys, case, "--state", "state")
     assert code == 2 and "TK347" in errors and STATE.read_bytes() == contents
 
-    move_to_the_default_path_of_9c30a57()
+    move_to_the_default_path()
     code, result, errors = follow(capsys, case)
     assert "starting from the beginning" in errors
     assert_uninterrupted_result(case, code, result)
