@@ -104,7 +104,7 @@ def _full(shape: Any, number: Any, dtype: Any = None) -> Any:
 
 
 _NUMPY = SimpleNamespace(
-    **{kind.__name__: _NarrowType(kind) for kind in NARROW_TYPES},
+    **{np.dtype(kind).name: _NarrowType(kind) for kind in NARROW_TYPES},
     **{name: partial(_create, getattr(np, name)) for name in ("empty", "zeros", "ones")},
     bool_=_NarrowType(np.bool_),
     int64=np.int64,
