@@ -14,6 +14,7 @@ import sys
 import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import cache
 from typing import Any
 
 import psutil
@@ -28,8 +29,8 @@ EXIT_LIMIT_S = 30.0
 class Child(subprocess.Popen[bytes]):
     """A process in its own process group, so that Ctrl-C reaches only its parent.
 
-    On Linux, the kernel sends it `kill_signal` when the thread that started it ends, even by
-    SIGKILL.
+    On Linux with a recent ``setpriv``, the kernel sends it `kill_signal` when the thread that
+    started it ends, even by SIGKILL.
     """
 
     def __init__(
@@ -43,9 +44,8 @@ class Child(subprocess.Popen[bytes]):
         self._kill_signal = signal.Signals[kill_signal]
         self._marker = secrets.token_hex(16)
         self._strangers = set(psutil.process_iter())
-        guard = []
-        if setpriv := shutil.which("setpriv"):
-            guard = [setpriv, "--pdeathsig", kill_signal]
+        setpriv = _find_setpriv()
+        guard = [setpriv, "--pdeathsig", kill_signal] if setpriv else []
         super().__init__(
             [*guard, *command], env={**env, MARKER: self._marker}, process_group=0, **options
         )
@@ -120,6 +120,20 @@ def python_environment() -> dict[str, str]:
     """Returns an environment in which a Python child finds the same modules as this process."""
     folders = map(os.path.abspath, sys.path)
     return {**os.environ, "PYTHONPATH": os.pathsep.join(folders)}
+
+
+@cache
+def _find_setpriv() -> str | None:
+    """Returns the path of ``setpriv`` if it can set a parent-death signal. Not all versions can."""
+    setpriv = shutil.which("setpriv")
+    if setpriv is None:
+        return None
+    probe = [setpriv, "--pdeathsig", "SIGKILL", sys.executable, "--version"]
+    try:
+        subprocess.run(probe, stdin=subprocess.DEVNULL, capture_output=True, check=True)
+    except (OSError, subprocess.CalledProcessError):
+        return None
+    return setpriv
 
 
 def _is_alive(process: psutil.Process) -> bool:
