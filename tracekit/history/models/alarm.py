@@ -4,9 +4,15 @@ from __future__ import annotations
 
 import signal
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
+
+SOONEST_S = 1e-3
+"""The shortest delay of a timer, since 0 would turn it off."""
+REPEAT_S = 0.1
+"""The timer repeats, in case the code swallows every exception."""
 
 
 class OutOfTime(BaseException):
@@ -21,6 +27,7 @@ def time_limit(seconds: float) -> Iterator[None]:
     """Raises `OutOfTime` inside the body if it does not finish in time, even from an infinite loop.
 
     This needs a signal, so it does nothing outside the main thread or on a system without signals.
+    An outer timer is charged for the time spent. If that uses it up, it rings right afterward.
     """
     is_main_thread = threading.current_thread() is threading.main_thread()
     if not is_main_thread or not hasattr(signal, "setitimer"):
@@ -30,15 +37,20 @@ def time_limit(seconds: float) -> Iterator[None]:
     inside = True
 
     def ring(number: int, frame: Any) -> None:
-        if inside:
+        # While `with` enters or leaves this function, an exception would bypass the clean-up.
+        if inside and frame.f_globals.get("__name__") != "contextlib":
             raise OutOfTime
 
-    handler = signal.signal(signal.SIGALRM, ring)
-    # The timer repeats, in case the code swallows every exception.
-    timer = signal.setitimer(signal.ITIMER_REAL, max(seconds, 1e-3), 0.1)
+    outer_s, outer_repeat_s = signal.setitimer(signal.ITIMER_REAL, 0)
+    started = time.monotonic()
+    outer_handler = signal.signal(signal.SIGALRM, ring)
     try:
+        signal.setitimer(signal.ITIMER_REAL, max(seconds, SOONEST_S), REPEAT_S)
         yield
     finally:
         inside = False
-        signal.setitimer(signal.ITIMER_REAL, *timer)
-        signal.signal(signal.SIGALRM, handler)
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        signal.signal(signal.SIGALRM, outer_handler)
+        if outer_s:
+            left_s = outer_s - (time.monotonic() - started)
+            signal.setitimer(signal.ITIMER_REAL, max(left_s, SOONEST_S), outer_repeat_s)
