@@ -181,6 +181,33 @@ def test_independent_tests_are_never_read_joined(monkeypatch: pytest.MonkeyPatch
     assert "20 runs: 20 hold" in run("analyze . --separate")[1]
 
 
+FROM_ZERO = f"bob read x 0, {CORRECT}"
+END_MARK = {"tracekit.complete": True}
+
+
+@pytest.mark.parametrize(
+    ("second", "summary"),
+    [
+        (FROM_ZERO, "3 hold"),
+        (CORRECT, "3 hold"),
+        (f"bob read x 0, {STALE}", "1 violated, 2 hold"),
+        ("bob read x 1, ann write x 3, bob read x 3", "1 unknown, 2 hold"),
+        (f"ann write x 0, {CORRECT}", "1 unknown, 2 hold"),
+    ],
+)
+def test_finished_tests_share_an_initial_value_that_none_writes(second: str, summary: str) -> None:
+    for number, calls in enumerate([FROM_ZERO, second, FROM_ZERO]):
+        save({f"{'abc'[number]}.jsonl": jsonl([*history(calls, START + 20 * number), END_MARK])})
+    assert f"3 runs: {summary}" in run("analyze .")[1]
+
+
+@pytest.mark.parametrize("reader", ["native", "mapped"])
+def test_a_return_to_the_initial_value_does_not_pass_without_an_end_mark(reader: str) -> None:
+    calls = f"{FROM_ZERO}, {FROM_ZERO}"
+    assert analyze_halves(SCHEMES["arbitrary"], reader, calls, 12)[0] == 3
+    assert analyze_halves(SCHEMES["arbitrary"], reader, calls, 12, "--complete")[0] == 0
+
+
 def test_a_failing_test_and_a_split_one_leave_the_others_alone() -> None:
     back_to_back(CORRECT, f"bob read x nil, {STALE}", f"bob read x nil, {CORRECT}", "bob read x 2")
     assert "3 runs: 1 violated, 2 hold" in run("analyze .")[1]

@@ -1,6 +1,7 @@
 """Tries joining runs that follow each other in time.
 
-It leaves them apart if each passes from the empty initial state.
+It leaves them apart if each passes from the empty initial state, or if they are finished tests that
+all start from one value.
 
 Checked alone, the second file of a log would take a stale read for its initial value::
 
@@ -26,6 +27,7 @@ from tracekit.base.statements import Assumed
 from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.initial import AS_FIRST_READ
 from tracekit.errors import TracekitError
+from tracekit.history.value_uses import may_write
 from tracekit.inputs.config import Config
 from tracekit.inputs.grouping import MAX_TRIED
 from tracekit.inputs.series import (
@@ -44,6 +46,8 @@ Checked = tuple[Sequence[str], RunResult | TracekitError]
 """The files of a run, and its result."""
 EPOCHS = ("raft.term", "smr.index", "lock.token")
 """Fields that grow throughout a run, and that another run counts anew."""
+READERS_OF_END_MARKS = ("parquet", "tracekit-csv", "tracekit-jsonl")
+"""Other formats have no such mark, so their logs are only assumed to be complete."""
 
 
 def series_of_runs(runs: Mapping[Trace, Sequence[str]], config: Config) -> list[list[Member]]:
@@ -95,7 +99,10 @@ class Continuations:
 
     def settle(self, series: Sequence[Member]) -> None:
         """Tries a series joined, or else each stretch from one independent run to the next."""
-        inheriting = {after for before, after in pairwise(series) if self._inherits(before, after)}
+        fresh = self._find_fresh_starts(series)
+        inheriting = {
+            after for before, after in pairwise(series) if self._inherits(before, after, fresh)
+        }
         inheriting |= set(filter(_is_part, series))
         failing = set(filter(self._fails, series[1:]))
         if len(failing) > MAX_TRIED and not inheriting:
@@ -118,11 +125,8 @@ class Continuations:
 
         for stretch in stretches:
             joined = self._check(stretch)
-            if (
-                joined
-                and stretch[0] is not series[0]
-                and self._assumes_initial_value(stretch[0], joined)
-            ):
+            may_inherit = stretch[0] is not series[0] and stretch[0] not in fresh
+            if joined and may_inherit and self._assumes_initial_value(stretch[0], joined):
                 joined = whole  # The value may come from a still earlier file.
             self._revise(stretch, dependent, joined)
 
@@ -134,12 +138,39 @@ class Continuations:
         was_tried = any("--join" in step for check in result.required for step in check.tried)
         return None if was_tried else result
 
-    def _inherits(self, before: Member, after: Member) -> bool:
+    def _find_fresh_starts(self, series: Sequence[Member]) -> set[Member]:
+        """Returns the runs that follow a finished one, and start from the same value as the first.
+
+        There are none if any run writes that value, because a read of it may then be stale.
+        """
+        initial = self._initial_value(series[0])
+        if initial is None:
+            return set()
+        alike = {member for member in series if self._initial_value(member) == initial}
+        if any(may_write(member.log, initial) for member in series if member not in alike):
+            return set()
+        return alike & {after for before, after in pairwise(series) if self._is_finished(before)}
+
+    def _initial_value(self, member: Member) -> str | None:
+        """Returns the one value that a run starts from and never writes, if there is one."""
+        result = self.checked[member.path][1]
+        if isinstance(result, TracekitError):
+            return None
+        values = {guess.facts.get("value") for guess in _guesses_from_first_reads(result)}
+        return values.pop() if len(values) == 1 else None
+
+    def _is_finished(self, member: Member) -> bool:
+        if self.config.settings(member.path).complete:
+            return True
+        readers = {account.reader for account in member.log.accounts}
+        return member.log.complete and readers.issubset(READERS_OF_END_MARKS)
+
+    def _inherits(self, before: Member, after: Member, fresh: set[Member]) -> bool:
         """Whether a run starts from a state that it has not made."""
         result = self._result_to_revise(after)
         if result is None:
             return False
-        if self._assumes_initial_value(after, result):
+        if after not in fresh and self._assumes_initial_value(after, result):
             return True
         return any(_goes_on(before.log, after.log, field) for field in EPOCHS)
 
@@ -149,12 +180,7 @@ class Continuations:
 
     def _assumes_initial_value(self, member: Member, result: RunResult) -> bool:
         model = self.config.settings(member.path).model or member.log.run.model
-        if "initial=any" in str(model):
-            return True
-        guesses = (
-            guess for guess in guesses_among(result.rests_on) if guess.code == Assumed.INITIAL_VALUE
-        )
-        return any(guess.evidence.startswith(AS_FIRST_READ) for guess in guesses)
+        return "initial=any" in str(model) or bool(_guesses_from_first_reads(result))
 
     def _is_violated(self, members: Sequence[Member]) -> bool:
         results = (self.checked[member.path][1] for member in members)
@@ -192,6 +218,14 @@ class Continuations:
                 and (joined or not self._is_violated([after]))
             ):
                 self.checked[after.path] = paths, _doubt(result, before, joined)
+
+
+def _guesses_from_first_reads(result: RunResult) -> list[Guess]:
+    return [
+        guess
+        for guess in guesses_among(result.rests_on)
+        if guess.code == Assumed.INITIAL_VALUE and guess.evidence.startswith(AS_FIRST_READ)
+    ]
 
 
 def _goes_on(before: Trace, after: Trace, field: str) -> bool:

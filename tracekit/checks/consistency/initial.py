@@ -133,7 +133,8 @@ def inferred(choice: Choice, value: str | None) -> Guess:
     """
     evidence = f"{AS_FIRST_READ}; the run never writes " + ("it" if value else "them")
     chosen = f"initial value: {value}" if value else "initial values: one for each key"
-    return Guess(Assumed.INITIAL_VALUE, chosen, evidence, choice.option(initial=value or "any"))
+    declare = choice.option(initial=value or "any")
+    return Guess(Assumed.INITIAL_VALUE, chosen, evidence, declare, value=value)
 
 
 def doubtful(choice: Choice, objects: str, value: str | None, written: bool = False) -> Guess:
