@@ -116,7 +116,8 @@ def slices(length: int) -> list[slice]:
 
     No result may depend on where they are divided.
     """
-    parts = max(1, min(processors(), length // MIN_SLICE))
+    worthwhile = length // MIN_SLICE
+    parts = min(processors(), worthwhile) if worthwhile else 1
     return [slice(length * part // parts, length * (part + 1) // parts) for part in range(parts)]
 
 

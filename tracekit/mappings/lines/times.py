@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections import Counter
 from dataclasses import replace
 
 import numpy as np
@@ -138,11 +137,11 @@ def at_start(spelling: str) -> str:
 
 def _usual_spelling(log: Log, rows: Int64) -> str | None:
     texts = log.texts_at(rows[:: len(rows) // SAMPLE + 1])
-    counts = Counter(
-        {spelling: int(matching(texts, at_start(spelling)).sum()) for spelling in SPELLINGS}
-    )
+    # With its prefix, an expression takes many times longer to compile.
+    occurring = [spelling for spelling in SPELLINGS if matching(texts, spelling).any()]
+    counts = {spelling: int(matching(texts, at_start(spelling)).sum()) for spelling in occurring}
     # The first spellings are the longest, and the bare clock also fits their lines.
-    most = max(counts.values())
+    most = max(counts.values(), default=0)
     return next((spelling for spelling, number in counts.items() if 2 * number > most), None)
 
 
