@@ -17,6 +17,7 @@ import pyarrow.compute as pc
 
 from tracekit.base import exact_json
 from tracekit.base.arrays import Int64, order_by
+from tracekit.base.statements import facts_of
 from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError
 from tracekit.exports.export import Export
@@ -30,6 +31,7 @@ from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.output import write_whole
 from tracekit.trace.steps import recorded_steps
 from tracekit.trace.trace import MAY_BE_TORN, Trace
+from tracekit.trace.whole_numbers import restore_spelling
 from tracekit.vocabulary.history import meaning_of
 
 TYPES = (":ok", ":fail", ":info", ":invoke")
@@ -47,7 +49,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     ------
     TracekitError: TK242 if the run has no operations.
     """
-    trace = settle_values(trace, trace.run.model)
+    trace = _with_settled_values(trace)
     operations = operations_of(trace)
     if not len(operations):
         raise TracekitError(
@@ -90,6 +92,13 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         *_left_out(trace, operations, split=used > len(np.unique(owner))),
         *_unknown_to_elle(steps, operations),
     )
+
+
+def _with_settled_values(trace: Trace) -> Trace:
+    """Jepsen tells 1 from 1.0, so equal numbers get one spelling, unless that is only a guess."""
+    settled = settle_values(trace, trace.run.model)
+    is_guessed = any(facts_of(phrase).get("about") == "spelling" for phrase in settled.inferred)
+    return restore_spelling(trace) if is_guessed else settled
 
 
 def _members(

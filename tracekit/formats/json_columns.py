@@ -18,7 +18,7 @@ from tracekit.base.words import as_int
 from tracekit.formats.text import coded
 from tracekit.history.canonical import BYTES_PER_STEP as BYTES_PER_STEP
 from tracekit.history.canonical import rewrite_in_bulk, write_canonical
-from tracekit.kernels.edn import INTEGER, JSON, MAX_DEPTH, NULL, OTHER, TEXT
+from tracekit.kernels.edn import INTEGER, JSON, MAX_DEPTH, NULL, OPEN_BRACE, OTHER, TEXT
 from tracekit.kernels.engine import Kernels
 from tracekit.trace.columns import Column, numbers_of
 
@@ -27,6 +27,8 @@ Bad = Callable[[int, str], object]
 
 ROWS = 1 << 16
 """Values that are converted at once."""
+LONG_MAP = 100
+"""From this many bytes on, it pays to convert equal maps only once."""
 NO_TEXTS = pa.nulls(0, pa.large_string())
 
 
@@ -110,12 +112,7 @@ class Part(NamedTuple):
 
         is_remark: whether to keep an unreadable value as a string.
         """
-        kind, number, texts = source.canonical(spans, as_numbers=True)
-        if len(texts):
-            encoded = dictionary_encode(texts)
-            number[kind == TEXT if len(texts) < len(kind) else slice(None)] = numbers_of(
-                encoded.indices
-            )
+        kind, number, texts = _convert(source, spans)
 
         others: list[str] = []
         bad: list[tuple[int, str]] = []
@@ -142,9 +139,44 @@ class Part(NamedTuple):
                 else:
                     kind[row] = NULL
                     bad.append((row, str(error)))
-        return cls(
-            kind, narrow(number), encoded.dictionary if len(texts) else NO_TEXTS, others, bad
-        )
+        return cls(kind, narrow(number), texts, others, bad)
+
+
+def _convert(source: Source, spans: Int64) -> tuple[Int8, Int64, pa.Array]:
+    """Returns each value's kind and number, and the distinct strings that those of TEXT index."""
+    repeats, originals = _find_repeated_maps(source, spans)
+    if len(repeats):
+        spans = spans.copy()
+        spans[repeats] = -1
+
+    kind, number, texts = source.canonical(spans, as_numbers=True)
+    distinct = NO_TEXTS
+    if len(texts):
+        encoded = dictionary_encode(texts)
+        rows = kind == TEXT if len(texts) < len(kind) else slice(None)
+        number[rows] = numbers_of(encoded.indices)
+        distinct = encoded.dictionary
+
+    kind[repeats] = kind[originals]
+    number[repeats] = number[originals]
+    return kind, number, distinct
+
+
+def _find_repeated_maps(source: Source, spans: Int64) -> tuple[Int64, Int64]:
+    """Returns the rows whose long map repeats an earlier one, and those earlier rows.
+
+    Every response repeats a document, and hashing it is much faster than sorting its members.
+    """
+    rows = np.flatnonzero(spans[:, 1] - spans[:, 0] >= LONG_MAP)
+    starts = spans[rows, 0]
+    rows = rows[(starts >= 0) & (np.frombuffer(source.data, np.uint8)[starts] == OPEN_BRACE)]
+    if not len(rows):
+        return rows, rows
+    codes = numbers_of(dictionary_encode(source.gather(spans[rows])).indices)
+    _, first = np.unique(codes, return_index=True)
+    originals = rows[first[codes]]
+    is_repeat = originals != rows
+    return rows[is_repeat], originals[is_repeat]
 
 
 def _parse(source: Source, text: str, others: list[str]) -> tuple[int, int]:

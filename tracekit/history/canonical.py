@@ -71,8 +71,12 @@ def canonical(column: Column) -> Column:
     if not len(odd):
         return column
 
+    odd_texts = column.texts.take(odd).cast(pa.large_string())
+    is_written, in_bulk = rewrite_in_bulk(*_bytes_of(odd_texts))
+    if in_bulk.equals(odd_texts):
+        return column
+
     texts = column.texts.to_pylist()
-    is_written, in_bulk = rewrite_in_bulk(*_bytes_of(column.texts.take(odd)))
     written = dict.fromkeys(odd.tolist(), "")
     written.update(zip(odd[is_written].tolist(), in_bulk.to_pylist(), strict=True))
     written.update((code, _rewrite(texts[code])) for code in odd[~is_written].tolist())

@@ -1,12 +1,8 @@
 """Decides which spellings of a number are the same value in a run.
 
-A store may return 1.0 for 1, so two spellings of one number are usually one value. They stay apart
-if:
-
-- the run writes both to one key, as with the releases 1.1 and 1.10;
-- the run also has values that are text, such as 1.0.3, and they differ by more than a final ``.0``;
-  or
-- they are different numbers, which only rounding to a float would make equal.
+Two spellings of one number are one value, since a store may return 2.50 for 2.5. That is only a
+guess for a key that is written in both, as with the releases 1.1 and 1.10, or that also holds text,
+such as 1.0.3. Numbers that only rounding to a float would make equal are always different.
 
 Only the whole run can tell, since each client may have a log of its own. Checks compare canonical
 JSON, so a spelling that must stay apart from the canonical one becomes a string.
@@ -14,346 +10,284 @@ JSON, so a spelling that must stay apart from the canonical one becomes a string
 
 from __future__ import annotations
 
+import math
 import re
-from collections import defaultdict
-from collections.abc import Iterator
-from contextlib import suppress
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from decimal import Context, Decimal
 from functools import cached_property, partial
-from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, unique
 from tracekit.base.exact_json import NUMBER
-from tracekit.base.statements import Assumed, Statement
-from tracekit.history.canonical import canonical, json_text
-from tracekit.history.operations import pair_calls
-from tracekit.order.program import ProgramOrder
+from tracekit.base.statements import Assumed
+from tracekit.history.canonical import canonical, has_unusual_numbers, json_text
+from tracekit.history.value_uses import READS, WRITES, Uses, uses_by_column
 from tracekit.trace.columns import Column, ListColumn, matching, numbers_of
-from tracekit.trace.guesses import PASS, Alternative, Guess
-from tracekit.trace.schema import Kind
+from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.steps import recorded_steps
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import VALUE_SPELLING, Trace
 from tracekit.trace.whole_numbers import restore_spelling, with_texts, without_zero_fractions
 
-WRITES = "w|write|put|update|set|setnx|getset|replace|cas|append|add|broadcast|enq|enqueue|send|publish|push|insert"
 ARITHMETIC = r"inc\w*|dec\w*|transfer|poll"
 """Matches the calls that add up or rank their values, which must then stay numbers."""
 NOT_TEXT = rf'^\s*(?:[\[{{]|(?:{NUMBER}|true|false|null|nil|"")?\s*$)'
-
-
-class Uses(NamedTuple):
-    """The values of a run's events or micro-operations. All fields have one entry for each.
-
-    key: a number for the key. is_argument, is_result: whether a client passed the value, or got it
-        back.
-    """
-
-    value: Column
-    f: Column | None
-    key: Int64
-    is_argument: Bool
-    is_result: Bool
-
-    def of_calls(self, names: str) -> Bool:
-        """Returns the uses by calls whose names match an expression."""
-        if self.f is None or self.f.texts is None:
-            return np.zeros(len(self.key), np.bool_)
-        is_chosen: Bool = np.append(matching(self.f.texts, f"(?i)^:?(?:{names})$"), False)[
-            self.f.values
-        ]
-        return is_chosen
+MEMBER = rf'(?:^|\[|(?P<name>"[^"]*")\s*:)\s*(?P<numeral>{NUMBER})[\s\]}}]*$'
+"""Finds the number at the end of a piece of JSON, and its name if it is a member of an object."""
+MAY_BE_ROUNDED = r"[\d.]{17}|[eE]-\d{3}"
+ONE_VALUE = "set assume.spelling_matters = false in tracekit.toml"
+TWO_VALUES = "set assume.spelling_matters = true in tracekit.toml"
 
 
 def settle_numerals(trace: Trace, *, are_numbers: bool) -> Trace:
-    """Returns the trace with canonical values, which are equal only if they are the same value.
+    """Returns the trace with canonical numbers, which are equal only if they are the same value.
 
     are_numbers: the model computes with the values, so their spelling never counts.
     """
-    trace = restore_spelling(trace)
-    columns = dict(trace.columns)
-    notes: list[str] = []
+    spelled = restore_spelling(trace)
+    steps = recorded_steps(spelled.columns)
+    by_column = {
+        name: Spellings(uses, is_whole_run=trace.outline is None)
+        for name, uses in uses_by_column(spelled, steps).items()
+        if uses.value.texts is not None and not are_numbers
+    }
+    declared = trace.run.spelling_matters
 
-    def keep_apart(uses: Uses) -> Column:
-        if are_numbers or uses.value.texts is None:
-            return uses.value
-        spellings = Spellings(uses)
-        column = spellings.keep_apart()
-        notes.extend(spellings.notes.values())
-        if trace.outline is not None:
-            notes.extend(_doubt_part(uses._replace(value=column)))
-        return column
+    def read(heed_doubts: bool) -> Trace:
+        apart = {
+            name: spellings.keep_apart(spellings.is_doubtful if heed_doubts else bool(declared))
+            for name, spellings in by_column.items()
+        }
+        return _with_values(trace, steps, apart)
 
-    partner = _find_partners(trace)
-    events = _uses_in_events(trace, partner)
-    if events.value.texts is not None:
-        columns["value"] = _canonical_column(keep_apart(events))
-    steps = recorded_steps(trace.columns)
-    if steps is not None and isinstance(steps.items, dict) and "value" in steps.items:
-        values = keep_apart(_uses_in_steps(trace, steps, partner))
-        if "txn" in columns or values is not steps.items["value"]:
+    doubtful = next((one for one in by_column.values() if one.has_doubts), None)
+    if doubtful is None or declared is not None:
+        return read(heed_doubts=False)
+
+    # The checks of lists and sets need distinct members, so those are first taken as they are spelled.
+    are_members = doubtful.uses.of_calls("add|append")[doubtful.row[doubtful.is_doubtful]].any()
+    settled = read(heed_doubts=are_members)
+    guess = _guess(doubtful.describe_doubt(), are_members, partial(read, not are_members))
+    return replace(settled, inferred=(*settled.inferred, guess))
+
+
+def _guess(evidence: str, are_apart: bool, reread: Callable[[], Trace]) -> Guess:
+    if are_apart:
+        chosen = "two spellings of a number are different values"
+        doubt = "a store may respell numbers"
+        other = Alternative("they are one value", doubt, ONE_VALUE, reread, reverses=(VIOLATION,))
+        return Guess(Assumed.READER, chosen, evidence, TWO_VALUES, [other], about="spelling")
+    chosen = "two spellings of a number are one value"
+    other = Alternative("they are different values", evidence, TWO_VALUES, reread)
+    return Guess(Assumed.READER, chosen, "assumed", ONE_VALUE, [other], about="spelling")
+
+
+def _with_values(trace: Trace, steps: ListColumn | None, new: Mapping[str, Column | None]) -> Trace:
+    """Replaces the values of events or of micro-operations, and makes all numbers canonical."""
+    columns = {name: column for name, column in trace.columns.items() if name != VALUE_SPELLING}
+    if value := new.get("value") or trace.get("value"):
+        columns["value"] = _canonical_numbers(value)
+    if steps is not None and isinstance(steps.items, dict):
+        recorded = steps.items.get("value") if "txn" in columns else None
+        if value := new.get("txn") or recorded:
             columns["txn"] = replace(
-                steps, items={**steps.items, "value": _canonical_column(values)}
+                steps, items=steps.items | {"value": _canonical_numbers(value)}
             )
-    return replace(trace, columns=columns, inferred=(*trace.inferred, *dict.fromkeys(notes)))
+    return replace(trace, columns=columns)
 
 
-def _doubt_part(uses: Uses) -> Iterator[Guess]:
-    """A part of a run cannot know whether another part writes the second spelling, or has text."""
-    if Spellings(uses).respelled:
-        advice = "analyze the run without --max-memory or --follow"
-        evidence = "the run spells a number in two ways, and was not seen as a whole"
-        other = Alternative(
-            "they are different values", evidence, advice, reverses=(PASS,), fields=("value", "txn")
-        )
-        yield Guess(
-            Assumed.READER, "two spellings of a number are one value", "assumed", advice, [other]
-        )
-
-
-def _find_partners(trace: Trace) -> Int64:
-    """Returns the other row of each row's call, or the row itself if there is none."""
-    invoke, completion, _, _ = pair_calls(trace, ProgramOrder.of(trace))
-    is_paired = (invoke >= 0) & (completion >= 0)
-    partner = np.arange(len(trace))
-    partner[invoke[is_paired]] = completion[is_paired]
-    partner[completion[is_paired]] = invoke[is_paired]
-    return partner
-
-
-def _are_arguments(trace: Trace, has_value: Bool, partner: Int64) -> Bool:
-    """A response only echoes what was written, unless the invocation has left it out."""
-    is_invoke = trace.is_kind(Kind.INVOKE)
-    is_echo = (is_invoke & has_value)[partner]
-    return is_invoke | (trace.is_kind(Kind.OK) & ~is_echo)
-
-
-def _uses_in_events(trace: Trace, partner: Int64) -> Uses:
-    rows = np.arange(len(trace))
-
-    def of_call(name: str) -> Column | None:
-        """A response may leave out its function and key."""
-        column = trace.get(name)
-        return None if column is None else column.take(np.where(column.present, rows, partner))
-
-    value = trace.get("value") or Column(rows, np.zeros(len(rows), np.bool_))
-    key = _key_numbers(of_call("key"), len(rows))
-    return Uses(
-        value,
-        of_call("f"),
-        key,
-        _are_arguments(trace, value.present, partner),
-        trace.is_kind(Kind.OK),
-    )
-
-
-def _uses_in_steps(trace: Trace, steps: ListColumn, partner: Int64) -> Uses:
-    assert isinstance(steps.items, dict), "micro-operations have members"
-    sizes = np.diff(steps.offsets)
-    is_argument = np.repeat(_are_arguments(trace, sizes > 0, partner), sizes)
-    is_result = np.repeat(trace.is_kind(Kind.OK), sizes)
-    key = _key_numbers(steps.items.get("key"), len(is_result))
-    return Uses(steps.items["value"], steps.items.get("f"), key, is_argument, is_result)
-
-
-def _key_numbers(key: Column | None, rows: int) -> Int64:
-    if key is None:
-        return np.zeros(rows, np.int64)
-    return np.where(key.present, key.values, -1).astype(np.int64)
-
-
-def _canonical_column(column: Column) -> Column:
-    """Rewrites values as canonical JSON, or as integers if that is what they all are."""
-    if column.texts is None:
-        return column
-    column = canonical(with_texts(column, without_zero_fractions(column.texts), as_integers=True))
+def _canonical_numbers(column: Column) -> Column:
+    """Gives each number its usual spelling. If all values are integers, so is the column."""
+    if has_unusual_numbers(column):
+        shortened = with_texts(column, without_zero_fractions(column.texts), as_integers=True)
+        column = canonical(shortened)
     return column if column.texts is None else with_texts(column, column.texts, as_integers=True)
 
 
 class Spellings:
-    """The numbers that a column of values spells in several ways.
+    """The occurrences of the numbers that a column of values spells in several ways.
 
-    notes: for each reason that has kept two spellings apart, a statement with an example.
+    Attributes
+    ----------
+    row: for each occurrence, the use whose value contains it.
+    numeral: its spelling.
+    group: a code for its key, its number, and its name if it is a member of an object.
     """
 
-    def __init__(self, uses: Uses) -> None:
+    def __init__(self, uses: Uses, *, is_whole_run: bool) -> None:
         self.uses = uses
-        self.codes = uses.value.values
+        self.is_whole_run = is_whole_run
         self.texts: pa.Array = uses.value.texts
-        self.notes: dict[str, Statement] = {}
 
-    def keep_apart(self) -> Column:
-        """Returns the column with a string for each numeral that is not spelled canonically."""
-        column = self.uses.value
-        if not len(self._rivals):
-            return column
-        numbers = [number for _, number in self._written_twice] + list(self._differ_anyway)
-        rows = np.flatnonzero(self._having(numbers) & ~self._is_arithmetic)
-        if not len(rows):
-            return column
-        pairs, pair_of_row = np.unique(
-            np.stack([self.uses.key[rows], self.codes[rows]]), axis=1, return_inverse=True
-        )
-        rewritten = [self._rewrite(key, code) for key, code in pairs.T.tolist()]
-        codes = self.codes.copy()
-        codes[rows] = len(self.texts) + pair_of_row.ravel()
-        return Column(
-            codes, column.valid, pa.concat_arrays([self.texts, pa.array(rewritten, pa.string())])
-        )
+        rows = np.flatnonzero(uses.value.present & ~_is_arithmetic(uses))
+        by_row = _find_rivals(self.texts).take(uses.value.values[rows])
+        rivals = by_row.flatten()
+        self.row = rows[numbers_of(pc.list_parent_indices(by_row))]
+        self.key = uses.key[self.row]
+        self.numeral: pa.Array = rivals.field("numeral")
+        self.is_rounded: Bool = numbers_of(rivals.field("is_rounded"))
+        self.group = combine_codes(self.key, numbers_of(rivals.field("number")))
+
+        is_expected = uses.of_calls("cas")[self.row] & numbers_of(rivals.field("is_first"))
+        self.is_written = (uses.of_calls(WRITES) & uses.is_argument)[self.row] & ~is_expected
 
     @cached_property
-    def _rivals(self) -> pa.Table:
-        """Each `numeral` whose `number` has another spelling too.
-
-        Each comes with the `code` of a value that contains it.
-        """
-        codes = unique(self.codes[self.uses.value.present].astype(np.int64))
-        texts = self.texts.take(codes)
-        tokens = pc.ascii_split_whitespace(
-            pc.replace_substring_regex(texts, r'"(?:[^"\\]|\\.)*"|[\[\]{},:]', " ")
-        )
-        table = pa.table(
-            {"code": codes[numbers_of(pc.list_parent_indices(tokens))], "numeral": tokens.flatten()}
-        )
-        table = table.filter(pc.match_substring_regex(table["numeral"], f"^{NUMBER}$"))
-        numbers = pc.add(table["numeral"].cast(pa.float64()), 0.0)  # Adding turns -0.0 into 0.0.
-        return _with_several_spellings(
-            table.append_column("number", numbers).filter(pc.is_finite(numbers))
-        )
-
-    def _having(self, numbers: list[float]) -> Bool:
-        """Returns the uses whose values contain one of the numbers."""
-        chosen = self._rivals.filter(
-            pc.is_in(self._rivals["number"], pa.array(numbers, pa.float64()))
-        )
-        return isin(self.codes.astype(np.int64), numbers_of(chosen["code"].combine_chunks()))
-
-    @cached_property
-    def _is_written(self) -> Bool:
-        return self.uses.of_calls(WRITES) & self.uses.is_argument & self.uses.value.present
-
-    @cached_property
-    def _is_arithmetic(self) -> Bool:
+    def is_doubtful(self) -> Bool:
+        """The occurrences whose key gives a reason to think that their spelling matters."""
         uses = self.uses
-        has_no_counter = (
-            matching(self.texts, r"^\s*\[").any() or uses.of_calls("contains|set").any()
-        )
-        computes = uses.of_calls(ARITHMETIC if has_no_counter else f"add|{ARITHMETIC}")
-        return isin(uses.key, uses.key[computes])
+        spelling = numbers_of(self.numeral.indices)
+        shortened = _codes_of(without_zero_fractions(self.numeral.dictionary))[spelling]
 
-    @cached_property
-    def _written_twice(self) -> set[tuple[int, float]]:
-        """Each key and number that is written in two spellings at the same position in a value."""
-        written_codes = pa.array(self.codes[self._is_written].astype(np.int64))
-        written = self._rivals.filter(pc.is_in(self._rivals["code"], written_codes))
-        candidates = _with_several_spellings(written)["number"].unique().to_pylist()
-        rows = self._is_written & self._having(candidates)
-        writes = np.unique(
-            np.stack([self.uses.key[rows], self.codes[rows], self.uses.of_calls("cas")[rows]]),
-            axis=1,
-        )
-        spellings = defaultdict(set)
-        for key, code, is_swap in writes.T.tolist():
-            with suppress(ValueError, RecursionError):
-                value = exact_json.loads(self.texts[code].as_py())
-                stored = value[-1] if is_swap and isinstance(value, list) else value
-                for position, numeral in _numerals_in(stored):
-                    spellings[key, float(numeral), position].add(numeral)
-        return {
-            (key, number) for (key, number, _), numerals in spellings.items() if len(numerals) > 1
-        }
+        # A part of a run cannot know what else was written to a key.
+        may_be_text = isin(self.key, self._keys_with_text()) | (not self.is_whole_run)
+        is_seen = (uses.is_argument | uses.is_result)[self.row]
+        digits_differ = _vary(self.group, shortened, self.is_written | (may_be_text & is_seen))
 
-    @cached_property
-    def _has_text(self) -> bool:
-        """Whether some value that is written or read is text.
+        # A key that returns 2.0, although only 2 was written, shows that a final .0 means nothing.
+        is_read = (uses.of_calls(READS) & uses.is_result)[self.row]
+        is_respelled = is_read & self._was_written(shortened) & ~self._was_written(spelling)
+        ignores_zeros = isin(self.key, self.key[is_respelled])
+        return digits_differ | (_vary(self.group, spelling, self.is_written) & ~ignores_zeros)
 
-        A write's "OK" or an error does not count.
-        """
-        is_data = self._is_written | (self.uses.is_result & self.uses.of_calls("r|read|get"))
-        return bool(np.append(~matching(self.texts, NOT_TEXT), False)[self.codes[is_data]].any())
+    def _was_written(self, spelling: Int64) -> Bool:
+        spelled = combine_codes(self.group, spelling)
+        return isin(spelled, spelled[self.is_written])
 
-    @cached_property
-    def _differ_anyway(self) -> set[float]:
-        """The numbers whose spellings may differ although only one is written."""
-        rivals = self._rivals
-        is_long = pc.match_substring_regex(rivals["numeral"], r"[\d.]{17}|[eE]-\d{3}")
-        numbers = set(rivals["number"].filter(is_long).to_pylist())
-        return numbers | self.respelled if self._has_text else numbers
+    def _keys_with_text(self) -> Int64:
+        """A write's "OK" or an error does not count."""
+        uses = self.uses
+        is_data = uses.of_calls(WRITES) & uses.is_argument
+        is_data |= uses.of_calls(READS) & uses.is_result
+        is_text = np.append(~matching(self.texts, NOT_TEXT), False)[uses.value.values]
+        return unique(uses.key[is_data & is_text])
 
-    @cached_property
-    def respelled(self) -> set[float]:
-        """The numbers with spellings that differ by more than a final ``.0``."""
-        shortened = pc.replace_substring_regex(self._rivals["numeral"], r"\.0$", "")
-        respelled = _with_several_spellings(self._rivals.set_column(1, "numeral", shortened))
-        return set(respelled["number"].to_pylist())
+    @property
+    def has_doubts(self) -> bool:
+        """Whether any occurrence is doubtful."""
+        return len(self.row) > 0 and bool(self.is_doubtful.any())
 
-    def _rewrite(self, key: int, code: int) -> str:
-        text: str = self.texts[code].as_py()
-        try:
-            rewritten = json_text(
-                exact_json.replace_floats(exact_json.loads(text), partial(self._identify, key))
-            )
-            rewritten.encode()  # A column cannot hold half of a surrogate pair.
-        except (ValueError, RecursionError):
-            return text
-        return rewritten
+    def describe_doubt(self) -> str:
+        """Returns the evidence about the first doubtful number."""
+        in_group = self.group == self.group[self.is_doubtful.argmax()]
+        written = self.numeral.filter(in_group & self.is_written).unique().to_pylist()
+        if len(written) > 1:
+            return f"both {written[0]} and {written[1]} were written to one key"
+        first, second, *_ = self.numeral.filter(in_group).unique().to_pylist()
+        reason = "also holds text" if self.is_whole_run else "was checked in parts"
+        return f"a key that {reason} has both {first} and {second}"
 
-    def _identify(self, key: int, number: float) -> float | str:
-        """Returns the number, or the string that keeps this spelling of it apart."""
-        spelling = exact_json.dumps(number)
-        usual = json_text(number)
-        if (key, number) in self._written_twice:
-            reason = "the run writes several spellings of that number"
-        elif number not in self._differ_anyway:
-            return number
-        elif self._has_text:
-            reason = "other values are text"
-            spelling = spelling.removesuffix(".0")
-        else:
-            return _exact(number, spelling)
-        if spelling == usual:
-            return number
-        if not isinstance(_exact(number, spelling), str):
-            note = Statement(
-                Assumed.READER, f"{spelling} and {usual} are different values, since {reason}"
-            )
-            self.notes.setdefault(reason, note)
-        return spelling
+    def keep_apart(self, is_text: Bool | bool) -> Column | None:
+        """Returns the values with strings for the chosen occurrences and the rounded ones, if any."""
+        column = self.uses.value
+        is_text = np.broadcast_to(is_text, len(self.row))
+        rows = unique(self.row[is_text | self.is_rounded])
+        if not len(rows):
+            return None
+
+        # Each distinct value of a key is rewritten once.
+        pairs = combine_codes(self.uses.key[rows], column.values[rows])
+        _, first, variant = np.unique(pairs, return_index=True, return_inverse=True)
+        rewritten = []
+        for row in rows[first]:
+            own = slice(*np.searchsorted(self.row, [row, row + 1]))
+            is_quoted = dict(zip(self.numeral[own].to_pylist(), is_text[own], strict=True))
+            rewritten.append(_rewrite(self.texts[column.values[row]].as_py(), is_quoted))
+
+        codes = column.values.copy()
+        codes[rows] = len(self.texts) + variant
+        texts = pa.concat_arrays([self.texts, pa.array(rewritten, self.texts.type)])
+        return Column(codes, column.valid, texts)
 
 
-def _with_several_spellings(numerals: pa.Table) -> pa.Table:
-    """Keeps the rows whose number has more than one numeral."""
-    distinct = numerals["numeral"].unique()
-    counts = pc.add(distinct.cast(pa.float64()), 0.0).value_counts()
-    ambiguous = counts.field("values").filter(pc.greater(counts.field("counts"), 1))
-    return numerals.filter(pc.is_in(numerals["number"], ambiguous))
+def _is_arithmetic(uses: Uses) -> Bool:
+    has_sets = matching(uses.value.texts, r"^\s*\[").any() or uses.of_calls("contains|set").any()
+    computes = uses.of_calls(ARITHMETIC if has_sets else f"add|{ARITHMETIC}")
+    return isin(uses.key, uses.key[computes])
 
 
-def _numerals_in(
-    value: Any, position: tuple[Any, ...] = ()
-) -> Iterator[tuple[tuple[Any, ...], str]]:
-    """Yields each number in a value as it is spelled, with the keys and indexes that lead to it."""
-    if isinstance(value, dict | list):
-        for step, member in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from _numerals_in(member, (*position, step))
-    elif isinstance(value, int | float) and not isinstance(value, bool):
-        yield position, exact_json.dumps(value)
+def _find_rivals(texts: pa.Array) -> pa.ListArray:
+    """Lists, for each JSON text, the numerals whose number has another spelling too. O(bytes).
 
-
-def _exact(number: float, spelling: str) -> float | str:
-    """Returns the float if the spelling only prints it with more digits, as ``%.17g`` does.
-
-    Otherwise it returns all the digits of the spelling.
+    Each has a code for its `number` and its member's name, and says whether it `is_first` in its
+    text and whether it `is_rounded` as a float.
     """
-    if re.search(r"[eE][-+]?\d{5}", spelling):
+    # Between two commas there is at most one number, and most such pieces occur many times.
+    by_text = pc.split_pattern(texts, ",")
+    pieces = by_text.flatten().dictionary_encode()
+    has_number = matching(pieces.dictionary, MEMBER)
+    name, numeral = pc.extract_regex(pieces.dictionary.filter(has_number), MEMBER).flatten()
+
+    spelling = _codes_of(numeral)
+    as_float = _codes_of(pc.add(numeral.cast(pa.float64()), 0.0))  # Adding turns -0.0 into 0.0.
+    is_long = matching(numeral, MAY_BE_ROUNDED) & _vary(as_float, spelling)
+    exact = [_exact(text) for text in numeral.filter(is_long).to_pylist()]
+    lost_digits = np.full(len(numeral), -1)
+    lost_digits[is_long] = _codes_of(pa.array(exact, pa.string()))
+    number = combine_codes(_codes_of(name), as_float, lost_digits)
+    is_rival = np.zeros(len(has_number), np.bool_)
+    is_rival[has_number] = isin(as_float, as_float[is_long | _vary(number, spelling)])
+
+    piece = numbers_of(pieces.indices)
+    positions = np.flatnonzero(is_rival[piece])
+    chosen = (np.cumsum(has_number) - 1)[piece[positions]]
+    starts = numbers_of(by_text.offsets)
+    rivals = pa.record_batch(
+        {
+            "numeral": numeral.dictionary_encode().take(chosen),
+            "number": number[chosen],
+            "is_first": isin(positions, starts),
+            "is_rounded": lost_digits[chosen] >= 0,
+        }
+    )
+    return pa.ListArray.from_arrays(np.searchsorted(positions, starts), rivals.to_struct_array())
+
+
+def _codes_of(values: pa.Array) -> Int64:
+    return numbers_of(values.dictionary_encode().indices.fill_null(-1)).astype(np.int64)
+
+
+def _vary(group: Int64, spelling: Int64, among: Bool | slice = slice(None)) -> Bool:
+    """Returns whether each entry's group has several spellings among the chosen entries."""
+    groups, position = factorize(group[among])
+    any_spelling = np.empty(len(groups), np.int64)
+    any_spelling[position] = spelling[among]
+    is_other = spelling[among] != any_spelling[position]
+    return isin(group, groups[position[is_other]])
+
+
+def _rewrite(text: str, is_quoted: Mapping[str, bool]) -> str:
+    """Rewrites the listed numerals in a JSON text: as strings, or else with all their digits."""
+
+    def identify(number: float) -> float | str:
+        spelling = exact_json.dumps(number)
+        if spelling not in is_quoted or spelling == json_text(number):
+            return number
+        if is_quoted[spelling]:
+            return spelling
+        digits = _exact(spelling)
+        if digits is None:
+            return number
+        return int(digits) if digits.lstrip("-").isdecimal() else digits
+
+    try:
+        rewritten = json_text(exact_json.replace_floats(exact_json.loads(text), identify))
+        rewritten.encode()  # A column cannot hold half of a surrogate pair.
+    except (ValueError, RecursionError):
+        return text
+    return rewritten
+
+
+def _exact(spelling: str) -> str | None:
+    """Returns all digits of a number, or None if it only prints a float, as ``%.17g`` does."""
+    number = float(spelling)
+    if math.isinf(number) or re.search(r"[eE][-+]?\d{5}", spelling):
         return spelling
     written = Decimal(spelling)
     precision = Context(prec=len(written.as_tuple().digits))
     if written in (Decimal(repr(number)), precision.create_decimal_from_float(number)):
-        return number
-    return int(written) if written == int(written) else str(precision.normalize(written))
+        return None
+    return str(int(written) if written == int(written) else precision.normalize(written))

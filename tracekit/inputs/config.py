@@ -37,7 +37,17 @@ FLAGS = ("all", "complete", "join")
 DURATIONS = ("budget", "settle", "skew")
 KEYS = (*LISTS, *FLAGS, *DURATIONS, "assume", "causality", "expect", "lines", "model", "repeats")
 CHOICES = {"causality": ("sessions", "messages", "both"), "repeats": ("keep", "drop")}
-ASSUMPTIONS = ("bounds", "byzantine", "channels", "clocks", "f", "initial", "n", "quiescent")
+ASSUMPTIONS = (
+    "bounds",
+    "byzantine",
+    "channels",
+    "clocks",
+    "f",
+    "initial",
+    "n",
+    "quiescent",
+    "spelling_matters",
+)
 CHANNELS = ("causal", "duplicates", "fifo", "reliable")
 BOUNDS = (
     "delay_ns",

@@ -82,6 +82,8 @@ class Run:
         tell.
     model_inferred: whether a reader or a recorder chose `model`, so that results do not call it
         declared.
+    spelling_matters: whether two spellings of a number, such as 1.1 and 1.10, are different values.
+        None means undeclared.
     """
 
     system: str | None = None
@@ -106,6 +108,7 @@ class Run:
     other: Mapping[str, Any] = field(default_factory=dict)
     repeats: str | None = field(default=None, kw_only=True)
     model_inferred: bool | None = field(default=None, kw_only=True)
+    spelling_matters: bool | None = field(default=None, kw_only=True)
 
     @property
     def partial(self) -> frozenset[str]:
@@ -264,5 +267,6 @@ _SHAPES: dict[str, tuple[Any, str]] = {
     "channels": (_maps_to(bool), "an object of booleans"),
     "bounds": (_are_bounds, "an object of integers between -2^62 and 2^62"),
     "model_inferred": (lambda v: isinstance(v, bool), "a boolean"),
+    "spelling_matters": (lambda v: isinstance(v, bool), "a boolean"),
     "quiescent": (lambda v: isinstance(v, bool), "a boolean"),
 }

@@ -2,7 +2,7 @@
 
 The reason is that pandas and many others write integers that way.
 
-The spelling moves to a column of its own. It counts only if the run also writes ``1``
+The spelling moves to a column of its own. It can count only if the run also writes ``1``
 (`tracekit.history.numerals`).
 """
 
@@ -14,6 +14,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.base.arrays import factorize
 from tracekit.trace.columns import Column, from_arrow, matching, numbers_of
 from tracekit.trace.trace import VALUE_SPELLING, Trace
 
@@ -25,12 +26,16 @@ def without_zero_fractions(texts: pa.Array) -> pa.Array:
 
     Strings, and text that is not JSON, stay as they are.
     """
+    # Searching is many times faster than replacing.
+    has_zeros = matching(texts, r"(?s)^\s*[\[{].*\.0+\s*(?:$|[,\]}])|^-?(?:0|[1-9]\d*)\.0+$")
+    if not has_zeros.any():
+        return texts
     shortened = pc.replace_substring_regex(
-        texts, r'("(?:[^"\\]|\\.)*")|(?:-(0)|(\d))\.0+(\s*(?:$|[,\]}]))', r"\1\2\3\4"
+        texts.filter(has_zeros),
+        r'("(?:[^"\\]|\\.)*")|(?:-(0)|(\d))\.0+(\s*(?:$|[,\]}]))',
+        r"\1\2\3\4",
     )
-    return pc.if_else(
-        pc.match_substring_regex(texts, r"^\s*[\[{]|^-?(?:0|[1-9]\d*)\.0+$"), shortened, texts
-    )
+    return pc.replace_with_mask(texts, pa.array(has_zeros), shortened)
 
 
 def with_texts(column: Column, texts: pa.Array, *, as_integers: bool) -> Column:
@@ -59,17 +64,24 @@ def restore_spelling(trace: Trace) -> Trace:
     spelling = columns.pop(VALUE_SPELLING, None)
     value = trace.get("value")
     if value is not None and isinstance(spelling, Column) and spelling.texts is not None:
-        texts = value.to_arrow().cast(pa.string())
-        shortened = (
-            replace(spelling, texts=without_zero_fractions(spelling.texts))
-            .to_arrow()
-            .cast(pa.string())
-        )
-        is_same = pc.equal(shortened, texts).fill_null(False)
-        columns["value"] = _column_of(
-            pc.if_else(is_same, spelling.to_arrow().cast(pa.string()), texts)
-        )
+        columns["value"] = _respell(value, spelling)
     return replace(trace, columns=columns)
+
+
+def _respell(value: Column, spelling: Column) -> Column:
+    if value.texts is None:
+        value = _column_of(value.to_arrow().cast(pa.string()))
+    rows = np.flatnonzero(value.present & spelling.present)
+    used, position = factorize(spelling.values[rows])
+    spelled = spelling.texts.take(used).cast(value.texts.type)
+    shortened = without_zero_fractions(spelled).take(position)
+    is_same = numbers_of(pc.equal(shortened, value.texts.take(value.values[rows])))
+
+    codes = value.values.copy()
+    codes[rows[is_same]] = len(value.texts) + position[is_same]
+    texts = pa.concat_arrays([value.texts, spelled])
+    used, codes[value.present] = factorize(codes[value.present])
+    return Column(codes, value.valid, texts.take(used))
 
 
 def _column_of(texts: pa.Array) -> Column:

@@ -30,6 +30,7 @@ from tracekit.base.statements import Statement
 from tracekit.results import CheckResult
 from tracekit.trace.accounts import Account, Shape
 from tracekit.trace.guesses import Guess
+from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
 ROW_FIELDS = ("process", "seq", "kind", "kept", "columns", "fragment", "outline", "fingerprints")
@@ -39,6 +40,7 @@ ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     CheckResult: ("later_than",),
     Account: ("templates",),
     Shape: ("likeness",),
+    Run: ("spelling_matters",),
 }
 """The fields that older checkpoints lack. Their defaults must say that nothing is known."""
 
