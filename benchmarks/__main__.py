@@ -17,11 +17,10 @@ must exit with 0 if the history is valid and with 1 if not:
     GO_ELLE      a program with pkg/elle of github.com/pingcap/tipocket, for strict serializability
 
 Other lines are compared with the same run from Parquet, with a later run, or with the unavoidable
-work of reading the columns, parsing the JSON or importing the libraries. Two more variables replace
-the second process of every line:
+work of reading the columns, parsing the JSON or importing the libraries. If SCALE holds a factor,
+such as 0.1, every line is instead compared with the same workload at that multiple of its size.
 
-    BEFORE       the command of another tracekit, to measure a change
-    SCALE        a factor, such as 0.1, to compare with the same workload at that fraction or multiple of its size
+`benchmarks.against` compares the lines with another commit.
 """
 
 from __future__ import annotations
@@ -41,7 +40,6 @@ from benchmarks.measure import Cost, medians, ratios, run
 ROOT = Path(__file__).parents[1]
 PAIRS = 3
 PYTHON = [sys.executable, "-c"]
-TRACEKIT = ["env", f"PYTHONPATH={ROOT}", sys.executable, "-m", "tracekit"]
 READ_COLUMNS = (
     "import sys, pyarrow.parquet as parquet\nfor batch in "
     "parquet.ParquetFile(sys.argv[1]).iter_batches(): 0"
@@ -111,6 +109,7 @@ LINES = (
     Line("timeouts, 2k", "timeouts.edn", "", "PORCUPINE"),
     Line("timeouts, 2k, a violation", "timeouts-broken.edn", "", "libraries"),
     Line("timeouts and hot keys, 20k", "timeouts-hot-keys.edn", "", "PORCUPINE"),
+    Line("JSON documents, 20k", "documents.jsonl", "", "orjson"),
     Line("small history", "small.edn", "", "PORCUPINE"),
     Line("small histories, 1000 files", "small-histories", "", "PORCUPINE"),
     Line("queue", "queue.parquet", LINEAR, "FASTLIN"),
@@ -152,6 +151,19 @@ LINES = (
 )  # fmt: skip
 
 
+def tracekit_in(root: Path) -> list[str]:
+    """The command that runs the tracekit of a checkout."""
+    return ["env", f"PYTHONPATH={root}", sys.executable, "-P", "-m", "tracekit"]
+
+
+def choose_lines(words: list[str]) -> list[Line]:
+    """The lines that contain one of the words, or all lines if there are no words."""
+    lines = [line for line in LINES if not words or any(word in line.work for word in words)]
+    if not lines:
+        raise SystemExit(f"no benchmark's name contains {' or '.join(words)}")
+    return lines
+
+
 def recording(name: str, folder: Path, scale: str = "") -> str:
     """The path of a recording, which is written if it is missing."""
     folder = folder / f"x{scale}" if scale else folder
@@ -173,12 +185,10 @@ def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
     """
     path = recording(line.recording, folder)
     workload = line.recording.partition(".")[0]
-    if before := os.environ.get("BEFORE"):
-        return "BEFORE", [*shlex.split(before), *arguments(line, path)], line.exit_code
     if scale := os.environ.get("SCALE"):
         return (
             f"x{scale}",
-            [*TRACEKIT, *arguments(line, recording(line.recording, folder, scale))],
+            [*tracekit_in(ROOT), *arguments(line, recording(line.recording, folder, scale))],
             line.exit_code,
         )
     if line.other in BASELINES:
@@ -193,15 +203,20 @@ def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
     if line.other == PARQUET:
         return (
             PARQUET,
-            [*TRACEKIT, "analyze", recording(f"{workload}.parquet", folder), *LINEAR.split()],
+            [
+                *tracekit_in(ROOT),
+                "analyze",
+                recording(f"{workload}.parquet", folder),
+                *LINEAR.split(),
+            ],
             0,
         )
-    return line.other, [*TRACEKIT, *arguments(line, path)], line.exit_code
+    return line.other, [*tracekit_in(ROOT), *arguments(line, path)], line.exit_code
 
 
 def compare(line: Line, folder: Path) -> str:
     """Measures one line of the table, and formats it."""
-    command = [*TRACEKIT, *arguments(line, recording(line.recording, folder))]
+    command = [*tracekit_in(ROOT), *arguments(line, recording(line.recording, folder))]
     name, other, exit_code = other_command(line, folder)
     ours: list[Cost] = []
     theirs: list[Cost] = []
@@ -245,9 +260,8 @@ def main() -> None:
         f"{describe_machine()}\n{'1M operations or events':<33} {cost}   {'beside':<10} {cost}  "
         "ratios"
     )
-    for line in LINES:
-        if not words or any(word in line.work for word in words):
-            print(compare(line, folder), flush=True)
+    for line in choose_lines(words):
+        print(compare(line, folder), flush=True)
 
 
 if __name__ == "__main__":

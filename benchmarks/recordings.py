@@ -279,12 +279,33 @@ def small_histories(folder: Path, n: int) -> None:
         )
 
 
+def documents(path: Path, n: int) -> None:
+    """n calls that write and read orders. Some prices, such as 2.0, equal a quantity, such as 2."""
+    draw = random.Random(1)
+    stored: dict[str, Any] = {}
+    with path.open("w") as file:
+        for number in range(n):
+            key = f"cart-{draw.randrange(100)}"
+            call = {"process": f"c{number % 30}", "f": draw.choice(("read", "write")), "key": key}
+            argument = None
+            if call["f"] == "write":
+                items = [
+                    {"article": draw.randbytes(6).hex(), "quantity": quantity, "price": cents / 100}
+                    for quantity, cents in enumerate(draw.sample(range(10_000), 6), start=1)
+                ]
+                argument = stored[key] = {"order": number, "items": items}
+            invoke = {"kind": "invoke", "value": argument, "time_ns": 1000 * number}
+            ok = {"kind": "ok", "value": stored.get(key), "time_ns": 1000 * (number + 10)}
+            file.write(f"{json.dumps(call | invoke)}\n{json.dumps(call | ok)}\n")
+
+
 MILLION = 1_000_000
 
 RECORDINGS: dict[str, tuple[Callable[[Path, int], None], int]] = {
     "timeouts.edn": (register_test, 2000),
     "timeouts-broken.edn": (partial(register_test, bug="wiped-key"), 2000),
     "timeouts-hot-keys.edn": (partial(register_test, clients=30, keys=100, timeouts=0.02), 20_000),
+    "documents.jsonl": (documents, 20_000),
     "small.edn": (partial(register_test, clients=5), 50),
     "small-histories": (small_histories, 50_000),
     "crowd.parquet": (partial(crowd, processes=100_000), MILLION),

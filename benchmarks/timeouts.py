@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
-from benchmarks.__main__ import TRACEKIT
+from benchmarks.__main__ import ROOT, tracekit_in
 from benchmarks.measure import launch
 from benchmarks.workloads.timeouts import RegisterTest
 
@@ -54,8 +54,8 @@ def run_trial(seed: int, folder: Path, porcupine: list[str]) -> Trial:
     path = folder / f"{seed}.edn"
     too_hard = folder / f"{seed}.too-hard-for-porcupine"
     RegisterTest.draw(seed).edn(path)
-    _, start_up = launch([*TRACEKIT, "analyze", str(folder / "tiny.edn")], folder)
-    ours, cost = launch([*TRACEKIT, "analyze", str(path)], folder)
+    _, start_up = launch([*tracekit_in(ROOT), "analyze", str(folder / "tiny.edn")], folder)
+    ours, cost = launch([*tracekit_in(ROOT), "analyze", str(path)], folder)
     beyond_start_up = cost.wall_s - start_up.wall_s
     if not too_hard.exists():
         theirs, their_cost = launch([*LIMITED, *porcupine, str(path)], folder)

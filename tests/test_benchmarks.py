@@ -7,8 +7,9 @@ import shlex
 import pyarrow.parquet as pq
 import pytest
 
-from benchmarks import large, raft, timeouts
+from benchmarks import against, large, raft, timeouts
 from benchmarks.__main__ import LINEAR, LINES, SAMPLE, Line, compare
+from benchmarks.measure import Cost
 from benchmarks.recordings import RECORDINGS, record
 from benchmarks.workloads import WORKLOADS
 from benchmarks.workloads.timeouts import RegisterTest
@@ -140,3 +141,21 @@ def test_a_peer_that_disagrees_or_gives_up_is_reported(tmp_path):
     trials = [timeouts.run_trial(2, tmp_path, peer) for peer in (["false"], ["sh", "-c", "exit 3"])]
     summary = timeouts.summarize(trials)
     assert "tracekit decided 2 and Porcupine 1" in summary and "different verdicts: [2]" in summary
+
+
+@pytest.mark.parametrize(
+    ("seconds", "is_worse"),
+    [([3, 1, 1], False), ([3, 2, 2, 2, 1], False), ([3, 2, 2, 2, 2, 2, 2], True)],
+)
+def test_a_line_is_slower_than_another_commit_only_if_every_run_is(seconds, is_worse):
+    costs = (Cost(wall, 1, 100) for wall in seconds)
+    now, before = against.lowest_costs(lambda: next(costs), lambda: Cost(1, 1, 100))
+    assert against.is_worse(now, before) == is_worse
+    assert list(costs) == []
+
+
+@pytest.mark.slow
+def test_the_comparison_runs_the_code_of_the_other_commit(tmp_path):
+    (tmp_path / "tracekit.py").write_text("raise SystemExit(5)")
+    outcome = against.compare(Line("--help", "", "", "click"), tmp_path, tmp_path, "1")
+    assert outcome == ("the other commit ended with 5 instead of 0", True)
