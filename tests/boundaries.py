@@ -13,6 +13,8 @@ The result is ``holds``, ``unknown``, ``not-applicable``, or a line ``violated: 
 for each violation. ``not-applicable`` stands for the UNKNOWN of a check that was asked for and
 found no case to examine.
 A last line ``assumption broken`` says that the check reports a broken assumption of the protocol.
+After the result, ``says: WORDS`` quotes a violation, a reason or the remark, and ``shows: EVENT ...``
+lists the witness of a violation.
 
 Options:
 
@@ -48,8 +50,7 @@ class Case:
     def check(self) -> str:
         return self.file.stem
 
-    def result(self) -> str:
-        """What the check finds, in the form of `expected`."""
+    def run(self) -> tracekit.CheckResult | None:
         options = [shlex.split(line) for line in self.text.splitlines() if line.startswith("--")]
         keywords = {
             name.removeprefix("--"): value[0] if value else True for name, *value in options
@@ -57,19 +58,42 @@ class Case:
         if "monitor" in keywords:
             keywords["monitors"] = self.file.parent / keywords.pop("monitor")
         trace = recording(self.text, complete=not keywords.pop("cut", False))
-        found = [
-            c
-            for c in tracekit.analyze(trace, check=self.check, **keywords).checks
-            if c.check == self.check
-        ]
-        if not found:
+        results = tracekit.analyze(trace, check=self.check, **keywords).checks
+        return next((result for result in results if result.check == self.check), None)
+
+    def result(self) -> str:
+        """What the check finds, in the form of `expected`."""
+        result = self.run()
+        if result is None:
             return "not-applicable"
-        lines = [f"violated: {v.anomaly} at {v.events[-1].event}" for v in found[0].violations]
-        had_no_case = any(facts_of(reason).get("asked") for reason in found[0].reasons)
-        lines = lines or ["not-applicable" if had_no_case else found[0].verdict]
-        if found[0].broken_assumptions:
-            lines.append("assumption broken")
-        return "\n".join(lines)
+        details = re.findall(r"(?m)^(says|shows): (.*)", self.expected)
+        lines = [f"{kind}: {detail_of(result, kind, wanted)}" for kind, wanted in details]
+        return "\n".join([*verdict_of(result), *lines])
+
+
+def verdict_of(result: tracekit.CheckResult) -> list[str]:
+    lines = [f"violated: {v.anomaly} at {v.events[-1].event}" for v in result.violations]
+    had_no_case = any(facts_of(reason).get("asked") for reason in result.reasons)
+    lines = lines or ["not-applicable" if had_no_case else result.verdict]
+    if result.broken_assumptions:
+        lines.append("assumption broken")
+    return lines
+
+
+def sentences_of(result: tracekit.CheckResult) -> list[str]:
+    return [*(v.summary for v in result.violations), *result.reasons, result.remark]
+
+
+def witnesses_of(result: tracekit.CheckResult) -> list[str]:
+    return [" ".join(step.event for step in v.events) for v in result.violations]
+
+
+def detail_of(result: tracekit.CheckResult, kind: str, wanted: str) -> str:
+    """Returns the wanted detail if the result has it, or else all that it has of that kind."""
+    if kind == "shows":
+        return wanted if wanted in witnesses_of(result) else " | ".join(witnesses_of(result))
+    text = " | ".join(sentences_of(result))
+    return wanted if wanted in text else text
 
 
 def cases(folder: Path = TESTS) -> Iterator[Case]:

@@ -16,7 +16,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from tests import checkout, selection
+from tests import checkout, costs, selection
 from tests.corpora import CORPORA
 from tests.strategies import EXAMPLES
 
@@ -55,6 +55,7 @@ logging.getLogger("tracekit.kernels").addFilter(forbid_fallback)
 
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(checkout)
+    config.pluginmanager.register(costs)
     config.pluginmanager.register(selection)
 
 
@@ -75,6 +76,16 @@ def pytest_runtest_protocol() -> Generator[None, object, object]:
     gc.freeze()
     with patch.object(gc, "unfreeze", lambda: None):
         return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Collecting tests creates millions of objects, and next to no garbage."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.enable()
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

@@ -29,6 +29,7 @@ def verdict(source: Any, **settings: Any) -> str:
     return tracekit.analyze(source, checks="consistency.linearizable", **settings).verdict
 
 
+@pytest.mark.slow
 def test_the_example_session_passes_as_a_doctest(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -57,10 +57,13 @@ def imports_of(path: Path, for_types: bool = False) -> Iterator[tuple[int, str]]
                     )
                 names = (f"{module}.{alias.name}" for alias in node.names)
                 yield from ((node.lineno, name if name in MODULES else module) for name in names)
+            case ast.expr():
+                pass  # Most nodes are in expressions, which cannot import.
             case _:
                 nodes += ast.iter_child_nodes(node)
 
 
+@cache
 def sibling_imports(for_types: bool = False) -> dict[str, dict[str, set[str]]]:
     """For each package, which of its children import which.
 
@@ -80,9 +83,6 @@ def sibling_imports(for_types: bool = False) -> dict[str, dict[str, set[str]]]:
             )
             graphs[".".join(importer[:depth])][importer[depth]].add(imported[depth])
     return graphs
-
-
-GRAPHS = sibling_imports()
 
 
 def test_the_diagram_and_the_table_list_every_package_once() -> None:
@@ -107,25 +107,27 @@ def test_imports_go_down_the_layers() -> None:
     assert not upward
 
 
-@pytest.mark.parametrize(
-    "package", sorted(GRAPHS.keys() - {"tracekit"}), ids=lambda name: name or "top"
-)
-def test_the_children_of_a_package_import_each_other_without_cycles(package: str) -> None:
-    graphlib.TopologicalSorter(GRAPHS[package]).prepare()  # the error names the cycle
+def test_the_children_of_a_package_import_each_other_without_cycles() -> None:
+    for package, graph in sibling_imports().items():
+        try:
+            graphlib.TopologicalSorter(graph).prepare()
+        except graphlib.CycleError as error:
+            pytest.fail(f"a cycle in {package or 'the top level'}: {error.args[1]}")
 
 
 def test_tracekit_never_imports_the_reference_implementations() -> None:
-    assert "tracekit" not in GRAPHS[""]
+    assert "tracekit" not in sibling_imports()[""]
 
 
 def test_no_module_imports_from_a_test_module() -> None:
     """Helpers that several tests share belong in a support module next to them."""
-    offenders = []
-    for path in sorted((ROOT / "tests").rglob("*.py")):
-        for node in ast.walk(syntax_of(path)):
-            is_import = isinstance(node, ast.Import | ast.ImportFrom)
-            if is_import and re.search(r"\btest_\w+", ast.unparse(node)):
-                offenders.append(f"{path.relative_to(ROOT)}:{node.lineno}")
+    statement = re.compile(r"(?m)^ *(?:from \S+ )?import (?:\([^)]*\)|.*)")
+    offenders = [
+        f"{path.relative_to(ROOT)}: {text}"
+        for path in sorted((ROOT / "tests").rglob("*.py"))
+        for text in statement.findall(path.read_text("utf-8"))
+        if re.search(r"\btest_\w+", text)
+    ]
     assert not offenders
 
 

@@ -5,7 +5,6 @@ import pytest
 from tests.boundaries import cases
 
 
-@pytest.mark.sweep(quick=200)
 @pytest.mark.parametrize("case", list(cases()), ids=lambda case: f"{case.file.name}:{case.line}")
 def test_a_boundary_case(case):
     assert case.result() == case.expected, case.title

@@ -13,7 +13,7 @@ from tests.case_manifests import CASES, FOLDERS
 from tracekit.cli.main import main
 
 
-@pytest.mark.sweep(quick=50)
+@pytest.mark.sweep(quick=15)
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
 def test_a_case(

@@ -144,12 +144,14 @@ class TestExpansion:
         save({"spans": zstd(request) + repeated(zstd, SMALL + 1 - len(request), b" ")})
         assert_refused(capped("analyze spans"), "TK117", "compression ratio")
 
+    @pytest.mark.slow
     def test_a_tar_file(self) -> None:
         member = tarfile.TarInfo("log")
         member.size = SMALL + 1
         save({"logs.tar.zst": zstd(member.tobuf()) + repeated(zstd, SMALL + 2048, b"\0")})
         assert_refused(capped("analyze logs.tar.zst"), "TK117", "compression ratio")
 
+    @pytest.mark.slow
     def test_hard_links_count(self) -> None:
         with tarfile.open("logs.tar.xz", "w:xz") as archive:
             member = tarfile.TarInfo("log")
@@ -188,6 +190,7 @@ class TestExpansion:
         save({"logs.zip": bytes(packed)})
         assert_refused(capped("analyze logs.zip", 400 * MB), code)
 
+    @pytest.mark.sweep(quick=2)
     @pytest.mark.parametrize(
         "method", [zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED, zipfile.ZIP_BZIP2, zipfile.ZIP_LZMA]
     )
@@ -254,6 +257,7 @@ class TestArchives:
         assert run("analyze at")[0] == 1
         assert_refused(capped("analyze past"), "TK117", f"{MAX_DEPTH} levels")
 
+    @pytest.mark.slow
     def test_a_huge_tar_header_is_refused(self) -> None:
         save({"logs.tar": tar({"x" * MAX_TAR_HEADER: STALE})})
         assert_refused(capped("analyze logs.tar"), "TK117", "header")
@@ -272,7 +276,7 @@ class TestLines:
             capped("analyze log"), "TK117", "too long", "log, line 7", f"{MAX_LINE:,} bytes"
         )
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize("arguments", ["run.jsonl", "run.log --from calls.toml"])
     def test_a_line_at_the_limit_is_read(
         self, arguments: str, monkeypatch: pytest.MonkeyPatch
@@ -311,7 +315,7 @@ class TestLines:
             capped("analyze run.jsonl --max-memory 600MB"), "TK114", "write one event on each line"
         )
 
-    @pytest.mark.sweep(quick=5)
+    @pytest.mark.sweep(quick=2)
     @pytest.mark.parametrize("name", LOGS)
     def test_an_event_at_the_end_of_a_long_line_counts_as_in_a_short_one(self, name: str) -> None:
         log = LOGS[name]
@@ -374,7 +378,7 @@ class TestNesting:
         code, output = capped("analyze past")
         assert run("analyze at")[0] == 1 and code == 3 and TOO_DEEP in output
 
-    @pytest.mark.sweep(quick=3)
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize(
         "name", [name for name, log in LOGS.items() if log.can_fail and name != "mapped-pages"]
     )
@@ -401,7 +405,7 @@ class TestNesting:
         save({"run.log": "\n".join([*lines, f'{{"deep": {nested(MB)}, {last[1:]}'])})
         assert_refused(capped(f"analyze run.log --from {mapping}"), "TK117", f"{MAX_DEPTH} levels")
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize(
         ("name", "option", "code", "form"),
         [
@@ -605,6 +609,7 @@ class TestProcesses:
 
 
 class TestParquet:
+    @pytest.mark.slow
     def test_one_string_in_many_rows(self) -> None:
         who = pa.DictionaryArray.from_arrays(np.zeros(1001, np.int32), ["x" * MB])
         pq.write_table(

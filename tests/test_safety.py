@@ -71,6 +71,7 @@ class TestManyProcesses:
         builder.add({"process": "p0", "kind": "receive", "peer": names[-1]})
         assert Execution(builder.build()).messages.send_of.tolist() == [-1, 0]
 
+    @pytest.mark.slow
     def test_sessions_times_events_beyond_32_bits_keep_their_order(self, tmp_path: Path) -> None:
         history = registers(40_000, keys=1000)
         ticks = 2 * np.arange(40_000)
@@ -208,7 +209,7 @@ class TestOutputs:
         )
         assert done.returncode == 2 and "TK109" in done.stderr and "<testsuites" in done.stdout
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize("redirected", [">/dev/full", "&>/dev/full"])
     @needs_linux
     def test_a_full_disk_is_not_a_violation(self, tmp_path: Path, redirected: str) -> None:

@@ -25,6 +25,7 @@ def ping(folder: Path, sender: str = "a", receiver: str = "b") -> Path:
     return folder
 
 
+@pytest.mark.slow
 def test_a_folder_or_glob_holds_the_logs_of_one_run(tmp_path: Path) -> None:
     (ping(tmp_path) / "README.md").write_text("no log")
     for source in (tmp_path, tmp_path / "*.jsonl", [tmp_path / "a*", tmp_path / "b*"]):
@@ -50,6 +51,7 @@ def test_correct_clocks_do_not_pass_for_an_expected_model(model: str, tmp_path: 
         assert_holds(tmp_path, expect=expect)
 
 
+@pytest.mark.slow
 def test_the_reasons_of_a_cycle_are_reported_everywhere(tmp_path: Path) -> None:
     skew = [
         (c, "txn", None, [("r", read, None), ("w", written, 1)], 0, 1)

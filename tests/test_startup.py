@@ -27,7 +27,7 @@ SLOW_TO_IMPORT = {
 }
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("format", ["jepsen-edn", "jepsen-log", "tracekit-jsonl", "parquet"])
 def test_a_small_history_imports_only_its_reader_and_its_checks(
     format: str, tmp_path: Path

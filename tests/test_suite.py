@@ -33,6 +33,11 @@ def test_marked(): pass
 @pytest.mark.parametrize("case", range(4))
 def test_sweep(case): pass
 
+@pytest.mark.sweep(quick=1, slow=2)
+@pytest.mark.parametrize("case", range(9))
+def test_long_sweep(case):
+    print("swept")
+
 def test_loop(search):
     print("trial " * len(search.trials(100)))
 
@@ -55,23 +60,25 @@ def run_pytest(project, tests, *options):
 
 
 @pytest.mark.parametrize(
-    ("selection", "own_tests", "trials", "examples"),
+    ("selection", "own_tests", "trials", "examples", "swept"),
     [
-        ("not slow", {"plain", "sweep[0]", "sweep[2]"}, 4, 6),
-        ("slow", {"marked", "sweep[1]", "sweep[3]"}, 100, 30),
+        ("not slow", {"plain", "sweep[0]", "sweep[2]"}, 4, 6, 1),
+        ("slow", {"marked", "sweep[1]", "sweep[3]"}, 33, 10, 2),
+        ("", {"plain", "marked", *(f"sweep[{case}]" for case in range(4))}, 100, 30, 9),
     ],
 )
 def test_searches_are_in_both_runs_and_other_tests_in_one(
-    tmp_path, selection, own_tests, trials, examples
+    tmp_path, selection, own_tests, trials, examples, swept
 ):
     done = run_pytest(tmp_path, TESTS, "-m", selection)
     assert done.returncode == 0, done.stdout
-    assert set(re.findall(r"PASSED test_it.py::test_(\S+)", done.stdout)) == own_tests | {
+    assert set(re.findall(r"PASSED test_it.py::test_(?!long)(\S+)", done.stdout)) == own_tests | {
         "loop",
         "drawn",
     }
     words = done.stdout.split()
     assert (words.count("trial"), words.count("drawn")) == (trials, examples)
+    assert words.count("swept") == swept
 
 
 def test_a_test_that_writes_into_the_checkout_fails_the_run(tmp_path):

@@ -78,7 +78,7 @@ class TestOrder:
         assert (weakest, cause) == ("isolation.read-committed", None)
         assert {cause for _, cause in others} == {weakest}
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize(
         "name", ["paxos-ignore-accepted", "raft-two-leaders", "raft-vote-without-log-check"]
     )

@@ -80,7 +80,7 @@ def test_nothing_is_later_if_nothing_orders_the_bugs() -> None:
     assert {check.later_than for check in analyze(trace, check=[TERM, LEADERS]).checks} == {None}
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [

@@ -136,6 +136,7 @@ def test_a_rule_without_events_does_not_claim_that_its_protocol_has_none():
     assert reason == "the run has no events of the kind that this check examines"
 
 
+@pytest.mark.slow
 def test_a_setting_without_effect_is_noted(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "tracekit.toml").write_text("assume.initial = 5\n")

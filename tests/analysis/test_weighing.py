@@ -116,6 +116,7 @@ def test_converting_does_not_settle_a_guess(tmp_path):
     assert tracekit.analyze(tmp_path / "run.parquet", check=SAFETY).verdict == "unknown"
 
 
+@pytest.mark.slow
 def test_a_result_with_guesses_can_be_pickled_and_fits_the_schema():
     result = tracekit.analyze(guessing(leaders(1, 2), otherwise(leaders(1, 1))))
     copy = pickle.loads(pickle.dumps(replace(result, execution=None)))

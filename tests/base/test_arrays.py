@@ -4,6 +4,7 @@ from typing import Any
 from unittest.mock import patch
 
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from hypothesis.extra.numpy import arrays
@@ -15,6 +16,7 @@ from tracekit.base.arrays import difference, union, unique
 NUMBERS = st.lists(st.integers(-3, 3) | st.sampled_from([-(2**63), 2**63 - 1]))
 
 
+@pytest.mark.slow
 @given(NUMBERS, NUMBERS)
 def test_set_operations_agree_with_python_sets(one: list[int], other: list[int]) -> None:
     first = np.array(one, np.int64)

@@ -126,7 +126,7 @@ def test_the_runs_have_everything_that_is_measured() -> None:
         assert sum(bool(facts.get(name)) for facts in found) > 1, name
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "given_up"),
     [("raft", "availability"), ("abd", "availability"), ("eventual-kv", "consistency")],

@@ -109,7 +109,7 @@ def test_it_is_violated_on_a_broken_run(
     assert violation.events[-1].text == f"leaves barrier {number}"
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("indexed", [False, True])
 def test_it_is_never_violated_on_a_correct_run_with_cut_logs(
     load: Callable[[str], Judge], indexed: bool

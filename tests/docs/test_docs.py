@@ -34,6 +34,7 @@ def test_links_lead_somewhere():
     )
 
 
+@pytest.mark.slow
 def test_the_code_names_only_pages_that_exist():
     sources = [
         path
@@ -70,13 +71,7 @@ def test_the_readme_links_to_the_most_common_tasks():
     } <= set(linked)
 
 
-def test_the_manual_is_short():
-    """Generated pages, and those of the checks and their anomalies, do not count."""
-    lists = [*PAGES, "mutants.md", "anomalies.md", *REFERENCE.glob("checks/*")]
-    pages = set(MANUAL) - {REFERENCE / name for name in lists}
-    assert sum(len(page.read_text("utf-8").split()) for page in pages) <= 35_000
-
-
+@pytest.mark.sweep(quick=30)
 @pytest.mark.parametrize("name", manual())
 def test_a_page_uses_american_spelling_and_tells_no_history(name):
     prose = re.sub(

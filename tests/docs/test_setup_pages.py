@@ -51,7 +51,7 @@ def test_contributing(tmp_path):
     copy = shutil.copytree(
         ROOT, tmp_path / "checkout", ignore=shutil.ignore_patterns(".*", "site", "cases")
     )
-    run_by_ci = [*(ROOT / ".ci/run").read_text("utf-8").splitlines(), "pytest -q"]
+    run_by_ci = [*map(str.strip, (ROOT / ".ci/run").read_text("utf-8").splitlines()), "pytest -q"]
     for command in commands(installed("docs/development/contributing.md")):
         if command.line.split()[0] in ("ruff", "mypy", "pytest"):
             assert command.line in run_by_ci

@@ -35,6 +35,7 @@ def written(trace: Trace, name: str, folder: Path) -> str:
     return (folder / name).read_text("utf-8")
 
 
+@pytest.mark.slow
 @SOME
 @given(executions(), st.sampled_from([{}, {"time_ns": 0}]))
 def test_every_message_is_kept(
@@ -76,6 +77,7 @@ def test_every_message_is_kept(
     assert sorted(arrow[::-1] for arrow in arrows) == messages
 
 
+@pytest.mark.slow
 @SOME
 @given(traces())
 def test_any_trace_gives_valid_files(tmp_path: Path, trace: Trace) -> None:
@@ -91,6 +93,7 @@ def test_any_trace_gives_valid_files(tmp_path: Path, trace: Trace) -> None:
         assert error.code == "TK242"
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:::pydot.dot_parser")
 def test_text_never_becomes_syntax(tmp_path: Path) -> None:
     trace = trace_of([{"process": "a", "kind": "internal", "name": '"];x->y\n<b>%%\\'}])
@@ -177,6 +180,7 @@ def test_a_diagram_is_shortened_until_mermaid_accepts_it(
     assert any(f"longer than {width} characters" in phrase for phrase in left_out) == (width < 90)
 
 
+@pytest.mark.slow
 def test_a_diagram_that_cannot_fit_is_refused(tmp_path: Path) -> None:
     trace = trace_of([{"process": "<" * 80 + str(k), "kind": "internal"} for k in range(200)])
     with pytest.raises(TracekitError, match=r"too long for Mermaid(.|\n)*--around '<+\d+:0'"):

@@ -37,6 +37,7 @@ def table(trace: Trace) -> tuple[Any, Any, str]:
     return arrow.schema, arrow.schema.metadata, repr(arrow.to_pylist())
 
 
+@pytest.mark.sweep(quick=1)
 @settings(max_examples=80, deadline=None)
 @given(trace=traces())
 @pytest.mark.parametrize("name", ["parquet", "tracekit-jsonl"])

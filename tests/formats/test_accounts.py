@@ -50,7 +50,7 @@ def test_every_reader_is_tested() -> None:
     assert {log.format for log in LOGS.values()} | BINARY | SERVERS == {*formats(), ""}
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(slow=8)
 @pytest.mark.parametrize("name", LOGS)
 def test_the_counts_sum_to_the_total(name: str, tmp_path: Path) -> None:
     log = LOGS[name]
@@ -102,7 +102,7 @@ def test_a_damaged_log_with_a_bug_never_passes(tmp_path: Path) -> None:
     assert sum(code == planted.VIOLATED for _, _, code in codes) >= 0.9 * len(codes)
 
 
-@pytest.mark.sweep(quick=10)
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(
     "name", [name for name in LOGS if name not in ("awdit", "plume", "dbcop-text")]
 )

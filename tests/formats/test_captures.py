@@ -110,7 +110,7 @@ def test_values_of_a_key_follow_their_grammar(monkeypatch, compile_from, key):
     assert values_of_key(texts, key).to_pylist() == expected and sum(map(bool, expected)) > 500
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("format", ["pairs", "sentences", "nested"])
 def test_a_long_log_reads_like_a_short_one(tmp_path, monkeypatch, format):
     path = record(f"register-1.{format}", tmp_path, 0.001)

@@ -129,7 +129,7 @@ def read(
     return [column.at(row) for row in range(len(texts))], [parse(text) for text in texts], by_parser
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("syntax", "work"), [(EDN, 0), (JSON, 0), (EDN, 10**9), (JSON, 10**9)])
 def test_documents_are_read_as_the_parser_reads_them(
     syntax: int, work: int, monkeypatch: pytest.MonkeyPatch

@@ -281,6 +281,7 @@ def test_damaged_files_are_survived(tmp_path: Path, data: bytes) -> None:
     survives(FORMAT, tmp_path, data)
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(data=damaged(LINES, JSON, INDEPENDENT.encode()), as_json=st.booleans())
 def test_compiled_scanning_is_interpreted_scanning(data: bytes, as_json: bool) -> None:

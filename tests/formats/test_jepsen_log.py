@@ -116,6 +116,7 @@ def test_another_file_is_refused(tmp_path: Path) -> None:
     assert caught.value.code == "TK201" and caught.value.found == "hello"
 
 
+@pytest.mark.slow
 @settings(
     max_examples=100, deadline=2000, suppress_health_check=[HealthCheck.function_scoped_fixture]
 )

@@ -63,7 +63,7 @@ LATER = "and T2 set it to 2, which came later in the version order"
 MISSED = "[:r 3 [10]]", "[:append 3 17]"
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("text", "expected"), [
     (explained("[:r 1 [5]] [:append 2 7]", "[:r 2 [6]] [:append 1 8]", "a cycle"), "G2-item"),
     (explained(*MISSED, "T2 completed at index 800, before the invocation of T1, at index 850"), "G-single-realtime"),
@@ -101,7 +101,7 @@ def test_the_results_of_knossos_are_not_a_history(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("form", [maps, lines])
 def test_an_ellipsis_between_operations_may_hide_others(
     form: Callable[[str], str], tmp_path: Path
@@ -118,7 +118,7 @@ def test_an_ellipsis_between_operations_may_hide_others(
 APPENDS = "0 txn [[:append 5 1]]; 0 txn [[:append 5 2]]; 0 txn [[:append 5 3]]"
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("text", "code"), [
     (lines(f"{APPENDS}; 1 txn [[:r 5 nil]] > [[:r 5 [1 ... 3]]]"), 3),
     (lines("0 txn [[:r 5 nil]] > [[:r 5 [1 2 3 4]]]; 1 txn [[:r 5 nil]] > [[:r 5 [1 2 3 5]]]"), 1),

@@ -60,7 +60,7 @@ def test_deep_nesting_in_the_metadata_of_parquet(
     read_and_analyze(tmp_path / "t.parquet")
 
 
-@pytest.mark.sweep(quick=10)
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("field", ["value", "vclock", "txn", "lamport", "other"])
 def test_deep_nesting_in_a_field(tmp_path: Path, field: str, depth: int) -> None:
     (tmp_path / "run.jsonl").write_text(

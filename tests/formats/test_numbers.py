@@ -46,6 +46,7 @@ def calls(starts, durations, read):
     return "".join(["client,op,key,value,start_ms,took_ms\n", *rows])
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("spell", SPELLINGS.values(), ids=SPELLINGS)
 def test_every_reader_parses_every_spelling(spell):
     rows = [
@@ -67,6 +68,7 @@ def test_every_reader_parses_every_spelling(spell):
         ] * 2, (file, mapping)
 
 
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("spell", SPELLINGS.values(), ids=SPELLINGS)
 def test_a_draft_finds_times_in_every_spelling(spell):
     for read, expected in (("elm", 0), ("oak", 1)):
@@ -92,6 +94,7 @@ def test_an_inexact_integer_is_refused(value):
     assert parse_integer(value) is None
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mapping", ["infer", "m.toml"])
 @pytest.mark.parametrize(
     "row",
@@ -135,6 +138,7 @@ def test_an_ambiguous_comma_never_decides_the_verdict():
         assert run("analyze a.csv --from m.toml")[0] == expected
 
 
+@pytest.mark.slow
 def test_times_that_a_spreadsheet_has_rounded_together_do_not_pass():
     table = calls(["1.7727E+12"] * 3, [4, 4, 4], "oak").replace("a,put,x,elm", "c,put,x,elm")
     save({"a.csv": f"{table}d,put,x,ash,1.77269E+12,4\n", "m.toml": CALLS})

@@ -109,6 +109,7 @@ def test_damaged_files(tmp_path: Path, data: bytes) -> None:
     survives(FORMAT, tmp_path, data)
 
 
+@pytest.mark.slow
 def test_values_of_wrong_types(tmp_path: Path) -> None:
     for document in mistyped(SAMPLE):
         survives(FORMAT, tmp_path, json.dumps(document).encode())

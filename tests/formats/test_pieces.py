@@ -70,7 +70,7 @@ def file_of(data: bytes) -> Path:
     return MemoryPath.of_file(Path("odd"), data)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("read", "write"),
     [(recording.read, odd_texts.json_lines), (recording_csv.read, odd_texts.table)],
@@ -135,7 +135,7 @@ def test_the_kernel_accepts_only_json_and_writes_it_as_the_encoder_does(work: in
         assert written == scan._canonical_json(json.dumps(json.loads(texts[row]))), texts[row]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("work", [-1, 0], ids=["interpreted", "compiled"])
 def test_the_kernel_writes_maps_sets_and_symbols_as_the_parser_does(work: int) -> None:
     def parse(text: str) -> str | None:
@@ -190,6 +190,7 @@ def test_a_stray_quotation_mark_does_not_shift_the_lines_below_it() -> None:
     assert [entry.place for entry in trace.set_aside.first] == ["odd:4"]
 
 
+@pytest.mark.slow
 def test_keys_are_named_by_the_whole_history() -> None:
     line = "{:type :invoke, :process 0, :f :write, %s 1}\n"
     others = "".join(line % f":key-{number}" for number in range(70))

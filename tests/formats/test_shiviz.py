@@ -251,6 +251,7 @@ def test_an_unreadable_log_gets_a_reason(tmp_path: Path, text: str, code: str) -
     assert caught.value.code == code
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(60)
 def test_long_lines_take_no_quadratic_time(tmp_path: Path) -> None:
     path = tmp_path / "long.log"

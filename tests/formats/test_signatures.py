@@ -112,6 +112,7 @@ def test_a_signature_accepts_all_that_its_reader_accepts(name: str, tmp_path: Pa
             assert SIGNATURES[name].fits(head) or not can_read(path, head), head
 
 
+@pytest.mark.slow
 def test_detection_finds_what_asking_every_reader_finds(tmp_path: Path) -> None:
     path = tmp_path / "empty"
     path.touch()

@@ -132,7 +132,7 @@ def test_exported_spans_come_back(tmp_path: Path) -> None:
 MAPPING = str(Path(__file__).parents[2] / "docs/examples/shop.toml")
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("writer", WRITERS)
 @pytest.mark.parametrize(
     ("failed", "start", "read", "verdict"),
@@ -249,6 +249,7 @@ def test_a_mapping_that_does_not_fit(tmp_path: Path) -> None:
 FEW = st.integers(0, 2)
 
 
+@pytest.mark.slow
 @examples(100, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(
     st.lists(

@@ -131,7 +131,7 @@ def calls(read: int, parent: int = 0, **attributes: str) -> dict[str, Any]:
     )
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(("signs", "code"), [
     ({}, 1), ({"sampler.type": "const", "sampler.param": "1"}, 1), ({"w3c.tracestate": "ot=th:0"}, 1),
     ({"sampler.type": "probabilistic", "sampler.param": "0.1"}, 3), ({"sampler.type": "ratelimiting"}, 3),

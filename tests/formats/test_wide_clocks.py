@@ -74,6 +74,7 @@ def trace_of(events: list[tuple[str, dict[str, int]]], processes: int) -> Any:
     return builder.build()
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("pattern", [*EXPRESSIONS, *OTHER_EXPRESSIONS])
 def test_the_kernel_finds_the_matches_that_re2_finds(pattern: str) -> None:
     def listed(found: matches.Matches) -> list[Any]:

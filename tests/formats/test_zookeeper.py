@@ -70,7 +70,7 @@ def test_transactions_are_what_the_client_did() -> None:
     ]
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("change", "anomalies"),
     [

@@ -59,6 +59,7 @@ def exit_code(calls, format="jsonl", mapping=(), **options):
     return tracekit.analyze("run", format=mapping, **options).exit_code
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("format", "mapping"), READERS)
 def test_a_stale_read_of_another_written_spelling_never_passes(format, mapping):
     for old, new in DOUBTFUL + DIFFERENT:
@@ -68,6 +69,7 @@ def test_a_stale_read_of_another_written_spelling_never_passes(format, mapping):
         assert exit_code([*writes, f"read x {new}"], format, mapping) == 0, old
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("format", "mapping"), READERS)
 def test_a_read_may_respell_the_only_matching_write(format, mapping):
     for written, read in RESPELLED:
@@ -132,6 +134,7 @@ def save_stale_read(old, new):
         save({f"logs/{client}.jsonl": "".join(lines[2 * client : 2 * client + 2])})
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("old", "new", "expected"), [("1.1", "1.10", 3), ("1", "1.0", 3), (*DIFFERENT[0], 1)]
 )
@@ -143,6 +146,7 @@ def test_spellings_survive_separate_logs_and_conversion(old, new, expected):
         assert run(f"analyze {name}")[0] == expected, name
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("old", "new"), [("1.1", "1.10"), ("1", "1.0"), DIFFERENT[0]])
 def test_spellings_that_matter_survive_shrinking(old, new):
     save_stale_read(old, new)
@@ -214,6 +218,7 @@ def test_python_decimals_are_not_rounded_together():
     assert tracekit.analyze([*calls, ("b", "read", "x", new, 5, 6)]).exit_code == 0
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("old", "new"), [("1.1", "1.10"), ("1", "1.0")])
 def test_spellings_stay_apart_in_parts_and_while_following(old, new, monkeypatch):
     force_parts(monkeypatch, 20)

@@ -206,6 +206,7 @@ def joined_by_definition(trace: Trace) -> list[tuple[int, int]]:
     return sorted(joined, key=lambda pair: pair[0] if pair[0] >= 0 else pair[1])
 
 
+@pytest.mark.slow
 @examples(120)
 @given(
     st.lists(

@@ -153,7 +153,7 @@ def test_the_examples_of_mappings(log: str, toml: str) -> None:
         assert_same(path, formats, pieces)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["raft-lost-entry.jsonl", "raft-lost-entry.csv", "lock.jsonl"])
 def test_converted_samples_even_if_compressed(name: str) -> None:
     with pytest.raises(SystemExit):
@@ -196,6 +196,7 @@ def test_torn_lines_headers_and_coverage() -> None:
     }
 
 
+@pytest.mark.slow
 def test_a_table_with_a_title_a_mark_and_line_breaks() -> None:
     rows = [
         f'n{k % 2},internal,"note {k}\nof {k}",{k}' if k % 3 else f"n1,internal,plain,{k}"
@@ -239,6 +240,7 @@ def test_later_lines_that_change_earlier_ones_make_verdicts_unknown(
     assert any(reading in doubt for doubt in doubts(pieces[-1]))
 
 
+@pytest.mark.slow
 def test_a_doubt_withdraws_a_pass() -> None:
 
     (history,) = read_traces(save("good.edn", operations(6)))
@@ -250,7 +252,7 @@ def test_a_doubt_withdraws_a_pass() -> None:
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "lines",
     [
@@ -413,6 +415,7 @@ def test_a_rotation_continues_the_log(closes: bool) -> None:
     ]
 
 
+@pytest.mark.slow
 def test_the_state_does_not_grow_with_the_log() -> None:
     reader = LogReader(Path("app.log"), [str(save("app.toml", TEXT.replace('op = "id"\n', "")))])
     sizes = []

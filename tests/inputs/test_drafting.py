@@ -48,7 +48,7 @@ def test_standard_input_and_gzip() -> None:
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["", "--join", "--separate"])
 def test_several_logs(option: str) -> None:
     two_leaders()

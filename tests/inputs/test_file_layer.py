@@ -179,6 +179,7 @@ class TestEveryPlace:
     def test_contents_are_decompressed_and_lose_their_hole(self, place, codec, hole):
         assert place.read_back(CODECS[codec](bytes(hole) + FRESH + b"\0\n")) == FRESH + b"\0\n"
 
+    @pytest.mark.sweep(quick=1)
     @pytest.mark.parametrize("codec", ["plain", "gzip"])
     def test_a_rotated_log_with_holes_is_one_log(self, place, codec):
         result = place.analyze_rotated(

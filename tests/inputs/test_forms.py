@@ -19,7 +19,7 @@ def test_every_form_of_a_file_gives_the_same_verdict(name: str, tmp_path: Path) 
     assert not list(differences(name, FORMS, tmp_path))
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=4)
 @pytest.mark.parametrize(("number", "name"), list(enumerate(LOGS)))
 def test_every_format_gives_the_same_verdict_in_other_forms(
     number: int, name: str, tmp_path: Path

@@ -50,7 +50,7 @@ def assert_same(text, formats, size):
     assert meaning(sifted) == meaning(whole)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("name", MAPPED)
 def test_real_logs_in_any_arrangement(name):
     reader = read_traces(REAL / name / "n1.log")[0].accounts[0].reader

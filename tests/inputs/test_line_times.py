@@ -46,6 +46,7 @@ def joined(first, second, form=SECONDS, options=""):
     return run(f"analyze b.txt a.txt --join {options}")[0]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("form", FORMS)
 def test_times_order_different_files(form):
     assert joined(WRITES, [(1, "read", 4, 20, 25)], form) == 1
@@ -65,12 +66,14 @@ def test_line_numbers_are_not_times():
     assert joined(WRITES, [(1, "read", 4, 20, 22)], "{t:02}:1" + LINE) == 3
 
 
+@pytest.mark.slow
 def test_times_go_on_past_midnight():
     writes = [(0, "write", 4, "23:59:57", "23:59:58"), (0, "write", 8, "00:00:03", "00:00:04")]
     assert joined(writes, [(1, "read", 4, "00:00:01", "00:00:02")], "{t} " + MAP) == 0
     assert joined(writes, [(1, "read", 4, "00:00:05", "00:00:06")], "{t} " + MAP) == 1
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("times", [(15, 15), (6, 7)])
 @pytest.mark.parametrize(("value", "code"), [(4, 1), (8, 0)])
 def test_a_file_keeps_the_order_of_its_lines(times, value, code):
@@ -78,6 +81,7 @@ def test_a_file_keeps_the_order_of_its_lines(times, value, code):
     assert run("analyze a.txt")[0] == code
 
 
+@pytest.mark.sweep(quick=1, slow=7)
 @pytest.mark.parametrize("seed", range(12))
 def test_coarse_times_cause_no_false_alarm(seed):
     rng = random.Random(seed)

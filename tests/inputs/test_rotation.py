@@ -35,7 +35,7 @@ def pieces(names: str, read: int, times: tuple[str, ...] = TIMES) -> None:
     save({"m.toml": CALLS})
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(slow=9)
 @pytest.mark.parametrize("names", [
     "app.log.2.gz app.log.1 app.log", "app.log.10 app.log.9 app.log.8", "app.log.1 app.log.2 app.log",
     "app.2.log app.1.log app.log", "app.log-20260304.gz app.log-20260305 app.log",
@@ -72,6 +72,7 @@ def test_long_pauses_between_dated_files_ask_for_join() -> None:
     assert run("analyze . --from m.toml --join")[0] == 1
 
 
+@pytest.mark.slow
 def test_a_missing_file_blocks_a_pass_and_may_explain_a_read() -> None:
     for read in (2, 7):
         pieces("app.log.3 app.log.1 app.log", read)
@@ -79,7 +80,7 @@ def test_a_missing_file_blocks_a_pass_and_may_explain_a_read() -> None:
         assert code == 3 and "app.log.2 this file of the rotated log is missing" in output
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "names", ["raft.log.1 raft.log.2", "node.1 node.2", "10.0.0.1.log 10.0.0.2.log"]
 )
@@ -143,6 +144,7 @@ def test_rotated_logs_of_several_nodes(option: str) -> None:
     assert code == 1 and "n1.log.1:1" in output and "n2.log:1" in output
 
 
+@pytest.mark.slow
 def test_a_rotated_syslog_of_several_hosts() -> None:
     said = [("n1", "leader"), ("n2", "candidate"), ("n2", "leader"), ("n1", "follower")]
     lines = wrapped(
@@ -168,7 +170,7 @@ def test_findings_point_into_the_right_file_after_the_nodes_are_joined(name: str
         assert int(number) <= len(Path(file).read_text().splitlines())
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["", "--join"])
 def test_numbered_files_that_may_be_nodes_do_not_pass_as_one_log(option: str) -> None:
     save({f"raft.log.{k}": f"2026-03-04T10:00:0{5 - k}Z became leader in term 1\n" for k in (1, 2)})

@@ -71,7 +71,7 @@ LATE = ["late/a.jsonl", "late/b.jsonl"]
 NODES = ["nodes/n1.log", "nodes/n2.log", "nodes/n3.log"]
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("source", "keywords", "options", "verdict"),
     [

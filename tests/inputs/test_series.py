@@ -99,7 +99,7 @@ def analyze_halves(
     return run(f"analyze {newer} {older} {option} {'--from m.toml' if reader == 'mapped' else ''}")
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=2, slow=5)
 @pytest.mark.parametrize("scheme", SCHEMES)
 @pytest.mark.parametrize("reader", ["native", "mapped", "drafted"])
 def test_a_stale_read_never_becomes_the_initial_value(scheme: str, reader: str) -> None:
@@ -109,7 +109,7 @@ def test_a_stale_read_never_becomes_the_initial_value(scheme: str, reader: str) 
     assert code == 0 and "5 operations" in output, output
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=4)
 @pytest.mark.parametrize("scheme", ["kubelet", "olddir", "folders"])
 @pytest.mark.parametrize("reader", ["native", "mapped", "drafted"])
 @pytest.mark.parametrize(("cut", "option"), [(5, ""), (6, "--join")])
@@ -127,6 +127,7 @@ def test_a_counter_that_goes_on_makes_one_log(counter: str) -> None:
     assert run("analyze .")[0] == 1
 
 
+@pytest.mark.slow
 def test_the_stale_value_may_come_from_any_earlier_file() -> None:
     rows = history("ann write x 1, ann write x 2, ann write y 5, ann read y 5, ann read x 1")
     save({"a.jsonl": jsonl(rows[:4]), "b.jsonl": jsonl(rows[4:8]), "c.jsonl": jsonl(rows[8:])})
@@ -148,6 +149,7 @@ def test_a_rotated_log_goes_on_after_a_restart() -> None:
     assert code == 1 and "(3 files)" in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("bobs_cut", "stale_code"), [(6, 3), (10, 1)])
 def test_each_client_has_its_own_series(bobs_cut: int, stale_code: int) -> None:
     for value, expected in ((1, stale_code), (2, 0)):
@@ -172,6 +174,7 @@ def back_to_back(*tests: str) -> None:
     )
 
 
+@pytest.mark.slow
 def test_independent_tests_are_never_read_joined(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tracekit.inputs.rotation.Rotated.joined", None)
     back_to_back(*[f"bob read x nil, {CORRECT}"] * 20)
@@ -208,6 +211,7 @@ def test_a_return_to_the_initial_value_does_not_pass_without_an_end_mark(reader:
     assert analyze_halves(SCHEMES["arbitrary"], reader, calls, 12, "--complete")[0] == 0
 
 
+@pytest.mark.slow
 def test_a_failing_test_and_a_split_one_leave_the_others_alone() -> None:
     back_to_back(CORRECT, f"bob read x nil, {STALE}", f"bob read x nil, {CORRECT}", "bob read x 2")
     assert "3 runs: 1 violated, 2 hold" in run("analyze .")[1]
@@ -219,6 +223,7 @@ def test_a_violation_that_an_earlier_file_explains_is_unknown() -> None:
     assert code == 3 and "If they are one run, it holds" in output
 
 
+@pytest.mark.slow
 def test_clients_may_have_new_names_after_a_restart() -> None:
     back_to_back(CORRECT, "cy read x 1, di read x 1", "cy read x 1, di read x 1")
     assert run("analyze .")[0] == 3
@@ -262,6 +267,7 @@ def test_files_without_times_are_not_joined() -> None:
     assert code == 2 and "TK208" in output and "without a time" in output
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("form", ["formats", "headers", "systems", "shuffled", "arrays", "returns"])
 def test_join_orders_whatever_has_times(form: str) -> None:
     for calls, expected in ((STALE, 1), (CORRECT, 0)):
@@ -300,6 +306,7 @@ def test_join_refuses_a_copy() -> None:
 # Names that files give to processes
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("files", "processes"), [
     ("10.0.0.1.txt 10.0.0.2.txt n3.east.log", "10.0.0.1 10.0.0.2 n3"),
     ("10.0.0.1.log.1 10.0.0.1.log 10.0.0.2.log", "10.0.0.1 10.0.0.2"),
@@ -321,6 +328,7 @@ def test_rotated_files_keep_one_name(names: str) -> None:
     assert tracekit.analyze(names.split(), format="m.toml").trace.processes == ("n1",)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("layout", ["{}/n{}.log", "{}/n{}/raft.log", "{}/10.0.0.{}.log"])
 def test_folders_with_the_same_processes_stay_separate_runs(layout: str) -> None:
     save({layout.format(test, k): f"became leader in term {k}\n" for test in "ab" for k in (1, 2)})
@@ -328,6 +336,7 @@ def test_folders_with_the_same_processes_stay_separate_runs(layout: str) -> None
     assert "2 runs: 2 hold" in run("analyze . --from m.toml")[1]
 
 
+@pytest.mark.slow
 def test_unnamed_servers_in_folders_are_different_servers() -> None:
     line = (
         "2027-02-11T05:00:1{}.000+0000 I REPL     [exec-1] election succeeded, "
@@ -338,6 +347,7 @@ def test_unnamed_servers_in_folders_are_different_servers() -> None:
     assert code == 1 and "n1/db and n2/db both led term 1" in output
 
 
+@pytest.mark.slow
 def test_many_failing_tests_are_not_all_checked_again(monkeypatch: pytest.MonkeyPatch) -> None:
     tried: list[Sequence[str]] = []
     monkeypatch.setattr(
@@ -348,6 +358,7 @@ def test_many_failing_tests_are_not_all_checked_again(monkeypatch: pytest.Monkey
     assert list(map(len, tried)) == [2]
 
 
+@pytest.mark.slow
 def test_a_member_that_never_led_has_the_format_of_the_others() -> None:
     prefix = "2027-02-11T05:00:01.000+0000 I REPL     [exec-0]"
     lines = [f"election succeeded, assuming primary role in term {term}" for term in (1, 2)]

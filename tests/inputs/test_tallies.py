@@ -76,6 +76,7 @@ def test_a_number_in_the_name_of_a_field_is_not_a_count() -> None:
     assert_counts(["top 3 rows is carried over from an earlier line in 9 rows"])
 
 
+@pytest.mark.slow
 def test_two_sources_of_a_field_are_counted_separately() -> None:
     write_log(9, 'key = [{ column = "req", carry = true }, { column = "other", carry = true }]')
     assert_counts([f"key is carried over from an earlier line in {rows} rows" for rows in (9, 10)])

@@ -117,7 +117,7 @@ def verdict(options=""):
 # Losses
 
 
-@pytest.mark.sweep(quick=4)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("style", STYLES)
 def test_dropped_messages_count_like_a_gap(style):
     journal(style, STALE)
@@ -128,6 +128,7 @@ def test_dropped_messages_count_like_a_gap(style):
         assert code == expected and "the log has lost 2 lines" in output
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("style", "message"), [("json", None), ("json-pretty", None), ("short", "[9B blob data]")]
 )
@@ -137,6 +138,7 @@ def test_withheld_messages_count_like_a_gap(style, message):
     assert tracekit.read_trace("run.log").set_aside.codes == {"lost": 2}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("style", ["short", "json"])
 def test_a_later_loss_or_another_services_excuses_nothing(style):
     journal(style, [*STALE, notice()])
@@ -177,6 +179,7 @@ def test_a_declaration_does_not_undo_a_loss():
     assert verdict("--complete") == 3
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("file", ["out.parquet", "out.jsonl", "out.csv"])
 def test_a_converted_file_keeps_its_losses(file):
     journal("short", [*STALE[:4], notice(), *STALE[4:]])
@@ -184,6 +187,7 @@ def test_a_converted_file_keeps_its_losses(file):
     assert run(f"analyze {file}")[0] == 3
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("unwrap", ["", "unwrap = false", "unwrap = true"])
 def test_no_mapping_ignores_a_loss(unwrap):
     lines = [
@@ -213,6 +217,7 @@ def test_a_jepsen_history_may_lose_lines(style, form):
     assert tracekit.read_trace("run.log").set_aside.codes["lost"] == 2
 
 
+@pytest.mark.slow
 def test_a_lost_release_is_not_an_overlap():
     said = [("a", "acquired"), ("b", "acquired"), ("b", "released")]
     lines = [{"_HOSTNAME": host, "MESSAGE": f"lock billing {what}"} for host, what in said]
@@ -238,6 +243,7 @@ def values():
     return [trace.fields(row)["value"] for row in range(len(trace))]
 
 
+@pytest.mark.slow
 def test_cri_pieces_may_be_cut_at_any_byte():
     *whole, last = (line.encode() for line in history("é€🙂", "é€🙂"))
     for cut in range(len(last) - 12, len(last) + 1):
@@ -279,6 +285,7 @@ LAST = {
 }
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("style", ["json", "export", "verbose"])
 @pytest.mark.parametrize(("first", "other", "last"), [
     (FIRST, {}, LAST),

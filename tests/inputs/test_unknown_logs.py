@@ -106,6 +106,7 @@ def test_shapes_do_not_depend_on_the_language():
     assert [codecs.decode(template, "rot13") for template in foreign] == templates(lines)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.skipif(sys.platform == "win32", reason="the quoting is that of a POSIX shell")
 @pytest.mark.parametrize(("options", "code"), [((), 2), (("--from", "infer"), 3)])
 def test_a_suggested_option_needs_only_names_and_a_verb(tmp_path, options, code):

@@ -31,7 +31,7 @@ def elections(second_term: int, template: str = "became {} in term {}") -> list[
 ETCD = "2026-03-04 11:00:00.000000 I | raft: {{node}} became {} at term {}"
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("wrapper", WRAPPERS)
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
 def test_each_source_is_a_process(wrapper: str, option: str) -> None:
@@ -52,7 +52,7 @@ def test_each_source_is_a_process(wrapper: str, option: str) -> None:
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("wrapper", ["compose", "journald", "grep"])
 def test_a_saved_draft_reads_the_file_again(wrapper: str) -> None:
     save({"bad.log": wrapped(wrapper, elections(1))})
@@ -114,6 +114,7 @@ def test_other_containers_are_accounted_for() -> None:
     assert code == 0 and "web-1 in run.log as an unknown format: 2 lines" in output
 
 
+@pytest.mark.slow
 def test_an_unknown_system_beside_a_known_one_is_checked_too() -> None:
     etcd = [(node, line.format(node=f"{node[-1]}a" * 8)) for node, line in elections(2, ETCD)]
     own = [(node.replace("db", "app"), line) for node, line in elections(1)]
@@ -133,6 +134,7 @@ def test_a_container_that_the_mapping_cannot_read_blocks_a_pass() -> None:
     assert code == 3 and "may matter: run.log:5" in output
 
 
+@pytest.mark.slow
 def test_a_stack_trace_belongs_to_the_line_above() -> None:
     lines = wrapped("compose", elections(2)).decode().splitlines()
     frames = [
@@ -200,6 +202,7 @@ def test_a_line_that_may_have_been_shipped_twice_decides_nothing() -> None:
     assert code == 3 and "--repeats" in output
 
 
+@pytest.mark.slow
 def test_a_lost_release_is_named_if_its_holder_acquires_again() -> None:
     said = [
         ("a", "acquired"),
@@ -213,11 +216,13 @@ def test_a_lost_release_is_named_if_its_holder_acquires_again() -> None:
     assert code == 1 and "One missing line would explain this: a releases the lock" in output
 
 
+@pytest.mark.slow
 def test_a_first_line_is_not_lost_as_a_header() -> None:
     save({"run.log": "alpha | became leader in term 1\nbravo | became leader in term 1\n"})
     assert run("analyze run.log")[0] == 1
 
 
+@pytest.mark.slow
 def test_containers_of_several_hosts_may_share_a_name() -> None:
     save({f"{host}.log": wrapped("compose", elections(1)[:2]) for host in ("east", "west")})
     code, output = run("analyze east.log west.log")

@@ -113,6 +113,7 @@ print(*starts, "tracekit.kernels.compiled.translator" in sys.modules)
 """
 
 
+@pytest.mark.slow
 def test_a_later_run_loads_what_the_first_has_compiled() -> None:
     runs = [
         subprocess.check_output([sys.executable, "-c", LATER], text=True).strip() for _ in range(2)
@@ -120,6 +121,7 @@ def test_a_later_run_loads_what_the_first_has_compiled() -> None:
     assert runs == ["0 1 3 True", "0 1 3 False"]
 
 
+@pytest.mark.slow
 @needs_linker
 def test_a_later_run_does_not_start_llvm_and_so_loads_for_little_work():
     script = LATER.replace("tracekit.kernels.compiled.translator", "llvmlite.binding")
@@ -242,7 +244,7 @@ def test_if_llvm_fails_kernels_are_interpreted(
     assert not runs_compiled(MUCH) and "(not permitted). It uses Python instead" in caplog.text
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("tested", ["TESTED_PLATFORMS", "TESTED_VERSIONS"])
 @with_llvm
 def test_elsewhere_a_child_process_tries_machine_code_first(

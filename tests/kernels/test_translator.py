@@ -48,7 +48,7 @@ def compiled(function, *arguments):
     return MachineCode(function, compile_kernel(function, signature(arguments)))
 
 
-@pytest.mark.sweep(quick=20)
+@pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize("expression", [
     "a + b", "a - b", "a * b", "a // b", "a % b", "a & b", "a | b", "a ^ b", "a << (b & 127)", "a >> (b & 127)", "-a",
     "~a", "not a", "a and b", "a or b", "a < b", "a <= b", "a > b", "a >= b", "a == b", "a != b", "-2 < a <= b != 3",
@@ -64,6 +64,7 @@ def test_expressions_on_extreme_integers(define, expression):
             assert fast(a, b) == plain(a, b), (a, b)
 
 
+@pytest.mark.sweep(quick=4)
 @pytest.mark.parametrize("body", [
     "out[-1], out[0] = grid[a, b], grid[b][a]",
     "grid[a, b] += bump(out, 2)",
@@ -164,7 +165,7 @@ NARROW_ITEMS = {
 }
 
 
-@pytest.mark.sweep(quick=8)
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("source", NARROW_ITEMS)
 @pytest.mark.parametrize("dtype", ["?", "i1", "u1", "i2", "u2", "i4", "u4"])
 def test_narrow_integers_are_widened_when_interpreted_too(define, dtype, source):
@@ -247,7 +248,7 @@ def random_block(draw, depth, in_loop=False):
     return "\n".join(statements)
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=3, slow=16)
 @pytest.mark.parametrize("seed", range(40))
 def test_random_programs(define, seed):
     draw = random.Random(seed)

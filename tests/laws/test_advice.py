@@ -45,14 +45,14 @@ def after_advice(arguments, folder, scratch, capsys):
     return run(arguments, capsys)[0]
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=3, slow=30)
 @pytest.mark.parametrize("case", OPEN, ids=lambda case: case["name"])
 def test_following_the_advice_for_a_case_gives_its_verdict(case, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])
     assert after_advice(case["run"], case["folder"], tmp_path, capsys) in case["exit"]
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("name", PROSE)
 def test_the_advice_for_a_line_that_was_not_understood(name, tmp_path, monkeypatch, capsys):
     """The line that shows the bug, and the same line of the correct log, lose a letter of their

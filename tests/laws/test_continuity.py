@@ -112,7 +112,7 @@ def restarted(calls, row):
     ]
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("sample", REGISTERS)
 @pytest.mark.parametrize(("value", "right"), [(7, VIOLATED), (73, HOLDS)])
 def test_a_restart_with_new_clients_gives_no_wrong_verdict(sample, value, right):
@@ -140,7 +140,7 @@ RESTARTS = {
 }
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", RESTARTS)
 def test_a_restart_that_hides_a_stale_read_does_not_pass(name):
     assert analyze(RESTARTS[name], format=mapping()).exit_code == UNKNOWN
@@ -236,7 +236,7 @@ FORMS = [
 ]
 
 
-@pytest.mark.sweep(quick=4)
+@pytest.mark.sweep(slow=6)
 @pytest.mark.parametrize("sample", REGISTERS[1:3])
 @pytest.mark.parametrize("form", FORMS)
 def test_a_last_value_that_a_written_one_completes_decides_nothing(form, sample):
@@ -295,7 +295,7 @@ TORN = {
 }
 
 
-@pytest.mark.sweep(quick=4)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", TORN)
 def test_a_last_line_is_doubted_only_if_a_completion_changes_the_verdict(name):
     texts, right = TORN[name]
@@ -365,7 +365,7 @@ def text_files(case):
 DECIDED = [case for case in CASES if case["exit"] in (HOLDS, VIOLATED) and text_files(case)]
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("case", DECIDED[::2], ids=lambda case: case["name"])
 def test_a_case_without_its_last_line_feeds_keeps_its_verdict_or_names_them(case, capsys):
     shutil.copytree(case["folder"], ".", dirs_exist_ok=True)
@@ -390,7 +390,7 @@ PATTERNS = {
 }
 
 
-@pytest.mark.sweep(quick=4)
+@pytest.mark.sweep(quick=1, slow=10)
 @pytest.mark.parametrize("sample", REGISTERS[1:3])
 @pytest.mark.parametrize("name", PATTERNS)
 def test_a_lost_line_feed_hides_no_record(name, sample):

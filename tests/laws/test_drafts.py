@@ -11,7 +11,7 @@ from tests.laws.drafted import PROSE, STYLES, analyze, at, calls, election, plan
 from tracekit.mappings.drafts.infer import draft
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("style", ["pairs", "prose"])
 @pytest.mark.parametrize(
     ("stale", "two_leaders"), [(True, False), (False, True), (False, False), (True, True)]
@@ -35,7 +35,7 @@ def test_subjects_that_coexist_are_all_checked(style, stale, two_leaders, tmp_pa
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [name for name in PROSE if not name.startswith(("two_leaders", "other_command"))]
 )
@@ -48,6 +48,7 @@ def test_an_election_in_the_same_file_does_not_hide_a_violation(name, tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_the_local_locks_of_servers_raise_no_alarm(tmp_path):
     steps = [
         (3, "n1", "acquired"),
@@ -72,6 +73,7 @@ def post(received_at):
     ]
 
 
+@pytest.mark.slow
 def test_the_options_say_which_of_two_subjects_is_meant(tmp_path):
     files = {"post.log": post(received_at=1)}
     unasked = analyze(tmp_path, files)
@@ -84,6 +86,7 @@ def test_the_options_say_which_of_two_subjects_is_meant(tmp_path):
     assert analyze(tmp_path, files, model="queue")["consistency.linearizable"].verdict == "holds"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("logger", ["store", "fetch", "update"])
 def test_a_labeled_field_beats_a_word_of_prose(logger, tmp_path):
     style = STYLES["pairs"].replace("] ", f"] {logger} - ")
@@ -91,6 +94,7 @@ def test_a_labeled_field_beats_a_word_of_prose(logger, tmp_path):
     assert analyze(tmp_path, {"run.log": sorted(calls(style, stale=True) + chatter)}).exit_code == 1
 
 
+@pytest.mark.slow
 def test_a_candidate_needs_no_log_but_must_be_a_name(tmp_path):
     votes = [f"{at(1)} INFO [{who}] voted for alice in term 1" for who in ("bob", "carol")]
     assert (
@@ -121,6 +125,7 @@ def test_a_violation_must_remain_if_a_second_column_splits_a_process(goes_back, 
     assert analyze(tmp_path, {"run.json": rows}).exit_code == expected
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("two_leaders", "expected"), [(False, 3), (True, 1)])
 def test_a_violation_must_remain_if_another_label_gives_the_term(two_leaders, expected, tmp_path):
     timers = [f"{at(0)} INFO [n{n}] starting election timeout with t = 9" for n in (1, 2)]

@@ -70,7 +70,7 @@ def is_optional(check: str, trace: Trace, row: int, field: str) -> bool:
     return any(fnmatchcase(case, glob) for globs in OPTIONAL.values() for glob in globs)
 
 
-@pytest.mark.sweep(quick=20)
+@pytest.mark.sweep(quick=7, slow=31)
 @pytest.mark.parametrize("name", samples.NAMES)
 def test_a_violation_does_not_become_a_pass_when_its_witness_loses_a_field(name: str) -> None:
     trace = sample(name)
@@ -89,7 +89,7 @@ def test_a_violation_does_not_become_a_pass_when_its_witness_loses_a_field(name:
                     assert check.check not in passed, f"without {field} at {event.event}"
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=3, slow=17)
 @pytest.mark.parametrize("name", samples.NAMES[::6])
 def test_an_empty_column_gives_the_verdicts_of_a_missing_one(name: str) -> None:
     trace = sample(name)
@@ -102,6 +102,7 @@ def test_an_empty_column_gives_the_verdicts_of_a_missing_one(name: str) -> None:
             assert verdicts(replace(trace, columns={**others, field: strings})) == expected, field
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "field", ["partition.name", "partition.offset", "partition.record", "name"]
 )

@@ -15,7 +15,7 @@ SERVERS = [
 ]
 
 
-@pytest.mark.sweep(quick=4)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("name", [name for name in PLANTED if not name.startswith("two_leaders")])
 def test_adding_server_logs_does_not_hide_a_violation(name, tmp_path):
     lines = planted(name, faulty=True)
@@ -29,7 +29,7 @@ def test_adding_server_logs_does_not_hide_a_violation(name, tmp_path):
     assert analyze(tmp_path, {"run.log": lines, "cluster.log": servers}).exit_code == 1
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("stale", [True, False])
 @pytest.mark.parametrize(
     ("client", "server"), [("pairs", "pairs"), ("json", "json"), ("json", "pairs")]
@@ -61,6 +61,7 @@ def test_a_question_about_one_log_does_not_withhold_a_violation_in_another(tmp_p
     assert result.execution.trace.run.unsure and result.exit_code == 1
 
 
+@pytest.mark.slow
 def test_the_claims_of_one_log_do_not_turn_off_the_checks_of_another(tmp_path):
     grants = [f"{at(k)} INFO [w{k}] acquired lock orders" for k in (1, 2)] + [
         f"{at(3)} INFO [w1] released lock orders"

@@ -25,7 +25,7 @@ NAMING = {
 }
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("name", PROSE)
 def test_a_call_an_entry_a_vote_or_a_clock_that_is_left_out_prevents_a_pass(name, tmp_path):
     lines = planted(name)
@@ -36,6 +36,7 @@ def test_a_call_an_entry_a_vote_or_a_clock_that_is_left_out_prevents_a_pass(name
         assert result.exit_code != 0 or not is_left_out, message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("story", NAMING)
 def test_a_line_that_names_a_thing_of_the_run_prevents_a_pass_but_no_violation(story, tmp_path):
     for faulty, expected in ((False, 3), (True, 1)):
@@ -46,6 +47,7 @@ def test_a_line_that_names_a_thing_of_the_run_prevents_a_pass_but_no_violation(s
         )
 
 
+@pytest.mark.slow
 def test_the_doubt_stays_with_the_check_that_would_read_the_line(tmp_path):
     files = {"run.log": [*election(), f"{at(5)} INFO [n1] {ALWAYS['smr.command']}"]}
     result = analyze(tmp_path, files)
@@ -56,6 +58,7 @@ def test_the_doubt_stays_with_the_check_that_would_read_the_line(tmp_path):
     assert analyze(tmp_path, files, checks="raft.election-safety").exit_code == 0
 
 
+@pytest.mark.slow
 def test_servers_may_repeat_a_call_or_its_replication(tmp_path):
     applied = [
         f"{at(1.0 + k * 0.6)} INFO [n{n}] applied key=cart value={k + 1}"
@@ -113,6 +116,7 @@ FIELDS = {
 }
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("what", FIELDS)
 def test_a_line_that_is_only_partly_understood_prevents_a_pass(what, tmp_path):
     assert analyze(tmp_path, {"run.log": FIELDS[what]}).exit_code == 3
@@ -126,6 +130,7 @@ def test_no_shipped_mapping_turns_off_a_default_check():
         ), known.name
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("claims", [("raft.term-monotonic",), ("raft.term-monotonic", "defaults")])
 def test_the_claim_of_the_defaults_requires_the_other_rules(claims, tmp_path):
     trace = analyze(tmp_path, {"run.log": election(two_leaders=True)}).execution.trace

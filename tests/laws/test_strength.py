@@ -117,6 +117,7 @@ def test_a_pass_says_how_many_operations_succeeded(steps, words):
     assert result.exit_code == 0 and verdict_line(result) == f"linearizable{words}"
 
 
+@pytest.mark.slow
 def test_the_terminal_the_report_and_the_json_say_the_same():
     result = samples.result_of("paxos-healthy")
     words = "4 calls not checked: no model knows them"

@@ -47,7 +47,7 @@ def test_a_misspelled_setting_is_an_error(right: str, wrong: str) -> None:
         check(mapping("ms").replace(right, wrong), CORRECT)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("row", "line"), [(2, "a,put,x,,6,7"), (2, "a,put,,2,6,7"), (3, "b,get,,1,9,10")]
 )
@@ -80,6 +80,7 @@ def test_nil_that_is_spelled_out_or_declared() -> None:
     )
 
 
+@pytest.mark.slow
 def test_an_empty_result_is_nil_unless_the_log_spells_nil_otherwise() -> None:
     lines = ["a,put,x,1,3,4", "b,get,x,,6,7"]
     assert check(mapping("ms"), lines).exit_code == 1

@@ -65,7 +65,7 @@ def wins(system: str, second: int, node: int, term: int, group: int = 1) -> str:
     return lines(layout, *(f"{second} {text}" for text in messages.format(**locals()).split("|")))
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("system", WINS)
 def test_one_leader_in_each_term_of_each_group(system: str, tmp_path: Path) -> None:
     first = wins(system, 9, 1, 5)
@@ -82,6 +82,7 @@ def test_a_former_leader_campaigns(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_members_of_unknown_groups_are_not_rivals(tmp_path: Path) -> None:
     one, two = (lines(GLOG, f"{node} log.go:34] {node} became leader at term 2") for node in (1, 2))
     assert outcome(tmp_path, one, two) == 3
@@ -100,6 +101,7 @@ def test_a_redis_master_votes_once_in_an_epoch(tmp_path: Path) -> None:
     assert outcome(tmp_path, votes(5, 5)) == {TWO_VOTES}
 
 
+@pytest.mark.slow
 def test_an_excerpt_without_a_leader_holds(tmp_path: Path) -> None:
     assert (
         outcome(
@@ -162,6 +164,7 @@ def test_two_excerpts_of_one_member_do_not_pass_if_they_conflict(tmp_path: Path)
             main(["analyze", *options, *map(str, paths)])
 
 
+@pytest.mark.slow
 def test_a_server_goes_on_in_another_file(tmp_path: Path) -> None:
     logs = {
         "previous": wins("ratis", 1, 1, 5),
@@ -180,6 +183,7 @@ def test_no_break_spaces_hide_no_leader(tmp_path: Path) -> None:
     ) == {TWO_LEADERS}
 
 
+@pytest.mark.slow
 def test_a_crash_before_a_term_is_saved(tmp_path: Path) -> None:
     def restart(term: int) -> str:
         return tikv(9, f"became follower at term {term}", 11) + tikv(
@@ -195,13 +199,14 @@ def test_a_crash_before_a_term_is_saved(tmp_path: Path) -> None:
     }
 
 
+@pytest.mark.slow
 def test_a_kraft_transition_shows_the_epoch_that_was_led(tmp_path: Path) -> None:
     resigns = "1 ResignedState(localId={0}, epoch=5, voters=[1, 2]) from Leader(localId={0}, epoch=5, x=1)".format
     assert outcome(tmp_path, kraft(1, resigns(1))) == 0
     assert outcome(tmp_path, kraft(1, resigns(1)), kraft(2, resigns(2))) == {TWO_LEADERS}
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("messages", "code"),
     [
@@ -251,6 +256,7 @@ def test_the_command_that_printed_a_log_names_it(command: str, tmp_path: Path) -
     assert {violation.anomaly for violation in result.violations} == {OVERLAP}
 
 
+@pytest.mark.slow
 def test_sentinels_are_told_apart_behind_a_prefix(tmp_path: Path) -> None:
     said = (
         "+new-epoch 7",

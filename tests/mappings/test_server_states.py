@@ -131,6 +131,7 @@ TABLES = {
 }
 
 
+@pytest.mark.sweep(quick=3, slow=32)
 @pytest.mark.parametrize(
     ("system", "texts"), [(system, texts) for system in TABLES for texts in TABLES[system]]
 )

@@ -50,7 +50,7 @@ def test_bounds_and_outcomes(statements: str, expected: str) -> None:
     ] == expected.split()
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "end", "expected"),
     [
@@ -87,6 +87,7 @@ def as_lines(rows: Sequence[object]) -> bytes:
     return "".join(json.dumps(fields) + "\n" for fields in rows).encode()
 
 
+@pytest.mark.slow
 @settings(max_examples=30, deadline=None, suppress_health_check=list(HealthCheck))
 @given(
     data=st.lists(ODD_ROWS, max_size=6).map(as_lines), noise=st.just(b"") | damaged(as_lines(ROWS))

@@ -39,7 +39,7 @@ from tracekit.mappings.shipped import FOLDER, signatures
 HEALTHY = sorted(folder.name for folder in REAL.iterdir() if "paused" not in folder.name)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(slow=4)
 @pytest.mark.parametrize("name", HEALTHY)
 def test_a_real_failover_holds(name: str, tmp_path: Path) -> None:
     assert outcome(tmp_path, *real(name)) == 0
@@ -52,7 +52,7 @@ def test_a_paused_leader_overlaps_with_its_successor(name: str, tmp_path: Path) 
     assert outcome(tmp_path, *real(name)) == {OVERLAP}
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "old", "new", "anomaly"),
     [
@@ -73,7 +73,7 @@ def test_a_planted_bug(name: str, old: str, new: str, anomaly: str, tmp_path: Pa
     assert isinstance(found, set) and anomaly in found
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "line"),
     [
@@ -112,7 +112,7 @@ def test_a_log_that_is_quoted_twice_is_one_server(name: str, tmp_path: Path) -> 
     assert analyzed(tmp_path, "".join([*logs, *logs[:2]])).exit_code == 0
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", ["mongodb", "nomad", "patroni", "sentinel", "zookeeper"])
 def test_logs_that_were_sorted_by_time_raise_no_alarm(name: str, tmp_path: Path) -> None:
     merged = sorted(
@@ -122,6 +122,7 @@ def test_logs_that_were_sorted_by_time_raise_no_alarm(name: str, tmp_path: Path)
     assert analyzed(tmp_path, "".join(merged)).exit_code in (0, 3)
 
 
+@pytest.mark.slow
 def test_a_primary_is_not_a_rival_of_its_own_member_id(tmp_path: Path) -> None:
     logs = (re.sub(".*Responding to vote.*\n", "", log) for log in real("mongodb"))
     assert outcome(tmp_path, *logs) == 0
@@ -139,6 +140,7 @@ def old_consul_leader(address: str, second: int, term: int) -> str:
     )
 
 
+@pytest.mark.slow
 def test_the_old_layout_of_hashicorp_raft(tmp_path: Path) -> None:
     first = old_consul_leader("10.0.0.1:8300", 1, 5)
     assert outcome(tmp_path, first, old_consul_leader("10.0.0.2:8300", 9, 6)) == 0
@@ -166,6 +168,7 @@ def test_a_vote_that_two_candidates_receive(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_a_cluster_that_is_wiped_starts_its_terms_again(tmp_path: Path) -> None:
     wipe = lines(OLD_CONSUL, "30 Initial configuration (index=0): []")
     one = old_consul_leader("a:8300", 1, 2)
@@ -275,6 +278,7 @@ def test_the_text_layouts_of_etcd(layout: str, tmp_path: Path) -> None:
     assert outcome(tmp_path, one, lines(layout, names("fd422379fda50e48"))) == {TWO_LEADERS}
 
 
+@pytest.mark.slow
 def test_sentinels_that_watch_several_masters(tmp_path: Path) -> None:
     def leads(master: str, me: str, other: str) -> str:
         said = ("+new-epoch 4", f"+try-failover master {master} h 1", f"+vote-for-leader {me} 4",
@@ -294,6 +298,7 @@ def test_sentinels_that_watch_several_masters(tmp_path: Path) -> None:
     ) == {TWO_LEADERS}
 
 
+@pytest.mark.slow
 def test_a_sentinel_leads_the_epoch_in_which_it_started_the_failover(tmp_path: Path) -> None:
     layout = "7:X 04 Mar 2024 TIME.000 # TEXT"
     elected = "+elected-leader master m h 1"
@@ -307,6 +312,7 @@ def test_a_sentinel_leads_the_epoch_in_which_it_started_the_failover(tmp_path: P
     assert outcome(tmp_path, overtaken, other) == 3
 
 
+@pytest.mark.slow
 def test_a_second_win_of_a_term_is_another_server_even_if_the_time_goes_on(tmp_path: Path) -> None:
     layout = '{"t":{"$date":"2024-03-04TTIME.000+00:00"},"s":"I","c":"ELECTION","id":21450,"ctx":"r","msg":TEXT}'
     wins = '"Election succeeded, assuming primary role","attr":{"term":7}'
@@ -348,6 +354,7 @@ def test_a_kubernetes_lease(
     assert outcome(tmp_path, lines(KLOG, *first), second) == expected
 
 
+@pytest.mark.slow
 def test_a_log_that_begins_with_the_loss_of_a_lease(tmp_path: Path) -> None:
     second = lines(KLOG, f"0 {TRIES}", f"30 {GETS}")
     assert (
@@ -375,6 +382,7 @@ def test_an_overlap_within_the_error_of_clocks_is_unknown(tmp_path: Path) -> Non
     assert tracekit.analyze(tmp_path / "n1.log", skew="1ms").exit_code == 1
 
 
+@pytest.mark.slow
 def test_a_verdict_does_not_rest_on_who_wrote_a_line_between_two_logs(tmp_path: Path) -> None:
     text = lines(
         PATRONI,
@@ -388,6 +396,7 @@ def test_a_verdict_does_not_rest_on_who_wrote_a_line_between_two_logs(tmp_path: 
     assert analyzed(tmp_path, text).exit_code != 0
 
 
+@pytest.mark.slow
 def test_a_traceback_that_quotes_a_message_is_not_an_event(tmp_path: Path) -> None:
     quoted = (
         "    return self.follow('demoting self because I do not have the lock and I was a "
@@ -403,6 +412,7 @@ def test_captions_name_the_servers(tmp_path: Path) -> None:
     assert analyzed(tmp_path, captioned).trace.processes == ("a", "b")
 
 
+@pytest.mark.slow
 def test_the_newest_line_may_come_first(tmp_path: Path) -> None:
     logs = ("".join(reversed(log.splitlines(keepends=True))) for log in real("patroni-paused"))
     assert analyzed(tmp_path, *logs).exit_code == 1
@@ -416,6 +426,7 @@ def test_lines_without_times(tmp_path: Path) -> None:
     assert outcome(tmp_path, *untimed) == 3
 
 
+@pytest.mark.slow
 def test_a_journal_supplies_the_times(tmp_path: Path) -> None:
     time = re.compile(r"(?m)^(\S+) (\S+),(\d+)")
     logs = enumerate(real("patroni-paused"))

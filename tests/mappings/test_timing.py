@@ -55,7 +55,7 @@ def rows(turn: str, *, stale: bool, at: float) -> list[str]:
     return [f"{call},{stamp(2 * k)},{stamp(2 * k + 1)}" for k, call in enumerate(calls)]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("turn", TURNS)
 @pytest.mark.parametrize(
     "at", [3.5, 8.5, 9.5], ids=["between calls", "within a call", "before a new client"]
@@ -82,6 +82,7 @@ def test_the_order_of_lines_does_not_matter_if_they_have_none(turn: str) -> None
             assert check(mapping(TURNS[turn][0]), order).exit_code == stale
 
 
+@pytest.mark.slow
 def test_a_run_of_several_days() -> None:
     calls = [f"ann,put,x,{k},{k * 7 % 24:02}:00,{k * 7 % 24:02}:01" for k in range(12)]
     assert check(mapping("%H:%M"), [*calls, "ann,get,x,11,12:00,12:01"]).exit_code == 0
@@ -91,7 +92,7 @@ def test_a_run_of_several_days() -> None:
     )
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("unit", "times"),
     [
@@ -217,6 +218,7 @@ def test_a_process_with_overlapping_calls_is_not_made_sequential() -> None:
     assert check(mapping("ms", "sequential = false"), [*lines[:2], lines[2]]).exit_code == 0
 
 
+@pytest.mark.slow
 def test_logs_on_both_sides_of_midnight_are_one_run() -> None:
     Path("a.log").write_text(
         "23:59:58.100 became candidate in term 4\n23:59:58.200 became leader in term 4\n"

@@ -55,7 +55,7 @@ REFUSES = (
 )
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("messages", "expected"),
     [
@@ -112,6 +112,7 @@ def master(second: int, node: str, name: str, id: str, term: int) -> str:
     )
 
 
+@pytest.mark.slow
 def test_elasticsearch_masters_are_compared_by_id(tmp_path: Path) -> None:
     first = master(1, "data1", "main", "Qx7", 5)
     assert outcome(tmp_path, first, master(2, "data2", "main", "Zk2", 5)) == {TWO_LEADERS}
@@ -134,6 +135,7 @@ def tikv_candidate(node: int, sort: str, is_granted: bool) -> str:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("system", ["etcd", "tikv"])
 def test_two_candidates_cannot_receive_the_vote_of_one_server(system: str, tmp_path: Path) -> None:
     candidate = etcd_candidate if system == "etcd" else tikv_candidate
@@ -166,6 +168,7 @@ def grants(second: int, candidate: str) -> str:
     return f"{second} Failover auth granted to {candidate * 40} () for epoch 7"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("start", "expected"),
     [
@@ -189,6 +192,7 @@ def test_a_redis_master_is_bound_by_its_vote_while_it_keeps_its_id(
     assert outcome(tmp_path, before + after, winner) == expected
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("uuid", "expected"), [("k" * 22, {TWO_LEADERS}), ("m" * 22, 0)], ids=["same", "another"]
 )
@@ -215,6 +219,7 @@ def primary(second: int, host: str, id: str) -> str:
     return lines(SYSTEMS["mongodb"][0], *(f"{second} {message}" for message in messages))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("id", "expected"), [("5f", {TWO_LEADERS}), ("6a", 0)], ids=["same", "another"]
 )
@@ -253,6 +258,7 @@ def test_a_role_in_another_ratis_group_does_not_hide_a_vote(tmp_path: Path) -> N
     assert outcome(tmp_path, log) == {TWO_VOTES}
 
 
+@pytest.mark.slow
 def test_a_candidacy_in_another_ratis_group_does_not_make_a_late_line_count(tmp_path: Path) -> None:
     other_group = ratis("elm", role(4, "FOLLOWER", "CANDIDATE", 2)).replace("group-0A", "group-0B")
     log = (
@@ -275,6 +281,7 @@ BRAFT_RIVAL = (
 )
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("messages", "expected"),
     [

@@ -40,7 +40,7 @@ def common(*runs: dict[str, list[dict[str, Any]]], seed: int = 0) -> dict[str, i
     return dict(beginning.common_beginning(*orders))
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("batch", [2, 1000])
 def test_each_process_counts_up_to_its_first_difference(
     batch: int, monkeypatch: pytest.MonkeyPatch

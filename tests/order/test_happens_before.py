@@ -179,6 +179,7 @@ def test_a_cycle_is_reported_with_its_messages() -> None:
     assert hb.reason(1, 2) == "message 1"
 
 
+@pytest.mark.slow
 def test_one_process_a_request() -> None:
     """Vectors of all would take 4 GB."""
     rows = [

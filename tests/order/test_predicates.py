@@ -360,6 +360,7 @@ def test_mistakes_show_what_was_meant(text: str, want: str) -> None:
     assert want in str(caught.value)
 
 
+@pytest.mark.slow
 @examples(150)
 @given(st.text(max_size=60) | st.text("xn.[]\"'a ()=<>!notandcount,:+-*012", max_size=40))
 def test_any_text_is_read_or_refused(text: str) -> None:

@@ -232,6 +232,7 @@ class TestAgainstAllCuts:
             wanted = oracle.definitely(cuts, true.__contains__) if cuts else None
             assert found.answer == wanted, f"{text}: {found}"
 
+    @pytest.mark.slow
     @examples(100)
     @given(executions(max_events=8), totals(), st.integers(0, 6), st.data())
     def test_clock_bounds_agree_with_the_oracle(

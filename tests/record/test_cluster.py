@@ -37,6 +37,7 @@ def record(*arguments, old="", new=""):
     return tracekit("record", "system.py", *SHORT, *arguments)
 
 
+@pytest.mark.slow
 def test_a_correct_system_passes_under_every_fault_and_its_logs_are_kept():
     assert record("--start=3", "--faults=kill,pause,partition,delay", "--then=analyze") == 0
     recorded = events(read_trace("history.parquet"))
@@ -61,6 +62,7 @@ def test_a_correct_system_passes_under_every_fault_and_its_logs_are_kept():
     assert starts == {"n1.log": 2, "n2.log": 1, "n3.log": 1}
 
 
+@pytest.mark.slow
 def test_kept_logs_are_analyzed_only_if_their_folder_is_named():
     Path("runs").mkdir()
     assert record("--start=1", "-o", "runs/a.parquet") == 0
@@ -78,6 +80,7 @@ def test_a_run_whose_first_success_is_too_late_for_its_faults_does_not_pass(caps
     assert "no fault was injected" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_a_shared_proxy_holds_back_only_the_node_that_is_cut_off():
     with Servers(3) as cluster:
         with Nemesis(cluster, History(Run()), print).partition("n2"):

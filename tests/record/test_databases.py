@@ -210,6 +210,7 @@ def test_the_command_for_postgres_crashes_it() -> None:
     )
 
 
+@pytest.mark.slow
 def test_an_existing_database_is_left_as_it_was(tmp_path: Path) -> None:
     with closing(sqlite3.connect(tmp_path / "mine.db")) as mine:
         mine.executescript("CREATE TABLE t (k); INSERT INTO t VALUES (1)")

@@ -77,6 +77,7 @@ def steps_of(event):
     return event.get("txn") or [event]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("workload", ["register", "append", "queue", *TRANSACTIONS])
 def test_every_written_key_is_read_through_every_endpoint(workload):
     assert record_store("--workload", workload, "--seed=1", "--then=analyze") == 0
@@ -97,6 +98,7 @@ def test_every_written_key_is_read_through_every_endpoint(workload):
         }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "workload", ["register", "append", "list-append", "rw-register", "long-fork"]
 )
@@ -119,6 +121,7 @@ def test_writes_that_vanish_after_the_load_are_reported(workload, capsys):
     assert f"{writes} of {writes} acknowledged writes were lost" in output_of(capsys)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "trouble", ["raise OSError('down')", "self.read = lambda key: threading.Event().wait()"]
 )
@@ -219,6 +222,7 @@ def test_a_seed_fixes_the_schedule():
     assert {turn.victim for turn in first_turns(1) if turn.fault != "pause-client"} == {"n1", "n2"}
 
 
+@pytest.mark.slow
 def test_runs_stop_at_the_first_violation_and_keep_it_with_its_command(capsys, monkeypatch):
     options = ["--seed=7", "--runs", "5"]
     monkeypatch.setattr(sys, "argv", ["tracekit", "record", "store.py", *SHORT, *options])
@@ -242,6 +246,7 @@ def test_runs_stop_at_the_first_violation_and_keep_it_with_its_command(capsys, m
     assert tracekit("analyze", "history.parquet") == 1
 
 
+@pytest.mark.slow
 def test_an_undecided_run_is_kept_and_a_later_pass_does_not_hide_it(capsys, monkeypatch):
     real = read_back.read_back
     readings = iter([lambda *_: None, real])
@@ -253,6 +258,7 @@ def test_an_undecided_run_is_kept_and_a_later_pass_does_not_hide_it(capsys, monk
     assert tracekit("analyze", "history-seed-1.parquet") == 3
 
 
+@pytest.mark.slow
 @needs_unix
 @pytest.mark.parametrize("fault", ["kill", "pause", "partition"])
 def test_ctrl_c_during_a_fault_heals_it_and_reads_back(fault):

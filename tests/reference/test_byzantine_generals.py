@@ -155,6 +155,7 @@ def test_every_mutant_is_caught_by_its_check(mutant: str) -> None:
     assert_blamed(trace, mutant)
 
 
+@pytest.mark.slow
 def test_rounds_stay_synchronized_in_a_long_run() -> None:
     assert analyze(
         protocols()["byzantine-generals"].simulate(Simulation(4, 3, "sync", operations=600), None)

@@ -325,7 +325,7 @@ class TestThreePhaseCommit:
         )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("name", BOTH)
 @pytest.mark.parametrize("seed", range(4))
 def test_a_correct_run_breaks_no_rule(name: str, seed: int) -> None:
@@ -341,7 +341,7 @@ def test_a_correct_run_breaks_no_rule(name: str, seed: int) -> None:
     assert {rule: broken(run) for rule, broken in rules.items()} == {rule: set() for rule in rules}
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("name", "fault"), [(n, fault) for n, p in BOTH.items() for fault in p.faults]
 )
@@ -369,7 +369,7 @@ def test_faults_that_break_an_assumption_break_nothing_else(name: str) -> None:
         assert all(c.verdict is not Verdict.UNKNOWN for c in analyze(trace).required)
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("name", "mutant"), [(n, m.name) for n, p in BOTH.items() for m in p.mutants]
 )
@@ -428,6 +428,7 @@ def blocked_while_up(name: str, seed: int) -> int:
     return longest
 
 
+@pytest.mark.slow
 def test_three_phase_commit_does_not_block_where_two_phase_commit_does() -> None:
     """Crashes, and nothing else: who is up and uncertain decides within the bounded time of an
     election.

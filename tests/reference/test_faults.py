@@ -31,6 +31,7 @@ def written(folder: Path, text: str) -> str:
     return str(path)
 
 
+@pytest.mark.slow
 def test_the_nemesis_leaves_a_majority_up_and_ends_with_everything_healed() -> None:
     """All faults at random at once, for 20 seconds of a cluster that nobody uses."""
     plan = plan_of(designs()["raft"], Simulation(5, 1, operations=100))
@@ -142,7 +143,7 @@ def test_a_file_that_is_not_a_schedule(text: str, code: str, words: str, tmp_pat
     assert words in str(caught.value)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=4)
 @pytest.mark.parametrize("name", designs())
 def test_the_schedule_that_help_shows_is_one_for_every_protocol(name: str, tmp_path: Path) -> None:
     file = tmp_path / "faults.toml"
@@ -161,12 +162,14 @@ def test_a_schedule_that_is_not_there() -> None:
         RAFT.simulate(Simulation(5, faults=("nowhere.toml",)), None)
 
 
+@pytest.mark.slow
 def test_what_is_not_tolerated_is_a_broken_assumption_and_never_a_verdict() -> None:
     trace = RAFT.simulate(Simulation(5, 2, faults=("disk-loss",), operations=300), None)
     assert trace.run.broken_assumptions == ("A node lost its disk, which raft does not tolerate.",)
     assert analyze(trace).broken_assumptions == trace.run.broken_assumptions
 
 
+@pytest.mark.slow
 def test_a_majority_that_is_down_at_once_is_a_broken_assumption(tmp_path: Path) -> None:
     crash = "[[fault]]\nat = '200ms'\nfault = 'crash'\nprocess = '{}'\nfor = '300ms'\n"
     path = written(tmp_path, "".join(crash.format(name) for name in ("n1", "n2", "n3")))
@@ -190,6 +193,7 @@ def test_omissions_strike_one_side_of_one_process(side: str, expected: tuple[str
     assert back == 20_000
 
 
+@pytest.mark.slow
 def test_a_paused_process_does_nothing_and_loses_nothing() -> None:
     trace = RAFT.simulate(Simulation(3, 4, faults=("pause",), operations=500), None)
     rows = rows_of(trace)

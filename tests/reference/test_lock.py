@@ -254,7 +254,7 @@ def held_at_once(rows: list[dict[str, Any]], begin: str, ends: set[str]) -> bool
     return False
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_of_the_service(seed: int) -> None:
     trace = LOCK.simulate(
@@ -269,7 +269,7 @@ def test_a_correct_run_of_the_service(seed: int) -> None:
     assert examined["lock.lease"]["leases"] >= 20
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("fault", LOCK.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = LOCK.simulate(Simulation(3, 3, faults=(fault,), operations=80), None)
@@ -292,6 +292,7 @@ def test_clocks_of_clients_drift_too() -> None:
     }
 
 
+@pytest.mark.slow
 def test_lamports_sections_exclude_each_other() -> None:
     trace = LAMPORT.simulate(Simulation(4, 7, operations=200), None)
     assert not held_at_once(rows_of(trace), "lock.grant", {"lock.release"})
@@ -302,7 +303,7 @@ def test_lamports_sections_exclude_each_other() -> None:
     assert held_at_once(rows_of(broken), "lock.grant", {"lock.release"})
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "mutant", "caught_by"), MUTANTS, ids=lambda v: v if isinstance(v, str) else ""
 )

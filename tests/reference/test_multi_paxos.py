@@ -238,7 +238,7 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
     assert sum(row.get("name") == "smr.apply" for row in rows) >= 8
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
     trace = PROTOCOL.simulate(
@@ -251,7 +251,7 @@ def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
     assert trace.is_kind(Kind.OK).sum() > 50
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = PROTOCOL.simulate(Simulation(3, 3, faults=(fault,), operations=120), None)
@@ -270,7 +270,7 @@ def test_a_run_without_operations_breaks_no_rule(nodes: int) -> None:
 SLOW_TO_SHOW = {"forget-session": 400, "local-reads": 400}
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", BUGS)
 def test_every_mutant_is_caught_by_its_check_within_twenty_seeds(mutant: str) -> None:
     for seed in range(20):

@@ -196,7 +196,7 @@ def test_a_correct_run_passes_what_it_claims(seed: int) -> None:
     assert trace.is_kind(Kind.OK).sum() > 120
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = PROTOCOL.simulate(Simulation(5, 3, faults=(fault,), operations=200), None)
@@ -208,6 +208,7 @@ def test_a_run_without_operations_breaks_no_rule() -> None:
     assert is_only_untested(analyze(PROTOCOL.simulate(Simulation(3, 0, operations=0), None)))
 
 
+@pytest.mark.slow
 def test_every_instance_that_a_client_was_told_of_has_one_value() -> None:
     rows = rows_of(PROTOCOL.simulate(Simulation(5, 1, operations=200), None))
     told: dict[str, set[str]] = {}
@@ -218,7 +219,7 @@ def test_every_instance_that_a_client_was_told_of_has_one_value() -> None:
     assert all(len(values) == 1 for values in told.values())
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", BUGS)
 def test_every_mutant_is_caught_by_its_check_within_twenty_seeds(mutant: str) -> None:
     for seed in range(20):

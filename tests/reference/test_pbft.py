@@ -326,7 +326,7 @@ def test_one_more_than_f_break_agreement_and_the_assumption_is_named() -> None:
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", BUGS)
 def test_every_mutant_is_caught_by_its_check_within_ten_seeds(mutant: str) -> None:
     for seed in range(10):

@@ -36,7 +36,7 @@ def run(
     return simulate(Simulation(nodes, seed, network, faults, operations=200))
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("seed", range(10))
 def test_a_correct_run_breaks_no_rule(seed: int) -> None:
     rows = rows_of(run(seed, NETWORKS[seed % 3]))
@@ -44,7 +44,7 @@ def test_a_correct_run_breaks_no_rule(seed: int) -> None:
     assert stale_reads(rows) == []
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=7)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = run(3, faults=(fault,))
@@ -104,6 +104,7 @@ def test_runs_exercise_every_extension() -> None:
     assert any("raft.snapshot_index" in row for row in rows if row["kind"] == "receive")
 
 
+@pytest.mark.slow
 def test_leases_rest_on_clocks() -> None:
     for fault in ("clock-drift", "clock-step"):
         simulation = Simulation(3, 1, faults=(fault,), operations=300, settings={"reads": "lease"})
@@ -176,6 +177,7 @@ def test_every_operation_is_completed_and_the_end_is_calm() -> None:
     assert leaders, "heartbeats go on"
 
 
+@pytest.mark.slow
 def test_an_operation_that_nobody_answers_is_left_open_and_its_process_ends() -> None:
     trace = simulate(Simulation(2, 4, faults=("crash", "loss"), operations=400))
     rows = [row for row in rows_of(trace) if "op" in row]

@@ -81,6 +81,7 @@ def test_messages_are_sent_once_and_arrive_where_they_were_sent(seed: int) -> No
     assert len(set(received)) < len(sent), "some are lost"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_nothing_happens_at_a_crashed_process(seed: int) -> None:
     down: set[str] = set()

@@ -92,7 +92,7 @@ EXPECTED = {
 }
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("name", "mutant"), MUTANTS)
 def test_the_rule_that_a_mutant_breaks_is_the_first_one_told(name: str, mutant: str) -> None:
     trace = BOTH[name].simulate(Simulation(4, 0, mutant=mutant), None)

@@ -124,6 +124,7 @@ def test_a_reader_may_not_commit_behind_a_pivot() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_snapshot_isolation_keeps_its_promise_and_is_not_serializable() -> None:
     trace = simulate(
         DESIGN, Simulation(3, 1, faults=(), operations=100, settings={"control": "si"})

@@ -98,7 +98,7 @@ def assert_uninterrupted_result(case, code, result):
     assert case["checks"].items() <= verdicts.items(), case["why"]
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("is_named", [True, False], ids=["named", "default"])
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=[pytest.mark.slow] * (name in SLOW)) for name in CASES]
@@ -117,7 +117,7 @@ def test_every_folder_is_a_case():
     assert set(CASES) == {path.name for path in STATES.iterdir() if path.is_dir()}
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["9c30a57-windows", "9c30a57-guesses", "9c30a57-container"])
 def test_a_released_state_is_saved_in_todays_format_and_resumes_again(name, capsys):
     case = unpack(name)
@@ -182,7 +182,7 @@ UNUSABLE = {
 }
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("edit", UNUSABLE.values(), ids=UNUSABLE)
 def test_an_unusable_state_is_an_error_if_named_and_otherwise_a_fresh_start(edit, capsys):
     case = unpack("9c30a57-windows")

@@ -140,6 +140,7 @@ def test_fault_spans() -> None:
     ]  # fmt: skip
 
 
+@pytest.mark.slow
 def test_events_that_do_not_fit_are_omitted_and_listed() -> None:
     _result, execution = quiet(300)
     whole = Columns(execution).pack([], 10**9)

@@ -61,6 +61,7 @@ def has_secret(page: Path) -> bool:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("date", ["2026-03-01 ", "Mar  1 ", ""])
 def test_other_lines_are_placed_by_their_time_or_next_to_their_neighbors(
     tmp_path: Path, date: str
@@ -93,6 +94,7 @@ def test_other_lines_are_placed_by_their_time_or_next_to_their_neighbors(
     jsonschema.validate(data_of(page), json.loads(schema))
 
 
+@pytest.mark.slow
 def test_one_late_date_does_not_delay_the_lines_below_it(tmp_path: Path) -> None:
     write(tmp_path / "logs/api.log", calls(3))
     write(
@@ -105,6 +107,7 @@ def test_one_late_date_does_not_delay_the_lines_below_it(tmp_path: Path) -> None
     assert sources(lines)[:5] == ["api.log:1", "tls.log:1", "tls.log:2", "api.log:2", "tls.log:3"]
 
 
+@pytest.mark.slow
 def test_a_log_on_another_clock_comes_last_and_other_files_are_not_listed(tmp_path: Path) -> None:
     write(tmp_path / "logs/api.log", calls(3))
     write(tmp_path / "logs/disk.log", ["2026-03-01 05:00:00 disk is slow"])
@@ -117,6 +120,7 @@ def test_a_log_on_another_clock_comes_last_and_other_files_are_not_listed(tmp_pa
     assert not has_secret(page)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reader", ["drafted", "described", "ignored", "skipped"])
 def test_a_secret_in_an_unused_line_needs_the_option(tmp_path: Path, reader: str) -> None:
     private = f"{stamp(120)} DEBUG connecting with password {SECRET}"
@@ -142,6 +146,7 @@ def test_a_secret_in_an_unused_line_needs_the_option(tmp_path: Path, reader: str
     assert private in texts(lines_of(page))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", ["authorizing cart:1 with", "restarted with"])
 def test_one_known_word_does_not_put_a_servers_line_into_the_report(
     tmp_path: Path, text: str
@@ -155,6 +160,7 @@ def test_one_known_word_does_not_put_a_servers_line_into_the_report(
     assert not has_secret(page)
 
 
+@pytest.mark.slow
 def test_the_api_chooses_lines_too(tmp_path: Path) -> None:
     result = tracekit.analyze(write(tmp_path / "api.log", calls(3)))
     result.write_html(tmp_path / "report.html", lines="none")
@@ -177,6 +183,7 @@ def test_parquet_has_no_lines(tmp_path: Path) -> None:
     assert lines_of(report(tmp_path, "history-stale-read")) is None
 
 
+@pytest.mark.slow
 def test_rotated_and_compressed_files_keep_their_own_line_numbers(tmp_path: Path) -> None:
     api = calls(6)
     write(tmp_path / "logs/api.log.1.gz", api[:6])
@@ -186,11 +193,13 @@ def test_rotated_and_compressed_files_keep_their_own_line_numbers(tmp_path: Path
     assert sources(lines)[5:7] == ["api.log.1.gz:6", "api.log:1"]
 
 
+@pytest.mark.slow
 def test_wrapped_lines_are_shown_as_written(tmp_path: Path) -> None:
     wrapped = [f"api-1  | {line}" for line in calls(3)]
     assert texts(lines_of(report(tmp_path, write(tmp_path / "compose.log", wrapped)))) == wrapped
 
 
+@pytest.mark.slow
 def test_piped_lines_are_kept(tmp_path: Path) -> None:
     command = [
         sys.executable,
@@ -245,6 +254,7 @@ def test_each_run_of_a_file_has_its_own_lines(tmp_path: Path) -> None:
     assert texts(lines_of(page, 1)) == log[4:]
 
 
+@pytest.mark.slow
 def test_files_of_one_name_are_told_apart_or_left_unlinked(tmp_path: Path) -> None:
     logs = {f"n{k}": [f"{stamp(k)} n{k} leads term {k}"] for k in (1, 2)}
     paths = [write(tmp_path / node / "raft.log", log) for node, log in logs.items()]
@@ -259,6 +269,7 @@ def test_files_of_one_name_are_told_apart_or_left_unlinked(tmp_path: Path) -> No
     assert "too alike" in lines["notes"][0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", ["grown", "rewritten", "removed"])
 def test_a_file_that_changed_is_not_quoted_unless_it_only_grew(tmp_path: Path, change: str) -> None:
     log = write(tmp_path / "api.log", calls(3))
@@ -277,6 +288,7 @@ def test_a_file_that_changed_is_not_quoted_unless_it_only_grew(tmp_path: Path, c
         ]
 
 
+@pytest.mark.slow
 def test_lines_near_a_finding_are_kept_first(tmp_path: Path) -> None:
     api = calls(1000, stale=700)
     lines = lines_of(report(tmp_path, write(tmp_path / "api.log", api), "--report-size", "0.1"))
@@ -286,6 +298,7 @@ def test_lines_near_a_finding_are_kept_first(tmp_path: Path) -> None:
     assert texts(lines) == [api[place] for place in unpack(lines["place"])]
 
 
+@pytest.mark.slow
 def test_a_line_that_gave_an_empty_event_was_not_understood(tmp_path: Path) -> None:
     log = Path(__file__).parents[1] / "cases/thread-number-taken-for-the-lock/app.log"
     lines = lines_of(report(tmp_path, log, "--from", "infer"))

@@ -117,6 +117,7 @@ def sample() -> Callable[[str], Report]:
     return cache(lambda name: report_of(name, result_of(name)))
 
 
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("first", range(PAGES))
 def test_every_sample_is_legible(
     tab: Tab, tmp_path: Path, sample: Callable[[str], Report], first: int

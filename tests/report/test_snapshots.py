@@ -117,6 +117,7 @@ def compute_miscounted(rows: list[Row], cut: dict[str, int], channels: list[Row]
     return miscounted
 
 
+@pytest.mark.sweep(quick=7)
 @pytest.mark.parametrize("name", NAMES)
 def test_each_ledger_has_what_the_rows_say(name: str) -> None:
     rows = read_rows(name)
@@ -158,6 +159,7 @@ def test_each_ledger_has_what_the_rows_say(name: str) -> None:
         assert blamed == compute_miscounted(rows, cut, channels)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("messages", "amount", "flaw"),
     [
@@ -206,6 +208,7 @@ def test_snapshots_with_one_id_have_their_own_verdicts() -> None:
     assert [one.verdict for one in list_snapshots(result).listed] == ["holds", "violated", "holds"]
 
 
+@pytest.mark.slow
 def test_of_thousands_of_snapshots_the_violated_ones_are_listed() -> None:
     result = analyze_rows(
         [row for id in range(3_000) for row in log_results(id, 10 if id % 20 else 5)]

@@ -166,6 +166,7 @@ def test_show_at(capsys, options, code, text):
     assert text in " ".join("".join(capsys.readouterr()).split())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sample", "field"), [("raft-figure8", "raft.entry_terms"), ("raft-stale-reads", "value")]
 )

@@ -59,7 +59,7 @@ def cursor_of(tab):
     return tab.text(".position b bdi")
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("sample", FAMILIES)
 def test_the_panel_and_the_terminal_agree_with_a_replay(tab, tmp_path, sample):
     execution = result_of(sample).require_execution()

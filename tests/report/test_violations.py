@@ -34,6 +34,7 @@ def write_history(path, calls):
     return path
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "sample", ["raft-stale-reads", "causal-kv-split", "txn-store-read-uncommitted"]
 )
@@ -45,6 +46,7 @@ def test_all_counted_violations_are_listed(sample):
         assert after.violations[: len(before.violations)] == before.violations
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(4))
 def test_each_listed_witness_is_a_counterexample_on_its_own(tmp_path, seed):
     chance = random.Random(seed)
@@ -79,6 +81,7 @@ def test_separate_cycles_of_one_kind_are_all_listed(tmp_path):
     assert clients == [["c0", "c1"], ["c2", "c3"], ["c4", "c5"]]
 
 
+@pytest.mark.slow
 def test_a_limit_comes_with_advice_that_works(monkeypatch):
     monkeypatch.setattr(violations, "MAX_ADDED", 1)
     sample = SAMPLES / "raft-stale-reads.parquet"
@@ -99,6 +102,7 @@ def test_a_limit_comes_with_advice_that_works(monkeypatch):
     )
 
 
+@pytest.mark.slow
 def test_recorded_faults_and_elections_surround_a_stale_read():
     nearby = report_of(SAMPLES / "raft-stale-reads.parquet").surroundings[f"{LINEARIZABLE}/1"]
     assert [(one.event, one.when, one.what) for one in nearby[1:4]] == [

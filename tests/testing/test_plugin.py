@@ -100,11 +100,13 @@ def run_pytest(folder: Path, *options: str, **files: str) -> subprocess.Complete
     return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True)
 
 
+@pytest.mark.slow
 def test_a_project_that_does_not_use_it(tmp_path: Path) -> None:
     done = run_pytest(tmp_path, test_unused=UNUSED)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_asserts_of_an_installed_tracekit_are_not_rewritten(tmp_path: Path) -> None:
     # as pytest does for a package with a plugin
     marks = 'import pytest\npytest.register_assert_rewrite("tracekit")'
@@ -112,6 +114,7 @@ def test_asserts_of_an_installed_tracekit_are_not_rewritten(tmp_path: Path) -> N
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 def test_another_plugins_fixture_of_the_same_name_wins(tmp_path: Path) -> None:
     other = (
         'import pytest\n@pytest.fixture(name="recorder", scope="session")\n'

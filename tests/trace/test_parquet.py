@@ -260,6 +260,7 @@ row = st.fixed_dictionaries(
 )  # fmt: skip
 
 
+@pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(st.lists(row, max_size=12))
 def test_round_trip(tmp_path_factory: pytest.TempPathFactory, rows: list[dict[str, Any]]) -> None:
@@ -282,6 +283,7 @@ def test_round_trip(tmp_path_factory: pytest.TempPathFactory, rows: list[dict[st
     assert path.read_bytes() == first, "same trace, same bytes"
 
 
+@pytest.mark.slow
 def test_many_batches_and_row_groups(tmp_path: Path) -> None:
     n = 200_000
     columns = {

@@ -57,6 +57,7 @@ def replay(events: list[dict[str, Any]]) -> dict[int, list[int]]:
     return log
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(5))
 def test_replay_rebuilds_a_log_that_changes_in_place(recorder: Recorder, seed: int) -> None:
     draw = random.Random(seed)
@@ -213,6 +214,7 @@ def test_different_commands_have_different_short_digests() -> None:
     assert max(map(len, digests)) <= 40
 
 
+@pytest.mark.slow
 def test_processes_agree_on_a_digest() -> None:
     program = (
         "from tracekit.trace.command_digests import digest_command\n"

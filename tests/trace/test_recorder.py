@@ -61,6 +61,7 @@ steps = st.lists(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=80, deadline=None)
 @given(steps)
 def test_clocks_are_the_ones_that_happens_before_gives(
@@ -479,6 +480,7 @@ class TestContext:
 
 
 class TestConcurrency:
+    @pytest.mark.slow
     def test_threads_can_share_a_recorder(self, tmp_path: Path) -> None:
         a, b = (Recorder(tmp_path / f"{name}.jsonl", name) for name in "ab")
 

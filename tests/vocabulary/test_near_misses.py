@@ -47,6 +47,7 @@ def test_one_misspelled_line_does_not_hide_the_second_leader(second):
     assert "both led term 1" in result["raft.election-safety"].reasons[0]
 
 
+@pytest.mark.slow
 def test_clocks_do_not_pass_for_a_protocol_whose_fields_are_all_misspelled():
     assert (
         run(

@@ -18,7 +18,7 @@ from tracekit.base.words import as_int
 from tracekit.formats.text import coded
 from tracekit.history.canonical import BYTES_PER_STEP as BYTES_PER_STEP
 from tracekit.history.canonical import rewrite_in_bulk, write_canonical
-from tracekit.kernels.edn import INTEGER, JSON, MAX_DEPTH, NULL, OPEN_BRACE, OTHER, TEXT
+from tracekit.kernels.edn import INTEGER, JSON, MAX_DEPTH, NULL, OTHER, TEXT
 from tracekit.kernels.engine import Kernels
 from tracekit.trace.columns import Column, numbers_of
 
@@ -169,7 +169,7 @@ def _find_repeated_maps(source: Source, spans: Int64) -> tuple[Int64, Int64]:
     """
     rows = np.flatnonzero(spans[:, 1] - spans[:, 0] >= LONG_MAP)
     starts = spans[rows, 0]
-    rows = rows[(starts >= 0) & (np.frombuffer(source.data, np.uint8)[starts] == OPEN_BRACE)]
+    rows = rows[(starts >= 0) & (np.frombuffer(source.data, np.uint8)[starts] == ord("{"))]
     if not len(rows):
         return rows, rows
     codes = numbers_of(dictionary_encode(source.gather(spans[rows])).indices)

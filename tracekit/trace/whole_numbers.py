@@ -71,6 +71,7 @@ def restore_spelling(trace: Trace) -> Trace:
 def _respell(value: Column, spelling: Column) -> Column:
     if value.texts is None:
         value = _column_of(value.to_arrow().cast(pa.string()))
+    assert value.texts is not None and spelling.texts is not None, "both hold strings"
     rows = np.flatnonzero(value.present & spelling.present)
     used, position = factorize(spelling.values[rows])
     spelled = spelling.texts.take(used).cast(value.texts.type)

@@ -60,6 +60,7 @@ def test_only_the_faults_in_between_and_of_this_server_are_named():
     )
 
 
+@pytest.mark.slow
 def test_stale_reads_are_attributed_to_their_server_and_its_partition():
     result = tracekit.analyze("raft-stale-reads")
     assert re.fullmatch(
@@ -69,6 +70,7 @@ def test_stale_reads_are_attributed_to_their_server_and_its_partition():
     assert result.violations[0].cause.code == "late-write"
 
 
+@pytest.mark.slow
 def test_the_cause_names_a_deposed_leader_and_its_successor():
     summary = tracekit.analyze("raft-read-index-without-quorum").violations[0].cause.summary
     assert re.search(
@@ -82,7 +84,7 @@ def test_a_history_alone_has_no_cause():
     assert result.violations and not any(violation.cause for violation in result.violations)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "mutant"),
     [

@@ -28,7 +28,7 @@ def cause(files, **settings):
     return violation.cause
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize(
     ("code", "summary"),
     [
@@ -58,7 +58,7 @@ def test_the_cause_says_what_the_replica_had_received(tmp_path, code, summary):
     assert summary in found.summary
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("style", sorted(STYLES.keys() - {"time of day"}))
 @pytest.mark.parametrize("client_style", ["logging", "json"])
 def test_the_cause_is_the_same_in_any_log_style(tmp_path, style, client_style):
@@ -284,6 +284,7 @@ def test_a_call_at_the_end_of_a_long_servers_log_is_not_skipped(tmp_path):
         tracekit.analyze(files)
 
 
+@pytest.mark.slow
 def test_a_write_in_a_servers_log_invents_no_violation(tmp_path):
     files = healthy(tmp_path, "502 INFO [worker-3] PUT key=cart:1 value=9 status=200 took=2ms")
     with files[0].open("a") as api:

@@ -32,6 +32,7 @@ def known_values(drawn, server, line=10**9):
     return values
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wording", WORDINGS)
 def test_values_messages_and_surroundings_are_those_of_the_store(tmp_path, wording):
     store = SplitStore(tmp_path, wording)
@@ -50,7 +51,7 @@ def test_values_messages_and_surroundings_are_those_of_the_store(tmp_path, wordi
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("style", STYLES)
 def test_replica_values_are_found_in_any_log_style(tmp_path, style):
     files = write(
@@ -84,6 +85,7 @@ def searched(tmp_path_factory):
     return draw
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     ("message", "first", "second"),
     [
@@ -137,6 +139,7 @@ def test_values_are_unknown_beyond_a_limit(searched, monkeypatch, limit, most):
     assert known_values(drawn, "n3") == {}
 
 
+@pytest.mark.slow
 def test_servers_that_share_a_file_with_the_clients(tmp_path):
     store = SplitStore(tmp_path)
     (tmp_path / "all.log").write_text(

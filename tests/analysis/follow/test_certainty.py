@@ -22,6 +22,7 @@ def in_rounds(last, step, stale=(), of=None):
     return [only(of, chunk) for chunk in chunks] if of else chunks
 
 
+@pytest.mark.slow
 def test_a_violation_in_the_last_line_is_printed_without_waiting_for_more():
     lines = rounds(1, 3, stale=[2])
     result, screen = follow({"a": Script([lines[:-9], lines[-9:], b""], closes=False)})
@@ -40,7 +41,7 @@ def test_a_pending_write_explains_a_read_until_it_fails():
         assert screen.rounds == printed_in
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("value", "verdict"), [(1, Verdict.HOLDS), (3, Verdict.VIOLATED)])
 def test_a_read_is_not_blamed_while_a_lagging_log_may_have_its_write(value, verdict):
     ahead = call("c1", "write", 1, 100) + call("c1", "write", 2, 200) + call("c1", "read", 1, 400)
@@ -56,6 +57,7 @@ def test_a_read_is_not_blamed_while_a_lagging_log_may_have_its_write(value, verd
     assert screen.statuses[1].holding_back == {"b": 4}
 
 
+@pytest.mark.slow
 def test_a_coarse_clock_does_not_order_the_lines_of_two_logs():
     reader = call("c1", "read", 2, 95, 100)
     writer = [call("c2", "write", 1, 90, 100), b"", call("c2", "write", 2, 100)]
@@ -77,6 +79,7 @@ def test_a_write_may_come_later_by_the_skew(horizon):
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 
+@pytest.mark.slow
 def test_the_silent_log_of_a_server_holds_back_no_operations():
     server = b"".join(line("s", time=k) for k in range(60))
     scripts = {
@@ -86,6 +89,7 @@ def test_the_silent_log_of_a_server_holds_back_no_operations():
     assert follow(scripts)[1].rounds == [0]
 
 
+@pytest.mark.slow
 def test_a_violation_that_no_other_log_could_explain_is_printed_at_once():
     clock = line("n1", time=50, lamport=5) + line("n1", time=60, lamport=4)
     scripts = {
@@ -96,6 +100,7 @@ def test_a_violation_that_no_other_log_could_explain_is_printed_at_once():
     assert (culprits(screen), screen.rounds, result.verdict) == (["n1:1"], [0], Verdict.VIOLATED)
 
 
+@pytest.mark.slow
 def test_a_receive_waits_for_its_send():
     start = header(
         coverage={name: {"start": True, "end": True} for name in "ab"},
@@ -114,12 +119,14 @@ def test_a_receive_waits_for_its_send():
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 
+@pytest.mark.slow
 def test_a_later_write_explains_a_read_where_real_time_does_not_count():
     chunks = [rounds(1, 3) + call("c2", "read", 7, 400), b"", call("c1", "write", 7, 500) + END]
     result, screen = follow({"a": Script(chunks)}, expect="sequential")
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 
+@pytest.mark.slow
 def test_a_check_without_windows_prints_a_violation_that_no_new_value_can_explain():
     chunks = [rounds(1, 40), call("c2", "read", 3, 5000), b"", END]
     result, screen = follow({"a": Script(chunks)}, check=("consistency.causal",))
@@ -159,7 +166,7 @@ def test_windows_print_each_violation_once(is_split):
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("read", "verdict"), [(2, Verdict.HOLDS), (1, Verdict.VIOLATED)])
 def test_an_idle_key_is_left_out_of_the_windows_until_it_is_used_again(read, verdict):
     def use(key, f, value, time):  # Only the invocation names the key.
@@ -184,6 +191,7 @@ def test_an_idle_key_is_left_out_of_the_windows_until_it_is_used_again(read, ver
     )
 
 
+@pytest.mark.slow
 def test_weaker_models_follow_from_the_windows():
     result, _ = follow({"a": Script([*in_rounds(40, 8), END])}, horizon=6, expect="linearizable")
     assert (
@@ -209,7 +217,7 @@ def test_a_check_that_exceeds_its_memory_is_reported_as_unknown_at_once():
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "time", "verdict"), [(299, 40_000, Verdict.HOLDS), (8, 860, Verdict.UNKNOWN)]
 )
@@ -234,12 +242,14 @@ def test_a_check_that_begins_after_its_rows_were_dropped_is_unknown():
     assert result[LINEARIZABLE].verdict is Verdict.HOLDS  # Its splitter had no rows before.
 
 
+@pytest.mark.slow
 def test_logs_that_come_one_after_the_other_are_never_violated():
     lines = rounds(1, 60)
     result, _ = follow({"a": Script([only("c2", lines), b"", only("c1", lines), END])}, horizon=5)
     assert result.verdict is not Verdict.VIOLATED
 
 
+@pytest.mark.slow
 def test_half_a_line_of_a_log_that_is_being_written_is_not_an_event():
     Path("m.toml").write_text(TEXT)
     text = as_text(rounds(1, 13))
@@ -250,6 +260,7 @@ def test_half_a_line_of_a_log_that_is_being_written_is_not_an_event():
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 
+@pytest.mark.slow
 def test_a_gap_in_an_earlier_window_is_remembered():
     lines = [line("n1", time=k, lamport=k + 1, seq=k) for k in range(100) if k not in (10, 11)]
     result, _ = follow({"a": Script([b"".join(lines[:70]), b"".join(lines[70:]), END])}, horizon=5)

@@ -210,6 +210,7 @@ def test_control_sequences_from_a_log_are_not_printed(capsys):
     assert "read 1" in out and "\x1b" not in out and "##[" not in out
 
 
+@pytest.mark.slow
 def test_a_log_with_only_an_end_marker_counts_as_ended(capsys):
     append(LOG, rounds(1, 3) + END)
     append(Path("idle.jsonl"), header() + END.strip())

@@ -69,6 +69,7 @@ def start(scheme):
     return rotate_log
 
 
+@pytest.mark.sweep(quick=37)
 @pytest.mark.parametrize("scheme", SCHEMES)
 @pytest.mark.parametrize("restarts", [False, True])
 @pytest.mark.parametrize("first", [b"", b"first\n"])

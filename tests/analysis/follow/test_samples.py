@@ -43,6 +43,7 @@ def test_samples_that_arrive_at_random_paces_get_the_whole_verdicts_or_unknown(
     assert total["equal"] >= share * (total["equal"] + total["unknown"]) and total["printed"]
 
 
+@pytest.mark.slow
 def test_a_log_that_lags_may_declare_a_process_byzantine(tmp_path):
     paths = write_logs(read_trace(path_of("pbft-too-many-byzantine")), tmp_path, split=True)
     logs = {str(path): path.read_bytes() for path in paths}

@@ -48,6 +48,7 @@ def busy(key, first, count):
     )
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("kind", [Partitioner, Windower])
 def test_random_histories_get_the_whole_verdict(kind, monkeypatch, search):
     use_only(monkeypatch, kind)
@@ -67,7 +68,7 @@ def test_random_histories_get_the_whole_verdict(kind, monkeypatch, search):
         assert verdicts[Verdict.VIOLATED] >= 5 and verdicts[Verdict.HOLDS] >= 30
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_by_key_the_violations_and_counts_are_the_same(seed):
     trace = history(
@@ -98,6 +99,7 @@ def test_by_key_the_violations_and_counts_are_the_same(seed):
     }
 
 
+@pytest.mark.slow
 def test_keys_that_begin_with_different_values_do_not_hold():
     """Each key alone would be taken to begin with what was first read."""
     texts = [
@@ -115,7 +117,7 @@ def test_a_first_value_that_another_part_writes_does_not_hold():
     assert whole(trace).verdict is in_parts(trace, 4).verdict is Verdict.UNKNOWN
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("rows", [3, 4, 5, 8])
 def test_a_response_that_names_another_key_does_not_hold(rows):
     trace = calls(busy("x", 1, 2) + "c1 invoke write x 5; c1 ok write y 5;" + busy("y", 10, 2))
@@ -188,18 +190,20 @@ class TestWindows:
             in_parts(trace, rows, horizon, check=(LINEARIZABLE,)).verdict for rows in (5, 8, 13)
         }
 
+    @pytest.mark.slow
     def test_a_read_of_a_forgotten_value_is_violated(self):
         assert self.verdicts(calls(busy("x", 1, 20) + operations("c1 read x 3"))) == {
             Verdict.VIOLATED
         }
 
+    @pytest.mark.slow
     def test_an_unanswered_write_may_take_effect_much_later(self):
         start = "c1 invoke write x 99; c1 info write x 99;"
         assert self.verdicts(calls(start + busy("x", 1, 20) + operations("c2 read x 99"))) == {
             Verdict.HOLDS
         }
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize("earlier", ["", operations("c3 write x 99", "c3 write x 98")])
     def test_but_only_once(self, earlier):
         start = earlier + "c1 invoke write x 99; c1 info write x 99;"
@@ -235,7 +239,7 @@ class TestWindows:
             Verdict.HOLDS
         }
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize("how", [{"values": None, "cas": 0}, {"values": 4, "cas": 0.3}])
     def test_little_is_kept_of_a_long_history(self, how, monkeypatch):
         trace = history(

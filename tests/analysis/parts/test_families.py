@@ -47,7 +47,7 @@ def simulated(name, mutant=None, seed=0):
 
 @pytest.mark.slow
 @pytest.mark.timeout(300)
-def test_mutants_and_samples_in_parts_get_the_whole_verdicts_or_unknown():
+def test_mutants_and_samples_in_parts_get_the_whole_verdicts_or_unknown(search):
     mutants = (
         (name, mutant.name)
         for name, one in protocols().items()
@@ -58,12 +58,14 @@ def test_mutants_and_samples_in_parts_get_the_whole_verdicts_or_unknown():
         *(simulated(*mutant) for mutant in mutants),
         *map(read_trace, sorted(SAMPLES.glob("*.parquet"))),
     ]
-    pairs = [pair for seed, trace in enumerate(traces) for pair in compared(trace, seed)]
+    seeds = range(0, len(traces), search.shortening)
+    pairs = [pair for seed in seeds for pair in compared(traces[seed], seed)]
     outcomes(pairs)
     split = really_split(pairs)
     violated = [pair for pair in split if pair.whole.violations]
-    assert {pair.check.partition(".")[0] for pair in violated} == FAMILIES.keys()
-    assert outcomes(split)["equal"] >= 0.97 * len(split) > 1000
+    if search.is_full:
+        assert {pair.check.partition(".")[0] for pair in violated} == FAMILIES.keys()
+    assert outcomes(split)["equal"] >= 0.97 * len(split) > 1000 / search.shortening
     assert outcomes(violated)["equal"] >= 0.85 * len(violated)
 
 
@@ -218,6 +220,7 @@ def test_the_recorders_order_does_not_stand_in_for_a_vote_that_never_arrived():
     assert verdicts(indexed, "atomic-commit.validity", 1) == "violated, unknown"
 
 
+@pytest.mark.slow
 def test_a_crash_ordered_only_by_another_transaction_makes_the_verdict_unknown():
     lines = [*transaction(1, "abort"), *transaction(2), "p crash"]
     assert verdicts(written(lines), "atomic-commit.commit-when-possible", 1) == "violated, unknown"

@@ -65,7 +65,7 @@ def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
     return merged
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("format", ["parquet", "jsonl", "csv", "edn", "pairs", "nested"])
 def test_events_keep_their_names_and_lines(format, recordings, monkeypatch, capsys):
     path = recordings(f"register-1000-broken.{format}")
@@ -163,6 +163,7 @@ def test_a_check_that_cannot_be_split_says_how_much_memory_it_needs(large):
     assert parse_size(check["tried"][0].split()[1].rstrip(",")) > parse_size("550MB")
 
 
+@pytest.mark.slow
 def test_a_weaker_model_follows_from_linearizability_if_it_does_not_fit(recordings, monkeypatch):
     monkeypatch.setattr(analyst, "BASE", 395_000_000)
     monkeypatch.setattr("tracekit.analysis.parts.large_input.BASE", 395_000_000)
@@ -173,7 +174,7 @@ def test_a_weaker_model_follows_from_linearizability_if_it_does_not_fit(recordin
     assert not result["consistency.linearizable"].required
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "failing",
     [

@@ -79,6 +79,7 @@ def test_a_message_that_was_never_sent_is_found_by_its_id():
     )
 
 
+@pytest.mark.slow
 def test_a_duplicate_beyond_the_horizon_is_found_by_its_id_or_is_unknown():
     lines = [*message(1), *chatter(10), message(1)[1]]
     assert (
@@ -89,7 +90,7 @@ def test_a_duplicate_beyond_the_horizon_is_found_by_its_id_or_is_unknown():
     assert verdicts(written(lines), "channel.delivery", 6, horizon=50) == "holds, holds"
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("id", ["1", "first"])
 def test_an_id_that_is_reused_in_a_later_window_is_never_a_pass(id):
     between = [
@@ -114,6 +115,7 @@ def test_ids_that_do_not_grow_are_compared_in_a_pass_of_their_own():
     assert pair.merged.examined == pair.whole.examined == {"sent": 40, "received": 40}
 
 
+@pytest.mark.slow
 def test_a_lost_message_is_a_violation_only_on_a_reliable_quiescent_channel(monkeypatch):
     monkeypatch.setattr(messages, "MIN_IN_FLIGHT", 1)
     lost = [*message(0), message(1)[0], message(2)[0], *chatter(10)]
@@ -158,7 +160,7 @@ def test_a_vector_clock_shows_that_a_send_may_be_unrecorded():
 # Logical clocks
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("check", ["clock.lamport", "clock.vector"])
 def test_a_wrong_clock_on_a_late_receive_is_violated_or_unknown(check, monkeypatch):
     lines = stamped(
@@ -192,7 +194,7 @@ def test_a_vector_that_knows_too_much_before_the_first_message_is_violated():
     assert verdicts(written(lines, complete=True), "clock.vector", 3) == "violated, violated"
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("check", ["clock.lamport", "clock.vector"])
 @pytest.mark.parametrize(
     ("still", "expected"),
@@ -246,7 +248,7 @@ def hybrid(wrong=-1):
     ).declaring(True, None)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("rows", [3, 7, 20])
 def test_a_hybrid_clock_ahead_of_its_reading_never_passes_in_windows(rows):
     assert verdicts(hybrid(), "clock.hybrid", 20) == "holds, holds"
@@ -312,7 +314,7 @@ INIT = ['a snapshot.init snapshot.outgoing=["b"]', "b snapshot.init"]
 SNAPSHOTS = [*INIT, *(line for id in (1, 2, 3, 4) for line in (*snapshot(id), *message(id)))]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("more", "expected"),
     [

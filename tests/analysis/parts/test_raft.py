@@ -128,17 +128,20 @@ class Cluster(Events):
 
 @pytest.mark.usefixtures("short_memory")
 class TestWhatWasForgotten:
+    @pytest.mark.slow
     def test_a_healthy_run_holds(self):
         pairs = Cluster().replicate(20, "n2", "n3").many_terms("n2").pairs()
         assert len(pairs) == 14
         assert [name for name, pair in pairs.items() if pair.outcome != "equal"] == []
         assert pairs["commit-quorum"].merged.examined == {"commits": 32}
 
+    @pytest.mark.slow
     def test_a_server_joins_late_with_another_first_entry(self):
         run = Cluster().replicate(40, "n2")
         run.message("n1", "n3", "append_entries", log=[(1, "other"), *run.log[1:]], commit=40)
         assert verdicts(run.pairs()["log-matching"]) == (VIOLATED, UNKNOWN)
 
+    @pytest.mark.slow
     def test_an_old_entry_is_applied_again_with_another_command(self):
         run = Cluster().replicate(40, "n2")
         run("n2", "restart", commit=0)
@@ -148,12 +151,14 @@ class TestWhatWasForgotten:
         assert pair.cuts[-1] == "by log index"
         assert pair.merged.violations[0].summary == pair.whole.violations[0].summary
 
+    @pytest.mark.slow
     def test_old_entries_are_applied_again_alike(self):
         run = Cluster().replicate(40, "n2")
         run("n2", "restart", commit=0)
         run("n2", "apply", apply_index=1, apply_term=1, apply_digest="c1")
         assert verdicts(run.pairs()["state-machine-safety"]) == (HOLDS, HOLDS)
 
+    @pytest.mark.slow
     def test_a_second_leader_of_an_old_term_comes_late(self):
         run = Cluster().many_terms("n2").many_terms("n2")
         run("n3", "become_leader", term=3, role="leader")
@@ -161,11 +166,13 @@ class TestWhatWasForgotten:
         assert verdicts(pairs["election-safety"]) == (VIOLATED, UNKNOWN)
         assert verdicts(pairs["leader-completeness"])[0] is VIOLATED
 
+    @pytest.mark.slow
     def test_a_second_leader_of_a_recent_term_is_found(self):
         run = Cluster().many_terms("n2").replicate(30, "n2")
         run("n3", "become_leader", term=run.term, role="leader")
         assert verdicts(run.pairs()["election-safety"]) == (VIOLATED, VIOLATED)
 
+    @pytest.mark.slow
     def test_a_second_vote_in_an_old_term_comes_late(self):
         run = Cluster().many_terms("n2").many_terms("n2")
         run.message(
@@ -201,6 +208,7 @@ class TestWhatWasForgotten:
             pair.merged.reasons
         )
 
+    @pytest.mark.slow
     def test_a_dead_server_comes_back_and_votes_again(self):
         run = Cluster().replicate(3, "n2", "n3")
         run("n3", "crash")
@@ -220,6 +228,7 @@ class TestWhatWasForgotten:
             == (VIOLATED, UNKNOWN)
         )
 
+    @pytest.mark.slow
     def test_a_dead_server_comes_back_and_commits_its_stale_entry(self):
         run = Cluster().replicate(3, "n2", "n3")
         run("n3", "state", log=[(1, "stale")], start=4)
@@ -241,6 +250,7 @@ class TestWhatWasForgotten:
         assert [name for name, pair in pairs.items() if pair.outcome != "equal"] == []
         assert pairs["snapshot-safety"].merged.examined == {"snapshots": 1}
 
+    @pytest.mark.slow
     def test_snapshots_of_an_old_index_differ(self):
         run = Cluster().replicate(3, "n2", "n3")
         run("n1", "take_snapshot", snapshot_index=2, snapshot_term=1, snapshot_digest="a")
@@ -252,7 +262,7 @@ class TestWhatWasForgotten:
         assert verdicts(pair) == (VIOLATED, VIOLATED)
         assert pair.cuts[-1] == "by log index"
 
-    @pytest.mark.sweep(quick=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize(("relayed", "verdict"), [(True, HOLDS), (False, VIOLATED)])
     def test_a_leader_hears_of_a_replica_through_another_server(self, relayed, verdict):
         run = Cluster().replicate(10, "n2", "n3")
@@ -265,6 +275,7 @@ class TestWhatWasForgotten:
         run("n1", "commit", commit=11)
         assert verdicts(run.pairs()["commit-quorum"]) == (verdict, verdict)
 
+    @pytest.mark.slow
     def test_a_late_sign_that_logs_lag_retracts_a_violation(self):
         run = Cluster().replicate(3, "n2", "n3")
         run("n3", "state", log=[(1, "stale")], start=4)
@@ -372,7 +383,7 @@ def test_several_groups_are_judged_whole():
     assert pair.merged.violations_total == 1
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", [None, "late-configuration", "change-in-any-term"])
 def test_splitters_that_only_select_rows_give_the_same_results(mutant, monkeypatch):
     monkeypatch.setattr(

@@ -91,12 +91,14 @@ def _unrecorded(row: Row, run: oracle.Run) -> bool:
     )
 
 
+@pytest.mark.slow
 @examples(100)
 @given(SEEDS)
 def test_checks_agree_with_the_oracle(seed: int) -> None:
     compare(play(seed))
 
 
+@pytest.mark.slow
 @examples(80)
 @given(SEEDS)
 def test_the_order_of_concurrent_rows_and_the_names_do_not_matter(seed: int) -> None:
@@ -137,6 +139,7 @@ def test_a_witness_is_in_causal_order(seed: int) -> None:
                 )
 
 
+@pytest.mark.slow
 @examples(30)
 @given(SEEDS)
 def test_compiled_kernels_agree_with_python(seed: int) -> None:

@@ -26,6 +26,7 @@ NOWHERE = {"atomic-commit.termination"}
 protocol has not."""
 
 
+@pytest.mark.slow
 @examples(50)
 @given(PROTOCOLS, st.integers(0, 30), st.sampled_from([3, 4]), st.integers(0, 2**32), st.booleans())
 def test_omitted_kinds_of_events_cause_no_false_alarm(
@@ -38,6 +39,7 @@ def test_omitted_kinds_of_events_cause_no_false_alarm(
         assert not violated(part, "atomic-commit").keys() - excepted, left_out
 
 
+@pytest.mark.slow
 @examples(20)
 @given(PROTOCOLS, st.integers(0, 30), st.integers(0, 2**32), st.booleans())
 def test_an_omitted_field_and_omitted_kinds_of_events_cause_no_false_alarm(
@@ -54,6 +56,7 @@ def test_an_omitted_field_and_omitted_kinds_of_events_cause_no_false_alarm(
         assert not violated(part, "atomic-commit").keys() - excepted, (field, process, left_out)
 
 
+@pytest.mark.slow
 @examples(30)
 @given(PROTOCOLS, st.integers(0, 30), st.integers(0, 2**32), st.booleans())
 def test_single_omitted_events_violate_only_the_documented_rules(

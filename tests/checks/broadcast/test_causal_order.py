@@ -119,6 +119,7 @@ def test_messages_agree_with_the_oracle(seed):
     assert reported == oracle.overtaking(steps)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mutant", MUTANTS)
 def test_both_checks_catch_every_mutant(mutant):
     trace = simulate(mutant)
@@ -134,6 +135,7 @@ def test_the_protocol_delivers_in_causal_order_although_messages_arrive_out_of_i
     assert run(CHANNEL, trace).verdict is Verdict.VIOLATED
 
 
+@pytest.mark.slow
 @examples(25)
 @given(st.integers(0, 5), SEEDS, st.booleans())
 def test_damaged_correct_runs_are_never_violated(run_seed, seed, indexed):

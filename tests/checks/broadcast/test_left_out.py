@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -23,6 +24,7 @@ def broken(trace):
     return violated(trace, "broadcast").keys() - {"broadcast.causal-order"}
 
 
+@pytest.mark.slow
 @examples(60)
 @given(SEEDS, st.booleans())
 def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, indexed: bool) -> None:

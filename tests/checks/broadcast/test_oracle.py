@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -23,6 +24,7 @@ def test_checks_agree_with_the_oracle_where_processes_go_wrong(seed: int, indexe
     assert check(recorded, "total-order").violations_total == len(oracle.disagreeing(rows))
 
 
+@pytest.mark.slow
 def test_the_runs_break_every_rule() -> None:
     """The comparison means nothing for a rule that they never break."""
     found = [

@@ -44,6 +44,7 @@ def with_true_clocks(rows: list[Row]) -> list[Row]:
 
 @pytest.mark.usefixtures("mode")
 class TestAgainstDefinition:
+    @pytest.mark.sweep(quick=1)
     @examples(120)
     @given(executions(), st.data())
     def test_the_lamport_check_agrees_with_the_definition(
@@ -60,6 +61,7 @@ class TestAgainstDefinition:
         breaks = clocks.lamport_condition_breaks([row["lamport"] for row in rows], before)
         assert (found.verdict is Verdict.VIOLATED) == bool(breaks)
 
+    @pytest.mark.sweep(quick=1)
     @examples(120)
     @given(executions(), st.data())
     def test_the_vector_check_accepts_true_clocks_and_notices_a_wrong_entry(

@@ -75,6 +75,7 @@ def test_the_algorithm_gives_the_vectors_of_the_definition(rows: list[Row]) -> N
     )
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("recorder", RECORDERS, ids=str)
 @examples(60)
 @given(rows=runs(), whole=st.booleans())
@@ -237,6 +238,7 @@ def mode(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(engine, "COMPILE_FROM", 1 << 60 if request.param == "interpreted" else 0)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.usefixtures("mode")
 @examples(120, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(runs(), any_recorder, st.data())

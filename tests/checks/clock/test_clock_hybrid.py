@@ -163,6 +163,7 @@ class TestAgainstTheDefinition:
         elif result.verdict is Verdict.HOLDS:
             assert not equal or "do not tick" in result.method
 
+    @pytest.mark.sweep(quick=1)
     @examples(120)
     @given(runs(), st.data())
     def test_any_wrong_timestamp_is_found(
@@ -180,6 +181,7 @@ class TestAgainstTheDefinition:
         assert result.violations_total == 1, result.violations
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("recorder", RECORDERS, ids=str)
 @examples(60)
 @given(drawn=runs(), timed=st.booleans())
@@ -239,6 +241,7 @@ def test_readings_that_differ_from_the_hybrid_clock_are_not_compared_with_it() -
     assert "l differs from time_ns" in result.method
 
 
+@pytest.mark.slow
 @examples(80)
 @given(runs(), st.data())
 def test_a_missing_merge_is_reported(

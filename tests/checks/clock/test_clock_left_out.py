@@ -22,6 +22,7 @@ from tracekit.trace.run import Run
 Row = dict[str, Any]
 
 
+@pytest.mark.slow
 @examples(15)
 @given(
     st.sampled_from(["abd", "lock", "two-phase-commit"]),

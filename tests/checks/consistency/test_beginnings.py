@@ -47,6 +47,7 @@ def registers(rng: random.Random) -> list[Op]:
     return ops
 
 
+@pytest.mark.slow
 def test_a_register_begins_as_declared_or_with_whatever_fits(search: Search) -> None:
     rng = random.Random(12)
     seen = {True: 0, False: 0}
@@ -206,6 +207,7 @@ def test_an_impossible_initial_value_is_refused(model: str) -> None:
         judge(trace_of(ZERO), model)
 
 
+@pytest.mark.slow
 def test_inferred_initial_values_agree_with_the_causal_axioms(search: Search) -> None:
     """Against causal consistency by its axioms, for each value that each key may have begun
     with.

@@ -98,6 +98,7 @@ def test_logs_that_count_from_one_do_not_pass_an_unwritten_value(
     )
 
 
+@pytest.mark.slow
 def test_an_unwritten_value_is_excused_only_by_a_log_that_ends_early(tmp_path: Path) -> None:
     rows = rows_of([("a", "write", 1), ("b", "read", 1), ("b", "read", 9)])
     [violation] = judged(tmp_path, [*of("a", rows), CLOSED], [*of("b", rows), CLOSED]).violations

@@ -48,6 +48,7 @@ def test_the_members_of_a_list_are_those_that_parsing_finds() -> None:
         ]
 
 
+@pytest.mark.slow
 def test_a_final_read_must_have_what_was_acknowledged_or_read_before() -> None:
     rng = random.Random(2)
     for _ in range(40):

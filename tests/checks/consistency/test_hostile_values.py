@@ -55,7 +55,7 @@ def test_two_spellings_are_one_value_unless_both_are_written_numbers(
     written: str, read: str
 ) -> None:
     assert judge(calls(("write", written), ("read", read)), "register").verdict is Verdict.HOLDS
-    expected = Verdict.VIOLATED if written[0].isdigit() else Verdict.HOLDS
+    expected = Verdict.UNKNOWN if written[0].isdigit() else Verdict.HOLDS
     assert (
         judge(calls(("write", written), ("write", read), ("read", written)), "register").verdict
         is expected

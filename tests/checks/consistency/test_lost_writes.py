@@ -98,6 +98,7 @@ def search_fewest_losses(model: str, calls: list[Call]) -> int:
     return len(writes) - max(len(kept) for kept in subsets if explains(model, kept, calls))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", UPDATES)
 def test_the_count_is_the_fewest_losses_that_explain_the_final_reads(model: str) -> None:
     rng = random.Random(model)
@@ -113,6 +114,7 @@ def test_the_count_is_the_fewest_losses_that_explain_the_final_reads(model: str)
     assert {0, 1, 2} <= counts
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("model", UPDATES)
 def test_a_store_that_forgets_gets_one_violation_which_comes_first(model: str) -> None:
     result = analyze(build(model, run_store(model, 1, forgets=7)))
@@ -134,6 +136,7 @@ def test_a_correct_store_passes_and_a_lagging_replica_loses_nothing(model: str) 
     assert judge(build(model, run_store(model, 2, lags=True))).verdict is Verdict.HOLDS
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", UPDATES)
 def test_a_damaged_recording_gives_no_false_alarm(model: str) -> None:
     rng = np.random.default_rng(3)
@@ -244,6 +247,7 @@ def test_the_check_does_not_apply_to_a_bank_or_without_marks() -> None:
         assert DURABILITY not in [check.check for check in analyze(trace).checks]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", ["log", "register", "queue", "list-append"])
 def test_the_parts_of_a_large_run_add_up(model: str) -> None:
     def judge_parts(calls: list[Call]) -> CheckResult:
@@ -261,7 +265,7 @@ def test_the_parts_of_a_large_run_add_up(model: str) -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("model", ["log", "register", "list-append"])
 @pytest.mark.parametrize(("forgets", "horizon"), [(0, 5000), (7, 5000), (0, 2), (7, 2)])
 def test_following_waits_for_all_final_reads(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
+import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
@@ -60,6 +61,7 @@ def test_checks_agree_with_the_oracle_on_arbitrary_generals(seed: int) -> None:
     assert {bool(result.broken_assumptions) for result in found.values()} == {one_of_three}
 
 
+@pytest.mark.slow
 @examples(10)
 @given(st.integers(0, 9), st.integers(0, 2**32), st.booleans())
 @example(2, 168, True)  # several battles, and none is named

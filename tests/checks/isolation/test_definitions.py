@@ -13,6 +13,7 @@ from tests.selection import Search
 from tests.strategies import examples
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_levels_agree_with_their_definitions(workload: str, search: Search) -> None:
     violated = []

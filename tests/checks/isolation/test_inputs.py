@@ -41,7 +41,7 @@ def test_the_cases_of_hermitage(text: str, holds: str, fails: str) -> None:
     assert judged(text, holds, ANY) and judged(text, fails, ANY).violations
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("balances", [(100, 100, 100), (0, 0, 0), (5, 6, 7)])
 def test_balances_that_return_to_their_first_values_are_no_violation(
     balances: tuple[int, ...],

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from random import Random
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -13,6 +14,7 @@ from tests.deletions import blank, correct_run, selections, violated, without
 from tests.strategies import examples
 
 
+@pytest.mark.slow
 @examples(15)
 @given(st.integers(0, 15), st.integers(0, 2**32), st.booleans())
 def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, drawn: int, indexed: bool) -> None:
@@ -21,6 +23,7 @@ def test_no_false_alarm_with_kinds_of_events_left_out(seed: int, drawn: int, ind
         assert not violated(without(trace, left_out, indexed), "lock"), left_out
 
 
+@pytest.mark.slow
 @examples(10)
 @given(st.integers(0, 15), st.integers(0, 2**32))
 def test_no_false_alarm_with_a_field_left_out_by_one_process(seed: int, drawn: int) -> None:

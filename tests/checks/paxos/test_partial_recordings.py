@@ -8,6 +8,7 @@ from functools import cache
 from random import Random
 
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -30,6 +31,7 @@ MUTANTS = [
 ]
 
 
+@pytest.mark.slow
 @examples(40)
 @given(PROTOCOLS, st.integers(0, 30), st.sampled_from([3, 5]), st.integers(0, 2**32), st.booleans())
 def test_no_false_alarm_with_kinds_of_events_left_out(
@@ -40,6 +42,7 @@ def test_no_false_alarm_with_kinds_of_events_left_out(
         assert not violated(without(trace, left_out, indexed), "paxos"), left_out
 
 
+@pytest.mark.slow
 @examples(20)
 @given(PROTOCOLS, st.integers(0, 30), st.integers(0, 2**32), st.booleans())
 def test_no_false_alarm_with_a_field_left_out_by_one_process_and_events_by_others(
@@ -55,6 +58,7 @@ def test_no_false_alarm_with_a_field_left_out_by_one_process_and_events_by_other
         assert not violated(part, "paxos"), (field, process, left_out)
 
 
+@pytest.mark.slow
 @examples(30)
 @given(PROTOCOLS, st.integers(0, 30), st.integers(0, 2**32), st.booleans())
 def test_single_events_left_out_break_what_the_pages_say(
@@ -68,6 +72,7 @@ def test_single_events_left_out_break_what_the_pages_say(
         assert violated(only(trace, rows, indexed), "paxos").keys() <= SINGLE_ROWS
 
 
+@pytest.mark.slow
 @examples(40)
 @given(PROTOCOLS, st.integers(0, 30), st.sampled_from([3, 5]), st.integers(0, 2**32), st.booleans())
 def test_no_false_alarm_with_a_beginning_or_an_end_left_out(
@@ -103,6 +108,7 @@ def lessened(trace: Trace, draw: Random, indexed: bool) -> Trace:
     )
 
 
+@pytest.mark.slow
 @examples(60)
 @given(
     st.sampled_from(MUTANTS),

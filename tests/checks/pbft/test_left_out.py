@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
+import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
@@ -16,6 +17,7 @@ RUNS = st.integers(0, 12)
 DRAWN = st.integers(0, 2**32)
 
 
+@pytest.mark.slow
 @examples(12)
 @given(RUNS, DRAWN, st.booleans(), st.sampled_from(["none", "drawn"]))
 def test_no_false_alarm_with_kinds_of_events_left_out(
@@ -26,6 +28,7 @@ def test_no_false_alarm_with_kinds_of_events_left_out(
         assert not violated(without(trace, left_out, indexed), "pbft"), left_out
 
 
+@pytest.mark.slow
 @examples(12)
 @given(RUNS, DRAWN, st.booleans())
 @example(1, 7366, False)  # the logs of a client and of the primary both lack a request

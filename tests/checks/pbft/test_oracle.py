@@ -4,6 +4,7 @@ them.
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -12,6 +13,7 @@ from tests.oracle import pbft as oracle
 from tests.strategies import examples
 
 
+@pytest.mark.slow
 @examples(80)
 @given(st.integers(0, 2**32))
 def test_checks_agree_with_the_oracle_where_replicas_go_wrong(seed: int) -> None:

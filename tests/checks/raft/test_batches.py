@@ -53,7 +53,7 @@ def healthy_group() -> list[Row]:
     return [row | {"time_ns": number} for number, row in enumerate(rows_of(events.trace()))]
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("seed", range(20))
 def test_damaged_groups_get_the_results_that_they_get_alone(
     seed: int, monkeypatch: pytest.MonkeyPatch
@@ -81,6 +81,7 @@ def test_a_mutant_is_caught_in_each_of_its_groups(
     assert {"1", "2"} <= accused
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("flaw", "most_views"), [("", 2), ("violation", 4), ("gap", 16)])
 def test_the_views_do_not_grow_with_the_groups(
     flaw: str, most_views: int, monkeypatch: pytest.MonkeyPatch

@@ -99,6 +99,7 @@ def result_of(results, name: str = SAFETY):
     return next(result for result in results.checks if result.check == name)
 
 
+@pytest.mark.sweep(quick=15)
 @pytest.mark.parametrize("name", CASES)
 def test_two_leaders_of_a_term_need_a_sign_of_two_clusters(name: str) -> None:
     text, expected = CASES[name]
@@ -115,7 +116,7 @@ def test_parts_agree_with_the_whole_run(name: str) -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("name", CASES)
 def test_a_followed_run_agrees_with_the_whole_run(name: str, tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "home"))

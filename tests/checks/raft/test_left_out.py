@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from random import Random
 
+import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
@@ -13,6 +14,7 @@ from tests.deletions import correct_run, selections, violated, without
 from tests.strategies import examples
 
 
+@pytest.mark.slow
 @examples(12)
 @given(st.integers(0, 15), st.integers(0, 2**32), st.booleans())
 @example(6, 0, False)  # a vote that shows only once entries of its term are there

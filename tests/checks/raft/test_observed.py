@@ -82,6 +82,7 @@ class Observed(Machine):
         return tracekit.analyze(sorted(self.folder.glob("*.jsonl")))
 
 
+@pytest.mark.sweep(quick=1, slow=6)
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("messages", [False, True])
 @pytest.mark.parametrize("compacts", [False, True])
@@ -98,6 +99,7 @@ def test_a_correct_raft_passes(tmp_path: Path, seed: int, messages: bool, compac
         assert result[f"raft.{rule}"].verdict is Verdict.HOLDS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [0, 1, 8, 20])
 def test_states_show_the_same_broken_rules_as_a_full_recording(tmp_path: Path, seed: int) -> None:
     machine = Observed(tmp_path)
@@ -114,6 +116,7 @@ def test_the_servers_files_are_one_run(tmp_path: Path) -> None:
     assert [len(run) for run in group_into_runs(logs)] == [3]
 
 
+@pytest.mark.slow
 def test_servers_messages_need_not_test_the_clients_clock(tmp_path: Path) -> None:
     Observed(tmp_path, messages=True).play(0)
     clients = TraceBuilder(["c1", "c2"], Run(clocks={"c1": "shared", "c2": "shared"}))
@@ -153,6 +156,7 @@ STEPS: dict[str, tuple[str, dict[str, Any]]] = {
 }
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     ("steps", "rule", "verdict"),
     [

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -195,6 +196,7 @@ def test_a_call_of_another_url_is_not_a_retry(tmp_path: Path) -> None:
     assert measured(tmp_path, [span(1, "server", 0, 9), *calls])["retries"].facts["retries"] == 1
 
 
+@pytest.mark.slow
 def test_many_services_are_all_counted(tmp_path: Path) -> None:
     servers = [span(k, "server", 200 - k, 300, 1, f"b{k}", failed=True) for k in range(2, 122)]
     found = measured(tmp_path, [span(1, "client", 200, 400), *servers])

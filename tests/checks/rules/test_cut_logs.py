@@ -29,6 +29,7 @@ FAMILIES = {
 }
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("protocol", FAMILIES)
 @examples(15)
 @given(st.integers(0, 9), st.integers(0, 2**32), st.booleans())

@@ -100,6 +100,7 @@ def test_names_and_the_order_of_rows_do_not_matter(seed: int, draw: random.Rando
         )
 
 
+@pytest.mark.slow
 def test_compiled_kernels_agree_with_python() -> None:
     traces = [trace_of(copies(seed, mistakes=True)) for seed in range(40)]
     interpreted = [results(trace) for trace in traces]

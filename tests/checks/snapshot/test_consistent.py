@@ -144,6 +144,7 @@ RING = {"a": 3, "b": 3, "c": 2, "ab": 0, "bc": 0, "ca": 0}
 DECLARED = [event(p, "internal", "init", outgoing=[q]) for p, q in ("ab", "bc", "ca")]
 
 
+@pytest.mark.sweep(quick=15)
 @pytest.mark.parametrize(
     ("rows", "verdict", "words"),
     [

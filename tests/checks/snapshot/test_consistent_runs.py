@@ -176,6 +176,7 @@ def test_lost_lines_raise_no_alarm(
     assert not judge(log(kept, bank.names, *left_out)).violations
 
 
+@pytest.mark.slow
 @examples(20)
 @given(SEEDS, st.sampled_from([-1, 1]), st.booleans())
 def test_a_wrong_amount_does_not_pass_because_a_line_is_lost(
@@ -301,7 +302,7 @@ def without_channel_states(mutant: str | None, seed: int) -> Trace:
     )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize(
     "mutant", [None, *(mutant for protocol, mutant in MUTANTS if protocol == "chandy-lamport")]
 )

@@ -19,6 +19,7 @@ from tracekit.trace.trace import Trace
 PROTOCOLS = st.sampled_from(["chandy-lamport", "lai-yang"])
 
 
+@pytest.mark.slow
 @examples(25)
 @given(PROTOCOLS, st.integers(0, 15), st.integers(0, 2**32), st.booleans())
 def test_no_false_alarm_with_kinds_of_events_left_out(
@@ -29,6 +30,7 @@ def test_no_false_alarm_with_kinds_of_events_left_out(
         assert not violated(without(trace, left_out, indexed), "snapshot"), left_out
 
 
+@pytest.mark.slow
 @examples(25)
 @given(PROTOCOLS, st.integers(0, 15), st.integers(0, 2**32))
 def test_no_false_alarm_with_a_field_left_out_by_one_process_or_by_all(

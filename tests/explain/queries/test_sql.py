@@ -83,6 +83,7 @@ def test_the_views_can_be_queried() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_results_are_written_as_a_table_csv_or_json() -> None:
     query = (
         "select i, 'a,\"\x1b\n' as t, [i] as l, 'nan'::double as n from range(10001) _(i) order by "

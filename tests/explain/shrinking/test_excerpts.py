@@ -42,6 +42,7 @@ def stale(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     return "run.parquet"
 
 
+@pytest.mark.slow
 def test_a_write_skew_stays_a_write_skew() -> None:
     result = tracekit.analyze(tracekit.shrink("txn-store-write-skew").trace)
     assert [(one.anomaly, one.facts["pattern"]) for one in result.violations] == [
@@ -49,6 +50,7 @@ def test_a_write_skew_stays_a_write_skew() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_an_excerpt_says_whether_it_is_proof() -> None:
     assert tracekit.shrink("raft-two-leaders").proves
     excerpt = tracekit.shrink("raft-leader-without-quorum")
@@ -91,6 +93,7 @@ def test_an_excerpt_keeps_the_skew() -> None:
     )
 
 
+@pytest.mark.slow
 def test_an_excerpt_keeps_the_model_and_the_expected_consistency() -> None:
     failed = [("a", "write", "x", 1, 0, 1), ("b", "cas", "x", (1, 2), 2, 3, "fail"), *NOISE]
     assert (
@@ -163,7 +166,7 @@ def test_a_model_of_the_users_must_be_given_again(
     assert "ALLOWED" in run(capsys, "show", stale, "--model", "cell.py:Cell", "--why", "a:3")[1]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["jsonl", "parquet", "csv"])
 def test_nothing_leaks_from_an_anonymous_excerpt(ending: str, tmp_path: Path) -> None:
     declared = Run(
@@ -237,6 +240,7 @@ def test_anonymous_values_keep_orders_sums_and_concatenations() -> None:
     assert read == second + first and "one" not in read
 
 
+@pytest.mark.slow
 def test_anonymizing_refuses_if_the_violation_is_lost(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Aliases, "number", lambda self, number: 1)
     with pytest.raises(TracekitError, match="would not show the violation"):
@@ -252,7 +256,7 @@ def test_the_budget_counts_steps() -> None:
         tracekit.shrink("raft-lost-entry", budget="1ms")
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "mark", [None, [], {"check": 1}, {"check": "a", "anomaly": "b", "skew_ns": "x"}]
 )
@@ -281,6 +285,7 @@ def test_the_shrink_command_writes_an_excerpt_that_is_still_violated(
     assert "VIOLATED" in run(capsys, "show", stale, "--why", "b:1", "--no-config")[1]
 
 
+@pytest.mark.slow
 def test_the_command_writes_nothing_that_it_should_not(
     stale: str, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -60,6 +60,7 @@ def ranks(file, field):
     return [sorted(numbers).index(number) for number in numbers]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("field", RUNS)
 def test_readings_are_replaced_in_order(field, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

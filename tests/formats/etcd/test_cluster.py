@@ -35,6 +35,7 @@ def test_the_history_of_the_page(tmp_path: Path) -> None:
     assert trace.fields(len(trace) - 1)["etcd.member"] == "n1" and analyze(trace).exit_code == 0
 
 
+@pytest.mark.slow
 def test_the_interleaved_log_always_ends_where_the_lines_say() -> None:
     trace = joined(*sorted(FAULTS.iterdir()))
     assert trace.processes == ("n1", "n2", "n3", "n4") and analyze(trace).exit_code == 0
@@ -62,7 +63,7 @@ def test_no_subset_raises_a_false_alarm() -> None:
         )
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_truncated_files_raise_no_false_alarm(seed: int, tmp_path: Path) -> None:
     draw = random.Random(seed)
@@ -76,7 +77,7 @@ def test_truncated_files_raise_no_false_alarm(seed: int, tmp_path: Path) -> None
     assert not violated(joined(*paths))
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "old", "new", "check"),
     [
@@ -106,7 +107,7 @@ def records_of(data: bytes) -> list[Record]:
     return records
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("forged", "checks"),
     [
@@ -131,6 +132,7 @@ def test_a_forged_record_with_a_right_checksum_is_caught(
     assert checks <= violated(joined(*sorted(copy.iterdir())))
 
 
+@pytest.mark.slow
 def test_what_etcd_does_not_record_decides_only_if_it_is_asked_for(tmp_path: Path) -> None:
     write_parquet(joined(*sorted(EXAMPLE.iterdir())), tmp_path / "run.parquet")
     assert analyze(tmp_path / "run.parquet").exit_code == 0
@@ -149,6 +151,7 @@ def test_the_claims_of_a_history_do_not_excuse_the_servers() -> None:
     assert {"consistency.linearizable", "raft.log-matching"} <= required
 
 
+@pytest.mark.slow
 def test_files_find_their_cluster_without_being_told() -> None:
     traces = [
         read_trace(path) for path in (*sorted(EXAMPLE.glob("n*")), *sorted(FAULTS.glob("*.gz")))

@@ -94,6 +94,7 @@ def test_a_long_hostile_line(piece: str, tmp_path: Path) -> None:
         read_trace(written(tmp_path / "etcd.log", text), "etcd-server-log")
 
 
+@pytest.mark.slow
 @settings(
     max_examples=50, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
 )

@@ -62,6 +62,7 @@ def test_a_flipped_bit_in_a_command_is_an_error_with_its_location(tmp_path: Path
         read_trace(written(tmp_path / "0.wal", SEGMENT.replace(b"put", b"pwt", 1)))
 
 
+@pytest.mark.slow
 def test_no_damaged_byte_is_mistaken_for_a_torn_tail(tmp_path: Path) -> None:
     intact = read_trace(written(tmp_path / "0.wal", SEGMENT))
     for at in range(len(frames(RECORDS[:-1]))):

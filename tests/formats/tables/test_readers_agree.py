@@ -50,6 +50,7 @@ def test_there_are_61_spellings():
     assert len(CASES) == 61
 
 
+@pytest.mark.sweep(quick=1, slow=13)
 @pytest.mark.parametrize(("format", "name"), CASES)
 def test_both_readers_give_the_same_rows_and_the_right_verdict(format, name, monkeypatch):
     for stale in (False, True):
@@ -70,6 +71,7 @@ def test_both_readers_give_the_same_rows_and_the_right_verdict(format, name, mon
     assert [table.to_pylist() for table in in_bulk] == [table.to_pylist() for table in one_by_one]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("delimiter", [",", "\t", "§"])
 def test_padding_goes_and_quoted_cells_stay_whole_wherever_pieces_end(delimiter, monkeypatch):
     monkeypatch.setattr(pieces, "PIECE", 64)

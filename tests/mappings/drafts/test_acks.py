@@ -23,6 +23,7 @@ def write_history(folder, header, labels, last_read):
     return folder / "calls.csv"
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("header", "labels"),
     [
@@ -37,11 +38,13 @@ def test_an_ack_is_the_response(tmp_path, header, labels, last_read, code):
     assert tracekit.analyze(write_history(tmp_path, header, labels, last_read)).exit_code == code
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("labels", [["{}-start", "{}-ack", "{}-done"], ["{}-start", "{}-no-ack"]])
 def test_an_early_or_missing_ack_is_not_the_response(tmp_path, labels):
     assert 'ack = "ok"' not in draft([write_history(tmp_path, "event", labels, 2)]).text
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("response", ["ok", "ack"])
 def test_a_queue_keeps_its_ack_call(tmp_path, response):
     rows = [

@@ -62,7 +62,7 @@ MISREAD = {
 """By the question that its draft asks: a correct run (unsure) or a faulty one (unread)."""
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("question", MISREAD)
 def test_the_question_prevents_a_wrong_verdict(question: str) -> None:
     command = f"analyze {drafted('log', MISREAD[question])}"
@@ -78,11 +78,13 @@ def test_the_question_prevents_a_wrong_verdict(question: str) -> None:
     assert f"exit {int(alarm)}" in run(command)
 
 
+@pytest.mark.slow
 def test_questions_survive_a_conversion() -> None:
     run(f"convert {drafted('log', ANONYMOUS)} -o run.parquet")
     assert "(unsure.process)" in run("analyze run.parquet")
 
 
+@pytest.mark.slow
 def test_a_file_is_one_client_only_if_the_mapping_says_so() -> None:
     command = f"analyze {drafted('log', ANONYMOUS)}"
     mapping = Path("log.toml")
@@ -106,6 +108,7 @@ def test_keys_within_jepsens_values_need_no_question() -> None:
     assert "unsure" not in Path("log.toml").read_text()
 
 
+@pytest.mark.slow
 def test_a_clock_without_a_unit_may_have_that_of_the_durations(tmp_path: Path) -> None:
     rows = [
         "client,op,key,value,start,took_ms",

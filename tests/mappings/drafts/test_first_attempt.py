@@ -43,7 +43,7 @@ def history(clothes: str, *, stale: bool) -> list[str]:
     return [header, *map(line, calls(stale=stale))]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize("clothes", HISTORIES)
 def test_a_stale_read(clothes: str) -> None:
     right, wrong = (
@@ -53,7 +53,7 @@ def test_a_stale_read(clothes: str) -> None:
     assert "exit 1" in wrong and "c1 read 1000 from" in wrong
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("line", [
     lambda at, who, lock, gets: row(ts=at, host=who, msg=f"lock {'acquired' if gets else 'released'}", shop=lock),
     lambda at, who, lock, gets: row(ts=at, host=who, mt=f"Lock {{Key}} {'taken' if gets else 'returned'}", Key=lock),
@@ -70,7 +70,7 @@ def test_two_locks_are_told_apart(line: Callable[..., str]) -> None:
         assert expected in run(f"analyze {drafted('l', [line(*event) for event in events])}")
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("header", "line"), [
     ("", "{at} [{n}] got 2 votes, I'm the leader of term {term}"),
     ("", "{at} n{n} Election succeeded in term {term}"),
@@ -83,6 +83,7 @@ def test_two_leaders(header: str, line: str) -> None:
         assert expected in run(f"analyze {drafted('r', [header, *lines])}")
 
 
+@pytest.mark.slow
 def test_leaders_without_terms() -> None:
     for until, expected in ((2, "exit 0"), (4, "granted to n2 while n1")):
         changes = sorted(
@@ -169,7 +170,7 @@ def test_paths_into_lists_of_any_shape() -> None:
     assert found == [(f'[{2**70},null,null,"x"]', 4), ("[]", 0), *[(None, None)] * 3]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("begins", "ends"),
     [

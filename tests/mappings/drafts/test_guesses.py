@@ -29,6 +29,7 @@ def infer(*logs: list[str], options: str = "") -> str:
     )
 
 
+@pytest.mark.slow
 def test_each_choice_is_a_guess_until_the_draft_is_confirmed() -> None:
     drafted("log", CALLS)
     chosen = [
@@ -61,7 +62,7 @@ def test_a_log_of_chatter_alone_does_not_stop_a_run() -> None:
     assert "s1.log as drafted: 1 line" in infer(CALLS, other, options="--join")
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "printed",
     [
@@ -76,6 +77,7 @@ def test_printed_structures_say_nothing(printed: str) -> None:
     assert "exit 1" not in infer([*ELECTION, f"{iso(3)} [n2] {printed}"])
 
 
+@pytest.mark.slow
 def test_locks_that_nobody_shares_do_not_pass() -> None:
     turns = [(1, "acquired"), (2, "acquired"), (1, "released"), (2, "released")]
     command = (
@@ -96,6 +98,7 @@ def test_commands_that_equal_their_index_do_not_pass() -> None:
     )
 
 
+@pytest.mark.slow
 def test_an_unstated_unit_leaves_the_verdict_unknown() -> None:
     calls = [(1000, "a,put,x,1"), (2000, "a,put,x,2"), (2100, "b,get,x,1"), (9000, "b,get,x,2")]
     command = (
@@ -109,6 +112,7 @@ def test_an_unstated_unit_leaves_the_verdict_unknown() -> None:
     assert "exit 0" in run(command)
 
 
+@pytest.mark.slow
 def test_a_lease_without_a_unit_does_not_end_at_once() -> None:
     lines = [f"{iso(900 * n)} [w{n}] acquired lock a ttl=30" for n in (1, 2)] + [
         f"{iso(2900)} [w2] released lock a"
@@ -127,7 +131,7 @@ def test_an_unknown_status_hides_no_stale_read(status: str) -> None:
     assert "exit 3" in infer(["ts,client,op,key,value,status,took_ms", *calls])
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("event", "code"),
     [("local event", 0), ("takes a snapshot", 3), ("is elected", 3), ("W(x)=1 R(x)=0", 3)],
@@ -146,6 +150,7 @@ def test_two_lines_in_one_are_not_read_as_one() -> None:
     assert "exit 3" in infer([*lines[:2], lines[2] + lines[3], *lines[4:]])
 
 
+@pytest.mark.slow
 def test_logs_that_each_hold_a_whole_cluster_are_two_runs() -> None:
     swapped = [
         line.replace("n1", "n0").replace("n2", "n1").replace("n0", "n2") for line in ELECTION
@@ -183,7 +188,7 @@ def test_a_stack_is_not_read_as_a_queue() -> None:
     assert "exit 3" in run(f"analyze {drafted('log', ['push 1', 'push 2', 'pop 2', 'pop 1'])}")
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("put", "get"), [("stash", "peek_at"), ("SET", "peek_at"), ("stash", "GET")]
 )

@@ -388,7 +388,7 @@ EXCLUSION = "lock.mutual-exclusion"
 DELIVERY = "channel.delivery"
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1, slow=12)
 @pytest.mark.parametrize(("log", "kind", "check"), [
     pytest.param(TABLE, "operation", LINEARIZABLE, id="csv"),
     pytest.param(TABLE.replace(",", ";"), "operation", LINEARIZABLE, id="semicolons"),
@@ -507,6 +507,7 @@ def test_a_draft_raises_no_alarm_over_what_a_log_does_not_say(tmp_path: Path, lo
     assert not [c.check for c in analyze(Execution(trace)).required if c.verdict == "violated"]
 
 
+@pytest.mark.slow
 def test_offsets_tell_messages_apart_within_their_partition(tmp_path: Path) -> None:
     (tmp_path / "s.log").write_text(STREAM)
     (tmp_path / "s.toml").write_text(draft([tmp_path / "s.log"]).text)
@@ -518,6 +519,7 @@ def test_offsets_tell_messages_apart_within_their_partition(tmp_path: Path) -> N
     assert records == [(0, 7), (0, 7), (1, 7), (1, 7)]
 
 
+@pytest.mark.slow
 def test_a_log_of_partitions_with_their_consumers(tmp_path: Path) -> None:
     """What was appended and never came out is found, though the words are the log's own."""
     rows = [("w", "produced", 1), ("w", "produced", 2), ("c", "assigned", None), ("c", "consumed", 1),
@@ -582,6 +584,7 @@ def test_logs_of_one_run_share_a_mapping(tmp_path: Path) -> None:
     assert "a and b both led term 4" in found
 
 
+@pytest.mark.slow
 def test_an_unknown_file_gets_a_suggested_next_step(tmp_path: Path) -> None:
     (tmp_path / "api.log").write_text(SERVICE)
     with pytest.raises(TracekitError, match=r"(?s)unknown file format.*line 1:.*explain lines"):
@@ -612,6 +615,7 @@ def test_logs_of_a_known_system_get_its_mapping(tmp_path: Path) -> None:
     assert "--from etcd-history" in draft([tmp_path / "h.jsonl"]).kind
 
 
+@pytest.mark.slow
 @settings(
     max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
 )
@@ -626,7 +630,7 @@ def test_any_file_gets_a_draft_or_an_error(tmp_path: Path, data: bytes) -> None:
         assert error.code.startswith("TK2")
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize("long", ["a-b_", "1.", "abc", "a=", "[", '{"a":'])
 def test_very_long_lines_are_drafted_quickly(tmp_path: Path, long: str) -> None:

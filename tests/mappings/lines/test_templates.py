@@ -18,6 +18,7 @@ def compiled(template):
     return compile_line(line, Description((line,)))
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("template", "text", "value"), [
     ("got {x}", "INFO got a-1. Next", "a-1"),
     ("got {x}", "got\t  7", "7"),
@@ -60,6 +61,7 @@ def matches_by_definition(pieces, text):
     return True
 
 
+@pytest.mark.slow
 def test_neither_a_template_nor_a_gap_splits_a_word():
     rng = random.Random(1)
     texts = ["".join(rng.choices("ab :-", k=rng.randrange(10))) for _ in range(400)]
@@ -73,6 +75,7 @@ def test_neither_a_template_nor_a_gap_splits_a_word():
         assert expressions.near.found_in(pa.array(texts))[found].all(), pieces
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "template", ["{x} a ... b {lamport}", "[{x}] ... {y...} b", "{lamport} ... {vclock}"]
 )
@@ -94,6 +97,7 @@ def test_numbers_and_names_lose_their_punctuation(text):
     assert column(text, "process", LEADER) == ["n1"]
 
 
+@pytest.mark.sweep(quick=4)
 @pytest.mark.parametrize("text", [
     '{"who": "n1", "msg": "won", "t": 3}',
     '10:00:00 INFO won {"who": "n1", "t": 3}',

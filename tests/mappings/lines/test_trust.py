@@ -57,6 +57,7 @@ def test_a_mistake_is_an_error_that_says_what_to_do(log, lines, phrases):
     assert [phrase for phrase in phrases if phrase not in output] == []
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("line", [
     "n2 LEADS term 1", "n2 leads term", "leads term 1", "n2 leads term -", "n3 leads term 2 n2 leads term 1",
     "n3 leads term 2n2 leads term 1", "n2 ｌｅａｄｓ term 1",
@@ -154,6 +155,7 @@ def test_one_kind_of_decision_passes_only_if_everyone_has_it():
     assert "=> aborted?" in output
 
 
+@pytest.mark.slow
 def test_many_runs_that_hold_still_show_how_they_were_read():
     code, output = analyze(" / ".join(["start / n1 leads term 1"] * 12), "start => new-run", LEADER)
     assert code == HOLDS
@@ -179,6 +181,7 @@ def test_a_last_line_that_may_be_torn_does_not_pass():
     assert command("analyze", "run.log", "--line", LEADER)[0] != HOLDS
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("names", [
     ("a.log", "b.log"), ("a/dump.txt", "b/dump.txt"), ("a/logs/out", "b/logs/out"), ("10.0.0.1.log", "10.0.0.2.log"),
     ("raft.log.1", "raft.log.2"), ("out.1", "out.2"),
@@ -205,12 +208,14 @@ def test_each_container_is_a_process():
     assert verdict("db-1  | up / db-2  | up / db-1  | won 1 / db-2  | won 1", WON) == VIOLATED
 
 
+@pytest.mark.slow
 def test_folders_with_the_same_files_are_runs():
     logs = {"one/a.log": "won 1", "one/b.log": "up", "two/a.log": "up", "two/b.log": "won 1"}
     assert verdict(logs, WON) == HOLDS
     assert verdict(logs | {"two/a.log": "won 1"}, WON) == VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "expected"),
     [
@@ -248,6 +253,7 @@ def test_files_that_share_a_process_do_not_pass_apart_if_they_fail_together():
     assert verdict(logs, LEADER, options="--separate") == HOLDS
 
 
+@pytest.mark.slow
 def test_the_same_new_run_line_of_each_file_starts_one_run():
     lines = ("start => new-run", WON)
     assert (

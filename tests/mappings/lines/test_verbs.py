@@ -296,6 +296,7 @@ def as_files(logs):
     return logs if isinstance(logs, dict) else {"run.log": logs}
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", CASES)
 def test_a_correct_log_holds_and_a_planted_bug_is_caught(name):
     logs, lines, bug = CASES[name]
@@ -306,6 +307,7 @@ def test_a_correct_log_holds_and_a_planted_bug_is_caught(name):
     )
 
 
+@pytest.mark.sweep(quick=2, slow=16)
 @pytest.mark.parametrize("name", CASES)
 def test_a_converted_log_keeps_its_verdict(name):
     logs, lines, _ = CASES[name]
@@ -314,6 +316,7 @@ def test_a_converted_log_keeps_its_verdict(name):
     assert command("analyze", "run.parquet")[0] == HOLDS
 
 
+@pytest.mark.slow
 def test_elections_get_the_verdict_of_their_definition_however_the_log_is_split():
     rng = random.Random(3)
     for _ in range(25):
@@ -364,6 +367,7 @@ def test_naming_the_order_of_channels_requires_it():
     )
 
 
+@pytest.mark.slow
 def test_a_jump_in_a_vector_passes_only_if_the_log_may_leave_events_out():
     logs, lines, _ = CASES["undescribed tick"]
     assert (

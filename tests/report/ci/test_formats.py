@@ -147,6 +147,7 @@ def test_github_in_a_subfolder(mixed: str, monkeypatch: pytest.MonkeyPatch, tmp_
     assert "cannot write the step summary" in done.err
 
 
+@pytest.mark.slow
 def test_hostile_text(monkeypatch: pytest.MonkeyPatch) -> None:
     name = (
         "::add-mask::x\n::error::y ##[group] ##vso[z] %0A \0\x1b[2J\ufffe]]> ``` </details><img "

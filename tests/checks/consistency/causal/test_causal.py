@@ -107,6 +107,7 @@ def test_ambiguous_reads_never_lead_to_a_wrong_verdict(sessions: list[list[Op]])
         assert found.verdict is not Verdict.UNKNOWN or "NP-hard" in found.reasons[0]
 
 
+@pytest.mark.slow
 @examples(100)
 @given(programs(most=14, sessions=4, opens=True))
 def test_the_compiled_kernels_agree_with_python(sessions: list[list[Op]]) -> None:

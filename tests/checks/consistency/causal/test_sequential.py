@@ -127,6 +127,7 @@ def repeated(seed: int, sessions: int = 4, operations: int = 400) -> list[list[O
     ]
 
 
+@pytest.mark.slow
 def test_an_exhausted_budget_gives_unknown_and_reports_the_progress() -> None:
     writers = " | ".join(
         " ".join(f"w({k}{v})" for v in (1, 2, 1, 2, 1, 2) for k in "xyz") for _ in range(5)

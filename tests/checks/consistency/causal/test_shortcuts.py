@@ -107,7 +107,7 @@ def test_a_sweep_says_why_it_stopped(monkeypatch: pytest.MonkeyPatch) -> None:
     assert len(conflicts.read) == 2 and "more than 2 pairs" in str(conflicts.reason)
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("shortcut", ["views", "one order", "omitted conflicts"])
 def test_short_histories_get_the_verdicts_of_the_definitions(
     shortcut: str, monkeypatch: pytest.MonkeyPatch
@@ -152,7 +152,7 @@ def replicated(random: Random, operations: int) -> list[list[Op]]:
     return sessions
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("work", [0, 10**9])
 def test_views_agree_with_saturation(work: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(views, "kernels", lambda name, **_: kernels(name, work))

@@ -126,7 +126,7 @@ def test_chains_agree_with_the_definition(pieces: str, search: Search) -> None:
         assert decided > 40
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("pieces", PIECES)
 def test_a_late_violation_is_explained_as_by_a_search_of_the_whole_key(pieces: str) -> None:
     rng = random.Random(pieces)
@@ -167,6 +167,7 @@ def test_a_stale_read_far_from_any_append_is_not_called_unwritten() -> None:
     assert [violation.anomaly for violation in result.violations] == ["no-linearization"]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("compiled", [False, True])
 def test_many_keys_and_clients_need_no_search(
     compiled: bool, monkeypatch: pytest.MonkeyPatch

@@ -147,6 +147,7 @@ def check(ops: list[Op], model: str) -> str:
     return wrong_object(ops, model, found) if found is not None else ""
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("model", MODELS)
 @examples(120)
 @given(seed=st.integers(0, 2**40))
@@ -155,7 +156,7 @@ def test_verdict_and_certificate_are_those_of_the_definition(model: str, seed: i
     assert not check(ops, model), ops
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("model", MODELS)
 def test_many_keys_at_once_compiled_or_not_agree_with_the_search(model: str) -> None:
     rng = random.Random(5)

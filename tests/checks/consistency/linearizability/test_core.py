@@ -79,6 +79,7 @@ def judge_core(ops: list[Op], model: str, holds: Any) -> bool:
     return True
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", OBJECT_CALLS)
 def test_cores_of_objects_are_minimal(model: str, search: Search) -> None:
     rng = random.Random(7)
@@ -92,6 +93,7 @@ def test_cores_of_objects_are_minimal(model: str, search: Search) -> None:
         assert seen > 5
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "family", [f for f in FAMILIES if not f.unique and "asserts" not in f.model], ids=str
 )

@@ -158,6 +158,7 @@ def test_all_are_counted_and_twenty_listed() -> None:
     assert found.facts["violated_keys"] == list(range(30))
 
 
+@pytest.mark.slow
 @examples(120)
 @given(
     st.lists(histories(("read", "write", "cas"), values=(1, 2), most=4), min_size=1, max_size=3),

@@ -82,7 +82,7 @@ def test_a_workload_takes_the_options_of_its_model() -> None:
     assert outcome("dirty-reads:initial=0", (0, "read", None, [0, 0])) == "holds"
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("answer", "end"), [({3: 1}, "ok"), ({}, "ok"), (3, "info"), (3, "fail")])
 def test_monotonic_counters_never_go_back(answer: Any, end: str) -> None:
     possible = {"ok": {1}, "info": {0, 1}, "fail": {0}}[end]
@@ -94,7 +94,7 @@ def test_monotonic_counters_never_go_back(answer: Any, end: str) -> None:
         ), seen
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("initial", [-1, 0])
 def test_each_unanswered_increment_explains_one_value_after_it_began(initial: int) -> None:
     for one, other in product(range(4), repeat=2):

@@ -21,6 +21,7 @@ from tracekit.execution import Budget
 from tracekit.results import Verdict
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "sweep"), [("queue", queues.Queue), ("stack", stacks.Stack)])
 def test_containers_agree_with_the_definition(
     model: str, sweep: Any, search: Search, histories: int = 1500, seed: int = 3, most: int = 8
@@ -110,7 +111,7 @@ def many_values(model: str, clients: int) -> list[Op]:
     return ops
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["queue", "stack"])
 def test_fifty_clients_and_five_values_are_decided(model: str) -> None:
     found = judged(many_values(model, 50), model)

@@ -99,6 +99,7 @@ def assert_linearization(subhistories, order):
     assert states
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     "family", FAMILIES, ids=lambda family: f"{family.model}{len(family.values)}"
 )
@@ -112,6 +113,7 @@ def test_a_beam_underapproximates_and_merging_overapproximates_for_registers(fam
             )
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("model", OBJECT_CALLS)
 def test_a_beam_underapproximates_for_objects(model, search):
     rng = random.Random(2)
@@ -171,7 +173,7 @@ def test_refinement_agrees_with_the_exact_sweep_however_little_it_starts_with(mo
         assert violated > 50
 
 
-@pytest.mark.sweep(quick=4)
+@pytest.mark.sweep(quick=4, slow=19)
 @pytest.mark.parametrize("seed", range(40))
 def test_jepsens_register_test_is_decided_in_few_steps(seed, tmp_path: Path):
     test = RegisterTest.draw(seed)
@@ -183,6 +185,7 @@ def test_jepsens_register_test_is_decided_in_few_steps(seed, tmp_path: Path):
     assert all(violation.facts.get("minimal", True) for violation in result.violations)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("values", [5, 200])
 def test_a_read_that_nothing_explains_is_found_after_hundreds_of_timeouts(values):
     ops = ops_of(RegisterTest(calls=1500, clients=30, timeouts=0.2, values=values))
@@ -197,6 +200,7 @@ def test_a_read_that_nothing_explains_is_found_after_hundreds_of_timeouts(values
     assert violation.facts["minimal"] and len(violation.facts["core"]) == 2
 
 
+@pytest.mark.slow
 def test_a_violation_after_an_undecidable_section_is_found():
     """Whether these compare-and-sets form one chain is beyond the budget."""
     rng = random.Random(3)

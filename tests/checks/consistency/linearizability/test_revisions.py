@@ -117,6 +117,7 @@ def wanted(ops: list[Numbered]) -> bool:
     )
 
 
+@pytest.mark.slow
 def test_a_hint_changes_no_verdict_and_its_certificates_are_orders(search: Search) -> None:
     rng = random.Random(3)
     seen = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0}
@@ -143,6 +144,7 @@ def test_a_hint_changes_no_verdict_and_its_certificates_are_orders(search: Searc
         assert min(seen.values()) > 100 and used > 200 and against > 50
 
 
+@pytest.mark.slow
 def test_asserted_revisions_are_part_of_the_definition(search: Search) -> None:
     rng = random.Random(4)
     seen = {Verdict.HOLDS: 0, Verdict.VIOLATED: 0, Verdict.UNKNOWN: 0}

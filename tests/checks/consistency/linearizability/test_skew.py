@@ -114,6 +114,7 @@ CASES = [
 ]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("model", "unique", "functions", "values", "definition"), CASES, ids=lambda c: str(c)[:12]
 )

@@ -190,6 +190,7 @@ def test_the_bounds_on_k_enclose_the_exact_value_and_meet_if_it_is_small(ops: li
         assert least == most or least >= 3
 
 
+@pytest.mark.slow
 @examples(80)
 @given(timed(most=8), st.text("xy", min_size=8, max_size=8))
 def test_keys_are_independent(ops: list[Timed], keys: str) -> None:
@@ -267,6 +268,7 @@ def test_the_search_for_the_first_position_after_a_time_agrees_with_a_scan(
         ]
 
 
+@pytest.mark.slow
 @examples(100)
 @given(timed(most=8), st.integers(1, 2))
 def test_one_and_two_atomicity_agree_with_trying_all_orders(ops: list[Timed], k: int) -> None:
