@@ -5,6 +5,7 @@ start-up may import.
 from __future__ import annotations
 
 import ast
+import gc
 import graphlib
 import re
 from collections import defaultdict
@@ -36,7 +37,9 @@ MODULES = {
 
 @cache
 def syntax_of(path: Path) -> ast.Module:
-    return ast.parse(path.read_text("utf-8"))
+    tree = ast.parse(path.read_text("utf-8"))
+    gc.freeze()  # The collector would search the cached trees again and again.
+    return tree
 
 
 def imports_of(path: Path, for_types: bool = False) -> Iterator[tuple[int, str]]:
@@ -151,11 +154,13 @@ def users_of(pattern: str, *packages: str) -> set[str]:
     return found
 
 
+@pytest.mark.slow
 def test_one_module_says_what_a_recording_lacks() -> None:
     judges = ("checks", "monitors", "analysis.whole")
     assert users_of(r"\.coverage$|run\.partial$|trace\.complete$", *judges) == {"checks.rules.gaps"}
 
 
+@pytest.mark.slow
 def test_one_module_runs_a_users_file() -> None:
     loads_code = re.compile(r"\brunpy\b|spec_from_file_location|\bexec\(")
     loaders = {name for name, path in MODULES.items() if loads_code.search(path.read_text("utf-8"))}
@@ -217,6 +222,7 @@ def test_importing_tracekit_costs_nothing() -> None:
     assert not loaded_by("import tracekit") & HEAVY
 
 
+@pytest.mark.slow
 def test_a_small_analysis_needs_none_of_the_heavy_packages(tmp_path: Path) -> None:
     with Recorder(tmp_path / "a.jsonl", "a") as a, Recorder(tmp_path / "b.jsonl", "b") as b:
         b.receive(a.send("ping", to="b"), "ping")
@@ -231,6 +237,7 @@ def test_a_small_analysis_needs_none_of_the_heavy_packages(tmp_path: Path) -> No
     assert not loaded_by(code) & {"pandas", "llvmlite", "duckdb", "networkx", "jinja2"}
 
 
+@pytest.mark.slow
 def test_the_command_line_does_without_pandas() -> None:
     sample = str(ROOT / "sample_traces/raft-figure8.parquet")
     run = (
@@ -241,6 +248,7 @@ def test_the_command_line_does_without_pandas() -> None:
     assert "pandas" in loaded_by(f"import tracekit; tracekit.read_trace({sample!r}).to_pandas()")
 
 
+@pytest.mark.slow
 def test_a_small_analysis_imports_only_what_the_run_is_about() -> None:
     loaded = loaded_by(
         "from tracekit.cli.main import main\ntry: main(['analyze', 'raft-figure8'])\n"

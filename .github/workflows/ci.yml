@@ -5,6 +5,8 @@ on:
     branches: [main]
   pull_request:
   workflow_dispatch:
+  schedule:
+    - cron: "0 3 * * 0"
 
 permissions:
   contents: read
@@ -17,7 +19,7 @@ jobs:
   full:
     name: All tests, lint and types
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 120
     container:
       # .ci/run installs Debian's servers and Chromium. Ubuntu has Chromium only as a snap.
       image: debian:12
@@ -40,7 +42,7 @@ jobs:
           path: ${{ env.PIP_CACHE_DIR }}
           key: pip-debian-12-${{ hashFiles('pyproject.toml') }}
           restore-keys: pip-debian-12-
-      - run: bash .ci/run
+      - run: bash .ci/run ${{ github.event_name == 'schedule' && '--all' || '' }}
 
   quick:
     name: Quick tests (${{ matrix.os }}, Python ${{ matrix.python }})

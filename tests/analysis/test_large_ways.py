@@ -23,7 +23,7 @@ def findings(result: tracekit.Result) -> list[Any]:
     ]
 
 
-@pytest.mark.sweep(slow=19)
+@pytest.mark.sweep(slow=10)
 @pytest.mark.parametrize("name", NAMES)
 def test_the_optimizations_for_large_runs_change_no_finding(
     name: str, monkeypatch: pytest.MonkeyPatch

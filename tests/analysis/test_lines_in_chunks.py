@@ -180,7 +180,7 @@ def counts(trace):
     return [(one.total, one.used, one.ignored, one.templates) for one in trace.accounts]
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("system", IN_PIECES)
 def test_resumed_pieces_have_the_events_and_counts_of_the_whole_log(system, seed=0):
     path = write(system, True, seed)[0]
@@ -211,7 +211,7 @@ def test_a_run_in_parts_gets_the_same_verdicts(system, has_bug, monkeypatch, cap
     assert code == whole_code == has_bug
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("has_bug", [False, True])
 @pytest.mark.parametrize("system", LINES)
 def test_a_followed_run_gets_the_same_verdict(system, has_bug, seed=0, horizon=5000):

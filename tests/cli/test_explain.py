@@ -54,6 +54,7 @@ def test_every_topic_that_the_manual_names_exists():
     assert len(names) > 5 and all(map(explain, names))
 
 
+@pytest.mark.slow
 def test_every_name_that_completes_opens():
     assert all(map(explain, completion.pages()))
 

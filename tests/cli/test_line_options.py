@@ -28,6 +28,7 @@ def run(tmp_path, monkeypatch, capsys):
     return run
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "command",
     [
@@ -60,6 +61,7 @@ def test_python_refuses_other_values(lines, run):
         analyze("a.log", lines=lines)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "text",
     [

@@ -106,6 +106,7 @@ def test_every_command_is_tried():
     assert {line.split()[0] for line in LINES} == set(tracekit_command.list_commands(None))
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("line", LINES)
 def test_no_command_prints_a_ci_command(printed, line):
     output = "\n".join(printed(line))

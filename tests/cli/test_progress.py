@@ -7,6 +7,7 @@ import random
 import re
 from types import SimpleNamespace
 
+import pytest
 from click.testing import CliRunner
 
 from tests.checks.consistency.histories import trace_of
@@ -16,6 +17,7 @@ from tracekit.cli.main import tracekit_command
 from tracekit.trace.parquet import write_parquet
 
 
+@pytest.mark.slow
 def test_a_long_search_shows_its_own_check_and_budget(tmp_path, monkeypatch):
     rng = random.Random(3)
     ops = [Op("write", 0, None, "ok", 0, 1)]

@@ -128,6 +128,7 @@ def test_a_command_in_a_trace_runs_only_tracekit(tmp_path: Path, stored: str, sh
     assert analyze(tmp_path / "run.jsonl").again == shown
 
 
+@pytest.mark.slow
 def test_no_command_is_built_by_hand() -> None:
     commands = "|".join(
         ("analyze", "convert", "diff", "explain", "record", "show", "shrink", "simulate", "sql")

@@ -23,7 +23,7 @@ def test_a_page_has_all_its_parts(name: str) -> None:
     )
 
 
-@pytest.mark.sweep(quick=20)
+@pytest.mark.sweep(quick=12)
 @pytest.mark.parametrize("name", checks())
 def test_the_example_shows_what_the_check_finds(name: str) -> None:
     events, _, finding = checks()[name].page["Example"].partition("\n\n")

@@ -95,6 +95,7 @@ def test_exponential_backtracking_is_left_to_re2(always_kernel, monkeypatch, com
     assert found == [{"b": "", "c": "a" * 60 + "c"}, {"b": "aab", "c": ""}, None]
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("compile_from", [0, 1 << 60])
 @pytest.mark.parametrize("key", ["k", "a.k", "é"])
 def test_values_of_a_key_follow_their_grammar(monkeypatch, compile_from, key):

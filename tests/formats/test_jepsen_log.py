@@ -125,6 +125,7 @@ def test_damaged_files_are_survived(tmp_path: Path, data: bytes) -> None:
     survives(FORMAT, tmp_path, data)
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(60)
 def test_long_lines_take_no_quadratic_time(tmp_path: Path) -> None:
     long = b"x jepsen." * 200_000 + b"\n" + b"0\t:ok\t:read\t" + b" " * 2_000_000 + b"\n"

@@ -94,7 +94,7 @@ def test_an_inexact_integer_is_refused(value):
     assert parse_integer(value) is None
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=5)
 @pytest.mark.parametrize("mapping", ["infer", "m.toml"])
 @pytest.mark.parametrize(
     "row",
@@ -119,6 +119,7 @@ def test_a_cell_that_is_not_a_number_costs_only_its_row(row, mapping):
     assert run(f"analyze a.csv --from {mapping}")[0] in (1, 3)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("read", "expected"), [("oak", 1), ("elm", 3)])
 def test_a_call_whose_duration_is_a_formula_error_may_hide_a_violation_but_explains_none(
     read, expected

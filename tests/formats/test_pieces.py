@@ -70,7 +70,7 @@ def file_of(data: bytes) -> Path:
     return MemoryPath.of_file(Path("odd"), data)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize(
     ("read", "write"),
     [(recording.read, odd_texts.json_lines), (recording_csv.read, odd_texts.table)],
@@ -84,7 +84,7 @@ def test_bulk_reading_equals_reading_value_by_value(
         assert outcome(read, path, piece, bulk=True) == outcome(read, path, piece), seed
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     ("read", "write"),
     [
@@ -164,6 +164,7 @@ def test_the_kernel_writes_maps_sets_and_symbols_as_the_parser_does(work: int) -
     assert sum("{" in form and form not in left for form in forms) > 100
 
 
+@pytest.mark.slow
 def test_only_odd_lines_and_their_neighbors_are_parsed(monkeypatch: pytest.MonkeyPatch) -> None:
     event = '{"process":"n1","kind":"ok","value":{"b":[1.5],"a":"\\n"},"vclock":{"n1":%d},"txn":[["r",1,null]]}'
     lines = [event % number for number in range(1000)]

@@ -385,6 +385,7 @@ METADATA = [
 FIELDS = st.sampled_from(COLUMNS + METADATA)
 
 
+@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(st.lists(st.dictionaries(FIELDS, VALUES, max_size=6), max_size=5), st.booleans())
 def test_fuzzed_objects(

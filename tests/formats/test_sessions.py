@@ -157,6 +157,7 @@ def test_malformed_input_is_located(data: bytes, code: str, says: str, tmp_path:
     assert caught.value.code == code
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", NAMES)
 @settings(
     max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]

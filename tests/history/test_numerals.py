@@ -111,6 +111,7 @@ def test_only_a_keys_own_values_put_its_spellings_in_doubt(calls, expected):
     assert exit_code(calls.split("; ")) == expected
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("field", ["txn", "value"])
 @pytest.mark.parametrize(("read", "expected"), [("1.1", 3), ("1.10", 0)])
 def test_transactions_keep_spellings_apart(field, read, expected):
@@ -134,7 +135,7 @@ def save_stale_read(old, new):
         save({f"logs/{client}.jsonl": "".join(lines[2 * client : 2 * client + 2])})
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "expected"), [("1.1", "1.10", 3), ("1", "1.0", 3), (*DIFFERENT[0], 1)]
 )
@@ -146,7 +147,7 @@ def test_spellings_survive_separate_logs_and_conversion(old, new, expected):
         assert run(f"analyze {name}")[0] == expected, name
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("old", "new"), [("1.1", "1.10"), ("1", "1.0"), DIFFERENT[0]])
 def test_spellings_that_matter_survive_shrinking(old, new):
     save_stale_read(old, new)
@@ -156,6 +157,7 @@ def test_spellings_that_matter_survive_shrinking(old, new):
         assert run(f"analyze small{option}.jsonl --no-config")[0] == 1, option
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("answer", "expected"), [("true", 1), ("false", 0)])
 def test_the_output_names_the_spellings_and_the_setting_that_decides(answer, expected):
     save_stale_read("1.1", "1.10")
@@ -218,7 +220,7 @@ def test_python_decimals_are_not_rounded_together():
     assert tracekit.analyze([*calls, ("b", "read", "x", new, 5, 6)]).exit_code == 0
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("old", "new"), [("1.1", "1.10"), ("1", "1.0")])
 def test_spellings_stay_apart_in_parts_and_while_following(old, new, monkeypatch):
     force_parts(monkeypatch, 20)
@@ -246,6 +248,7 @@ def test_a_forgotten_write_of_the_other_spelling_blocks_a_pass():
     assert result.exit_code == 3
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "line", ['client=a op={} key=x value="{}" start_ms={} end_ms={}', 'a,{},x,"{}",{},{}']
 )

@@ -252,7 +252,7 @@ def test_a_doubt_withdraws_a_pass() -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize(
     "lines",
     [

@@ -161,6 +161,7 @@ class TestEveryPlace:
         with pytest.raises(TracekitError, match="TK343"):
             place.find("a.log/**/*.csv")
 
+    @pytest.mark.sweep(quick=1)
     def test_an_existing_name_is_not_a_glob(self, place):
         place.store(
             dict.fromkeys(["run[1].log", "run1.log", "test[a]/n.log", "testa/n.log"], FRESH)
@@ -169,11 +170,13 @@ class TestEveryPlace:
         assert place.find("run[12].log") == ["run1.log"]
         assert place.find("test[a]/*.log") == ["test[a]/n.log"]
 
+    @pytest.mark.sweep(quick=1)
     def test_odd_names_and_a_doubled_slash(self, place):
         place.store({"x/a b+%20é#.log": FRESH + STALE})
         assert place.analyze("x//a b+%20é#.log").exit_code == 1
         assert len(place.find("x//*.log")) == 1
 
+    @pytest.mark.sweep(quick=7)
     @pytest.mark.parametrize("codec", CODECS)
     @pytest.mark.parametrize("hole", [1, len(LONG_HOLE)])
     def test_contents_are_decompressed_and_lose_their_hole(self, place, codec, hole):
@@ -196,6 +199,7 @@ class TestEveryPlace:
         with pytest.raises(TracekitError, match="TK202"):
             place.read_back(PACKERS[codec](FRESH)[:-9])
 
+    @pytest.mark.sweep(quick=7)
     @pytest.mark.parametrize("codec", PACKERS)
     def test_a_flood_of_empty_lines_is_refused(self, place, codec):
         with pytest.raises(TracekitError, match="nearly empty lines"):
@@ -251,6 +255,7 @@ class TestHoles:
 
 
 class TestExpansion:
+    @pytest.mark.sweep(quick=2)
     @pytest.mark.parametrize("line", [b"\n", b"\r", b"\r\n", b"y\n", b"a line like any other\n"])
     def test_the_refusal_comes_before_much_is_parsed(self, line, monkeypatch):
         monkeypatch.setattr(compression, "SMALL", 20_000_000)

@@ -50,7 +50,7 @@ def assert_same(text, formats, size):
     assert meaning(sifted) == meaning(whole)
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("name", MAPPED)
 def test_real_logs_in_any_arrangement(name):
     reader = read_traces(REAL / name / "n1.log")[0].accounts[0].reader
@@ -58,7 +58,7 @@ def test_real_logs_in_any_arrangement(name):
         assert_same(text, [reader], 700)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("nodes", [(1, 2), (0, 0)])
 def test_busy_logs_in_any_arrangement(nodes):
     draw = random.Random(1)

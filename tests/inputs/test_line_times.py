@@ -73,7 +73,7 @@ def test_times_go_on_past_midnight():
     assert joined(writes, [(1, "read", 4, "00:00:05", "00:00:06")], "{t} " + MAP) == 1
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("times", [(15, 15), (6, 7)])
 @pytest.mark.parametrize(("value", "code"), [(4, 1), (8, 0)])
 def test_a_file_keeps_the_order_of_its_lines(times, value, code):
@@ -81,7 +81,7 @@ def test_a_file_keeps_the_order_of_its_lines(times, value, code):
     assert run("analyze a.txt")[0] == code
 
 
-@pytest.mark.sweep(quick=1, slow=7)
+@pytest.mark.sweep(slow=7)
 @pytest.mark.parametrize("seed", range(12))
 def test_coarse_times_cause_no_false_alarm(seed):
     rng = random.Random(seed)

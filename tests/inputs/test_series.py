@@ -99,7 +99,7 @@ def analyze_halves(
     return run(f"analyze {newer} {older} {option} {'--from m.toml' if reader == 'mapped' else ''}")
 
 
-@pytest.mark.sweep(quick=2, slow=5)
+@pytest.mark.sweep(quick=1, slow=3)
 @pytest.mark.parametrize("scheme", SCHEMES)
 @pytest.mark.parametrize("reader", ["native", "mapped", "drafted"])
 def test_a_stale_read_never_becomes_the_initial_value(scheme: str, reader: str) -> None:
@@ -204,6 +204,7 @@ def test_finished_tests_share_an_initial_value_that_none_writes(second: str, sum
     assert f"3 runs: {summary}" in run("analyze .")[1]
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("reader", ["native", "mapped"])
 def test_a_return_to_the_initial_value_does_not_pass_without_an_end_mark(reader: str) -> None:
     calls = f"{FROM_ZERO}, {FROM_ZERO}"

@@ -202,7 +202,7 @@ def as_csv(rows: list[list[object]], delimiter: str) -> str:
     )
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("delimiter", [",", ", ", ";", "\t", "|"])
 @pytest.mark.parametrize("above", ["", "\ufeff", "sep={0}\n", "Run 7 of the store{0}{0}\n{0}{0}\n"])
 def test_a_trace_as_a_spreadsheet_saves_it(above: str, delimiter: str) -> None:

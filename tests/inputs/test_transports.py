@@ -117,7 +117,7 @@ def verdict(options=""):
 # Losses
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=8)
 @pytest.mark.parametrize("style", STYLES)
 def test_dropped_messages_count_like_a_gap(style):
     journal(style, STALE)
@@ -206,6 +206,7 @@ def test_no_mapping_ignores_a_loss(unwrap):
     assert verdict("--from m.toml") == 3
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("style", ["short", "cat"])
 @pytest.mark.parametrize(
     "form", ["{{:process {}, :type :{kind}, :f :{f}, :value {value}}}", "{} :{kind} :{f} {value}"]
@@ -258,6 +259,7 @@ def test_cri_pieces_may_be_cut_at_any_byte():
         assert values()[5] == '"é€🙂"'
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("other", [{"stream": "stderr"}, {"container_name": "web"}])
 def test_docker_pieces_are_joined_by_stream(other):
     records = [{"log": f"{line}\n"} for line in STALE[:5]]

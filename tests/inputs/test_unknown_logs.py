@@ -66,6 +66,7 @@ def random_lines(seed):
     return lines
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(3))
 def test_every_template_matches_the_lines_that_it_was_made_from(seed):
     assert_templates_match(random_lines(seed))

@@ -64,7 +64,7 @@ def test_expressions_on_extreme_integers(define, expression):
             assert fast(a, b) == plain(a, b), (a, b)
 
 
-@pytest.mark.sweep(quick=4)
+@pytest.mark.sweep(quick=4, slow=27)
 @pytest.mark.parametrize("body", [
     "out[-1], out[0] = grid[a, b], grid[b][a]",
     "grid[a, b] += bump(out, 2)",
@@ -165,7 +165,7 @@ NARROW_ITEMS = {
 }
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=5, slow=26)
 @pytest.mark.parametrize("source", NARROW_ITEMS)
 @pytest.mark.parametrize("dtype", ["?", "i1", "u1", "i2", "u2", "i4", "u4"])
 def test_narrow_integers_are_widened_when_interpreted_too(define, dtype, source):

@@ -70,7 +70,7 @@ def is_optional(check: str, trace: Trace, row: int, field: str) -> bool:
     return any(fnmatchcase(case, glob) for globs in OPTIONAL.values() for glob in globs)
 
 
-@pytest.mark.sweep(quick=7, slow=31)
+@pytest.mark.sweep(quick=1, slow=31)
 @pytest.mark.parametrize("name", samples.NAMES)
 def test_a_violation_does_not_become_a_pass_when_its_witness_loses_a_field(name: str) -> None:
     trace = sample(name)

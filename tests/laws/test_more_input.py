@@ -15,7 +15,7 @@ SERVERS = [
 ]
 
 
-@pytest.mark.sweep(slow=4)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("name", [name for name in PLANTED if not name.startswith("two_leaders")])
 def test_adding_server_logs_does_not_hide_a_violation(name, tmp_path):
     lines = planted(name, faulty=True)

@@ -25,7 +25,7 @@ NAMING = {
 }
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("name", PROSE)
 def test_a_call_an_entry_a_vote_or_a_clock_that_is_left_out_prevents_a_pass(name, tmp_path):
     lines = planted(name)

@@ -45,7 +45,7 @@ def assert_rules_are_counted(document):
     ]
 
 
-@pytest.mark.sweep(quick=6)
+@pytest.mark.sweep(quick=1, slow=99)
 @pytest.mark.parametrize("name", samples.NAMES)
 def test_the_numbers_of_a_sample_agree_with_its_events_and_checks(name):
     result = samples.result_of(name)
@@ -67,7 +67,7 @@ def test_the_numbers_of_a_sample_agree_with_its_events_and_checks(name):
         )
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "case", [case for case in CASES if case["exit"] == 0][::4], ids=lambda case: case["name"]
 )
@@ -101,6 +101,7 @@ def jepsen(*steps):
     return tracekit.analyze("history.txt")
 
 
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize(("steps", "words"), [
     (["write ok"], ""),
     (["write fail", "write info"], "; 2 of 4 operations succeeded"),

@@ -241,6 +241,7 @@ def test_sentinels_that_were_sorted_together_do_not_vote_twice(tmp_path: Path) -
     assert outcome(tmp_path, log.partition("\n")[2]) == {TWO_VOTES}
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "command", ["$ kubectl logs -n ns NAME --tail 9", "root@h:~# kubectl -n ns logs -f pod/NAME"]
 )

@@ -112,7 +112,7 @@ def test_a_log_that_is_quoted_twice_is_one_server(name: str, tmp_path: Path) -> 
     assert analyzed(tmp_path, "".join([*logs, *logs[:2]])).exit_code == 0
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["mongodb", "nomad", "patroni", "sentinel", "zookeeper"])
 def test_logs_that_were_sorted_by_time_raise_no_alarm(name: str, tmp_path: Path) -> None:
     merged = sorted(
@@ -256,7 +256,7 @@ def test_kraft(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     "layout",
     [

@@ -55,7 +55,7 @@ REFUSES = (
 )
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=5)
 @pytest.mark.parametrize(
     ("messages", "expected"),
     [

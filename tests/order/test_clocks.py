@@ -56,6 +56,7 @@ def messages_of(
 
 @pytest.mark.usefixtures("mode")
 class TestAgainstElimination:
+    @pytest.mark.sweep(quick=1)
     @examples(200)
     @given(Directions, st.sampled_from([0, EPOCH]))
     def test_rates_and_offsets_agree_with_the_oracle(

@@ -49,6 +49,7 @@ def counts(cut: Cut) -> oracle.Counts:
 
 @pytest.mark.usefixtures("mode")
 class TestAgainstAllCuts:
+    @pytest.mark.sweep(quick=1)
     @examples(150)
     @given(executions(max_events=11), st.data())
     def test_consistency_and_the_nearest_consistent_cuts_agree_with_the_oracle(

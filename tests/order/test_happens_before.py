@@ -90,6 +90,7 @@ def check_path(
 
 @pytest.mark.usefixtures("mode")
 class TestAgainstDefinition:
+    @pytest.mark.sweep(quick=1)
     @examples(120)
     @given(executions(), st.randoms(use_true_random=False))
     def test_correct_executions_in_any_file_order(self, rows: list[Row], random: Any) -> None:
@@ -97,6 +98,7 @@ class TestAgainstDefinition:
         random.shuffle(rows)
         check_against_definition(rows)
 
+    @pytest.mark.sweep(quick=1)
     @examples(120)
     @given(recordings())
     def test_arbitrary_recordings(self, rows: list[Row]) -> None:

@@ -141,6 +141,7 @@ def judged(rows: list[Row], text: str, meaning: Meaning) -> None:
 
 @pytest.mark.usefixtures("mode")
 class TestAgainstAllObservations:
+    @pytest.mark.sweep(quick=1)
     @examples(150)
     @given(executions(max_events=9), st.data())
     def test_conjunctions_agree_with_the_oracle(self, rows: list[Row], data: st.DataObject) -> None:

@@ -118,6 +118,7 @@ def agree(found: Detection, true: set[Counts], text: str) -> None:
 
 @pytest.mark.usefixtures("mode")
 class TestAgainstAllCuts:
+    @pytest.mark.sweep(quick=1)
     @examples(150)
     @given(executions(max_events=8), totals(), st.data())
     def test_extremes_and_comparisons_agree_with_the_oracle(
@@ -206,6 +207,7 @@ class TestAgainstAllCuts:
                     tuple(found.cut.counts.tolist())
                 ]
 
+    @pytest.mark.sweep(quick=1)
     @examples(150)
     @given(executions(max_events=9), totals(), st.data())
     def test_windows_agree_with_the_oracle(

@@ -147,6 +147,7 @@ def test_a_server_that_goes_into_the_background_is_refused_and_killed(scratch):
     assert not processes_in(scratch)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("ip", ["0.0.0.0", "::", "::ffff:192.0.2.1"])
 def test_a_server_that_listens_beyond_loopback_is_stopped(ip, monkeypatch):
     """Its real sockets are reported with another address, so that the test itself exposes
@@ -182,7 +183,7 @@ def test_a_crash_keeps_the_logs_and_a_history_that_cannot_pass(capsys, monkeypat
     assert tracekit("analyze", "history.parquet") == 3
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [

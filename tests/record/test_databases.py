@@ -71,6 +71,7 @@ def test_each_postgres_level_allows_its_known_anomalies(
     assert events(trace)[-1]["kind"] == ("ok" if broken else "fail")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", RACES)
 def test_sqlite_is_serializable(name: str) -> None:
     with new_sqlite() as url:

@@ -176,6 +176,7 @@ def test_a_client_can_name_its_server_but_not_reveal_a_password():
     }
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("workload", TRANSACTIONS)
 def test_transactions_use_fresh_keys_and_clean_them_up(workload):
     clean_up = """

@@ -66,7 +66,7 @@ def judged(name: str, seed: int, loses: float = 0) -> Result:
     return analyze(history.trace())
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", WORKLOADS)
 def test_a_correct_store_is_never_blamed(name: str) -> None:
     assert [judged(name, seed).exit_code for seed in range(4)] == [0] * 4

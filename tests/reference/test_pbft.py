@@ -276,6 +276,7 @@ def test_a_restarted_replica_is_bound_by_its_earlier_messages() -> None:
     assert sent(hear(again, ("n3", Status(0, True, 0, ()))), Commit) == [Commit(proposal(1))]
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("seed", range(4))
 def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
     trace = PROTOCOL.simulate(Simulation(4, seed, operations=8, clients=2), None)
@@ -287,7 +288,7 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
     assert sum(row["name"] == "pbft.execute" for row in rows) >= 8
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.sweep(quick=1, slow=6)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     result = analyze(PROTOCOL.simulate(Simulation(4, 3, faults=(fault,), operations=50), None))

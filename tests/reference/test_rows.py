@@ -97,6 +97,7 @@ def test_nothing_happens_at_a_crashed_process(seed: int) -> None:
     assert crashes
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_no_row_shows_half_a_state(seed: int) -> None:
     kinds = set()

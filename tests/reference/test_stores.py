@@ -401,7 +401,7 @@ def test_every_fault_is_tolerated(store: str, fault: str) -> None:
     assert converged(rows_of(trace))
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("nodes", [2, 5])
 def test_other_numbers_of_servers(store: str, nodes: int) -> None:
@@ -409,6 +409,7 @@ def test_other_numbers_of_servers(store: str, nodes: int) -> None:
     assert analyze(trace).verdict is Verdict.HOLDS
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("store", STORES)
 def test_the_same_seed_makes_the_same_trace(store: str) -> None:
     first, second = (
@@ -472,7 +473,7 @@ def test_every_mutant_has_its_seed() -> None:
     }
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("store", "mutant"), CAUGHT)
 def test_every_mutant_is_caught_by_the_check_that_it_names(store: str, mutant: str) -> None:
     trace = run(store, CAUGHT[store, mutant], mutant)
@@ -483,7 +484,7 @@ def test_every_mutant_is_caught_by_the_check_that_it_names(store: str, mutant: s
     assert_blamed(trace, mutant, result)
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("store", "mutant"), [pair for pair in CAUGHT if pair[0] != "abd"])
 def test_which_mutants_make_states_of_the_same_updates_differ(store: str, mutant: str) -> None:
     rows = rows_of(run(store, CAUGHT[store, mutant], mutant))
@@ -491,6 +492,7 @@ def test_which_mutants_make_states_of_the_same_updates_differ(store: str, mutant
     assert same_updates_same_state(rows) is (caught_by != "consistency.strong-eventual")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mutant", ["lost-tombstone", "non-commutative-merge"])
 def test_replicas_of_the_broken_eventual_store_stay_apart(mutant: str) -> None:
     assert not converged(rows_of(run("eventual-kv", CAUGHT["eventual-kv", mutant], mutant)))

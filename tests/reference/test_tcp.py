@@ -149,7 +149,7 @@ def test_mutants_are_caught_over_tcp(mutant: str, schedule: str, operations: int
     pytest.fail(f"{caught_by} did not see {mutant}")
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("name", [name for name in OTHERS if name not in TIMED])
 def test_every_protocol_that_runs_over_tcp_passes_its_checks_there(name: str) -> None:
     protocol = protocols()[name]
@@ -178,6 +178,7 @@ def test_a_lost_disk() -> None:
     )
 
 
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("name", ["raft", "abd", "chandy-lamport"])
 def test_no_operations_at_all(name: str) -> None:
     trace = protocols()[name].simulate(over_tcp(2, 0), None)

@@ -39,7 +39,7 @@ X = Span(0, 0)
 Y = Span(1, 1)
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("control", CONTROLS)
 @pytest.mark.parametrize(
     "faults", [("crash", "partition"), ("loss", "duplication", "reordering")], ids=",".join
@@ -76,7 +76,7 @@ def test_under_faults_claims_hold_commits_last_and_no_lock_is_left(
     }
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", DESIGN.bugs)
 def test_a_mutant_shows_its_anomaly_and_keeps_a_weaker_level(name: str) -> None:
     (row,) = re.findall(rf"^\| `{name}` (.*)", PAGE, re.MULTILINE)

@@ -149,7 +149,7 @@ def test_anomalies_keep_their_names():
     assert released and released <= set(pages("anomalies"))
 
 
-@pytest.mark.sweep(quick=10)
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("sample", VIOLATIONS)
 def test_violations_are_named_and_counted_as_baselines_store_them(sample):
     violated = [check for check in result_of(sample).required if check.verdict == "violated"]

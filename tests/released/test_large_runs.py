@@ -102,6 +102,7 @@ def test_a_change_takes_effect_at_the_real_threshold(tmp_path):
     assert trace.fields(1)["time_ns"] == 17 and is_packed(trace, "value")
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("check", ["consistency.causal-memory", "consistency.pram"])
 @pytest.mark.parametrize("is_stale", [False, True])
 @pytest.mark.parametrize("writes", [10, MAX_CERTIFIED])

@@ -114,6 +114,7 @@ def test_a_story_keeps_its_arrows_and_marks_the_wrong_one(tab: Tab, tmp_path: Pa
     assert "arrow that breaks the rule" in tab.text(".stage .legend")
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("name", "expected"),
     [

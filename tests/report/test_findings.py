@@ -37,6 +37,7 @@ def test_both_leaders_are_named_and_marked() -> None:
     assert "4:0 leads term 1 <- conflicts with 2 2 5:0 leads term 1 <- rule broken here" in text
 
 
+@pytest.mark.slow
 def test_a_doubt_does_not_repeat_the_suspected_violation() -> None:
     result = two_leaders(1)
     (check,) = result.checks
@@ -69,6 +70,7 @@ def test_long_names_of_rules_fit_the_terminal() -> None:
     assert max(map(len, text.splitlines())) <= 100
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("total", "listed"), [(23, 23), (101, 100)])
 def test_a_page_lists_all_violations_or_says_how_many(total: int, listed: int) -> None:
     result = two_leaders(total)

@@ -117,7 +117,7 @@ def compute_miscounted(rows: list[Row], cut: dict[str, int], channels: list[Row]
     return miscounted
 
 
-@pytest.mark.sweep(quick=7)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", NAMES)
 def test_each_ledger_has_what_the_rows_say(name: str) -> None:
     rows = read_rows(name)

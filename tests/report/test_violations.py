@@ -34,7 +34,7 @@ def write_history(path, calls):
     return path
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "sample", ["raft-stale-reads", "causal-kv-split", "txn-store-read-uncommitted"]
 )

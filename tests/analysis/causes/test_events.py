@@ -29,6 +29,7 @@ def cause(between, server="replica.server=r2"):
     return violation.cause
 
 
+@pytest.mark.slow
 def test_a_message_with_the_key_and_value_shows_when_the_write_arrived():
     found = cause(
         "p send message=4 peer=r2 key=x value=1 time_ns=2000000\n"
@@ -84,7 +85,7 @@ def test_a_history_alone_has_no_cause():
     assert result.violations and not any(violation.cause for violation in result.violations)
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     ("protocol", "mutant"),
     [

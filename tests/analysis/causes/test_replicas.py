@@ -51,7 +51,7 @@ def test_values_messages_and_surroundings_are_those_of_the_store(tmp_path, wordi
     ]
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("style", STYLES)
 def test_replica_values_are_found_in_any_log_style(tmp_path, style):
     files = write(
@@ -85,7 +85,7 @@ def searched(tmp_path_factory):
     return draw
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1, slow=12)
 @pytest.mark.parametrize(
     ("message", "first", "second"),
     [

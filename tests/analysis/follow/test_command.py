@@ -186,6 +186,7 @@ def test_a_new_run_does_not_resume_from_the_default_state(capsys):
     assert "starting from the beginning" in capsys.readouterr().err and not states()
 
 
+@pytest.mark.slow
 def test_the_baseline_accepts_what_it_lists(capsys):
     append(LOG, rounds(1, 9, stale=[3]) + END)
     assert (

@@ -69,7 +69,7 @@ def start(scheme):
     return rotate_log
 
 
-@pytest.mark.sweep(quick=37)
+@pytest.mark.sweep(quick=12)
 @pytest.mark.parametrize("scheme", SCHEMES)
 @pytest.mark.parametrize("restarts", [False, True])
 @pytest.mark.parametrize("first", [b"", b"first\n"])
@@ -94,6 +94,7 @@ def test_every_line_is_read_or_a_loss_is_reported(scheme, restarts, first, unsee
         assert not read.lost
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("scheme", ["another folder", "link to numbers", "behind a link"])
 @pytest.mark.parametrize("stale", [[], [4]])
 def test_lost_lines_cause_neither_a_pass_nor_a_false_alarm(scheme, stale):
@@ -110,6 +111,7 @@ def test_lost_lines_cause_neither_a_pass_nor_a_false_alarm(scheme, stale):
     assert bool(screen.violations) == (result.exit_code == 1)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("horizon", [10, 5000])
 def test_lines_that_reach_the_old_file_late_withdraw_a_violation(horizon):
     def rotate_and_read():
@@ -124,6 +126,7 @@ def test_lines_that_reach_the_old_file_late_withdraw_a_violation(horizon):
     assert result.exit_code == 3 and any("withdrawn" in note for note in screen.notes)
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("before", "after"),
     [
@@ -142,6 +145,7 @@ def test_a_response_after_a_loss_may_belong_to_another_call(before, after):
     assert result.exit_code == 3 and not screen.violations
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("before", "after"),
     [

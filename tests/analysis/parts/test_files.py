@@ -65,7 +65,7 @@ def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
     return merged
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("format", ["parquet", "jsonl", "csv", "edn", "pairs", "nested"])
 def test_events_keep_their_names_and_lines(format, recordings, monkeypatch, capsys):
     path = recordings(f"register-1000-broken.{format}")
@@ -84,7 +84,7 @@ def test_a_compressed_log_gets_the_same_result_in_parts(recordings, monkeypatch,
     assert_same_in_parts(monkeypatch, capsys, "run.edn.gz")
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("format", ["edn", "pairs"])
 def test_a_rotated_log_is_read_in_chunks_without_concatenating_its_files(
     format, recordings, monkeypatch, capsys
@@ -108,7 +108,7 @@ def test_a_rotated_log_is_read_in_chunks_without_concatenating_its_files(
     assert "app.log.1:" in json.dumps(merged["checks"])
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("name", ["part-{}.parquet", "hour={}/data.parquet"])
 def test_a_table_in_many_files_gets_the_same_result_in_parts(name, recordings, monkeypatch, capsys):
     table = pq.read_table(recordings("register-1000-broken.parquet"))
@@ -120,7 +120,7 @@ def test_a_table_in_many_files_gets_the_same_result_in_parts(name, recordings, m
     assert assert_same_in_parts(monkeypatch, capsys, "run")["verdict"] == "violated"
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize("name", ["register-1000-broken.parquet", "register-1.parquet"])
 def test_separate_logs_of_clients_get_the_same_verdicts_in_parts(
     name, recordings, monkeypatch, capsys
@@ -174,7 +174,7 @@ def test_a_weaker_model_follows_from_linearizability_if_it_does_not_fit(recordin
     assert not result["consistency.linearizable"].required
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=1)
 @pytest.mark.parametrize(
     "failing",
     [
@@ -296,6 +296,7 @@ def test_scratch_files_are_removed_after_an_interruption(stop, large):
     assert not list(Path("tmp").iterdir())
 
 
+@pytest.mark.slow
 def test_a_scratch_file_that_is_cut_off_is_an_error(recordings, monkeypatch, capsys):
     write = scratch.Scratch.write
 

@@ -153,7 +153,7 @@ class TestCommitWhenPossible:
         assert result.facts["aborted before all votes had come"] == 1
         assert result.verdict is Verdict.HOLDS
 
-    @pytest.mark.sweep(quick=2)
+    @pytest.mark.sweep(quick=2, slow=14)
     @pytest.mark.parametrize("clock", ["", "index", "true_time_ns"])
     @pytest.mark.parametrize(
         "left_out", [(), ("message",), ("peer",), ("message", "peer"), ("commit.message_vote",)]
@@ -443,7 +443,7 @@ def nonsense(draw: random.Random, numbers: bool) -> Row:
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.6}
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:

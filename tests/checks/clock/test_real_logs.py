@@ -220,7 +220,7 @@ def test_a_new_run_excuses_nothing_else(check, lines):
     assert verdict(check, stamped(*lines)) == "violated"
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     "lines",
     [

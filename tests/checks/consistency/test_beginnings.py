@@ -254,7 +254,7 @@ def begun(step: Step, x: int | None, y: int | None) -> Step:
     )
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("expect", ["linearizable", "causal", "strict-serializable"])
 @pytest.mark.parametrize(
     ("calls", "verdict"),

@@ -45,6 +45,7 @@ def clients(violation: Violation) -> set[str]:
     return {event.event.partition(":")[0] for event in violation.events}
 
 
+@pytest.mark.sweep(quick=4)
 @pytest.mark.parametrize(
     ("model", "calls", "words"),
     [

@@ -47,6 +47,7 @@ def test_a_pair_with_a_blank_is_read() -> None:
     )
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(
     ("written", "read"),
     [('{"a": 1}', '{"a":1}'), ("1.10", "1.1"), ("1", "1.0"), ('"\\u0061"', '"a"')],

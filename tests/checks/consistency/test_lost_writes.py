@@ -98,7 +98,7 @@ def search_fewest_losses(model: str, calls: list[Call]) -> int:
     return len(writes) - max(len(kept) for kept in subsets if explains(model, kept, calls))
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("model", UPDATES)
 def test_the_count_is_the_fewest_losses_that_explain_the_final_reads(model: str) -> None:
     rng = random.Random(model)
@@ -114,7 +114,7 @@ def test_the_count_is_the_fewest_losses_that_explain_the_final_reads(model: str)
     assert {0, 1, 2} <= counts
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1, slow=3)
 @pytest.mark.parametrize("model", UPDATES)
 def test_a_store_that_forgets_gets_one_violation_which_comes_first(model: str) -> None:
     result = analyze(build(model, run_store(model, 1, forgets=7)))
@@ -128,6 +128,7 @@ def test_a_store_that_forgets_gets_one_violation_which_comes_first(model: str) -
     assert [check.verdict for check in result.required] == [Verdict.VIOLATED] * 2
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("model", UPDATES)
 def test_a_correct_store_passes_and_a_lagging_replica_loses_nothing(model: str) -> None:
     assert [check.verdict for check in analyze(build(model, run_store(model, 2))).required] == [
@@ -189,6 +190,7 @@ def test_a_cas_is_a_write_if_it_succeeded(outcome: str, lost: int) -> None:
     assert count_lost(judge(build("cas-register", calls))) == lost
 
 
+@pytest.mark.sweep(quick=10)
 @pytest.mark.parametrize(
     "value", ["a,b", "7", [1, 2], {"a": 1}, 1.5, True, 0, -3, "é"], ids=json.dumps
 )
@@ -247,7 +249,7 @@ def test_the_check_does_not_apply_to_a_bank_or_without_marks() -> None:
         assert DURABILITY not in [check.check for check in analyze(trace).checks]
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["log", "register", "queue", "list-append"])
 def test_the_parts_of_a_large_run_add_up(model: str) -> None:
     def judge_parts(calls: list[Call]) -> CheckResult:
@@ -265,7 +267,7 @@ def test_the_parts_of_a_large_run_add_up(model: str) -> None:
     )
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("model", ["log", "register", "list-append"])
 @pytest.mark.parametrize(("forgets", "horizon"), [(0, 5000), (7, 5000), (0, 2), (7, 2)])
 def test_following_waits_for_all_final_reads(
@@ -291,6 +293,7 @@ def test_following_waits_for_all_final_reads(
     assert printed == ([7] if forgets else [])
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", ["log", "register", "queue", "list-append"])
 def test_an_excerpt_shows_one_loss_and_counts_none(model: str, tmp_path: Path) -> None:
     excerpt = tracekit.shrink(build(model, run_store(model, 1, forgets=7)), check=DURABILITY)

@@ -14,6 +14,7 @@ ADD = ("b", "add", 2, None)
 TWO = ("a", "read", None, 2)
 
 
+@pytest.mark.sweep(quick=7)
 @pytest.mark.parametrize(
     ("calls", "model", "verdict"),
     [

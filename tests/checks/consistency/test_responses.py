@@ -133,6 +133,7 @@ def test_a_response_to_another_call_is_reported(change: dict[str, str], op: int 
     assert found.verdict is Verdict.UNKNOWN and "a different function or key" in found.reasons[0]
 
 
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     ("reported", "fits"),
     [

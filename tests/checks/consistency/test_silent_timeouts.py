@@ -45,6 +45,7 @@ def judge(lines: list[str], clock: str = "time_ns") -> CheckResult:
     return analyze(history(lines, clock), check=LINEARIZABLE)[LINEARIZABLE]
 
 
+@pytest.mark.sweep(quick=7)
 @pytest.mark.parametrize("clock", ["time_ns", "index"])
 @pytest.mark.parametrize(
     ("later", "verdict"),
@@ -125,14 +126,14 @@ def simulate(seed: int, style: str, stale: bool = False) -> Trace:
     return recording("\n".join(lines))
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(10))
 def test_a_correct_register_holds_and_a_stale_read_is_caught_despite_timeouts(seed: int) -> None:
     assert analyze(simulate(seed, "timeouts"))[LINEARIZABLE].verdict is HOLDS
     assert analyze(simulate(seed, "timeouts", stale=True))[LINEARIZABLE].verdict is VIOLATED
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("seed", range(10))
 @pytest.mark.parametrize("style", ["pipeline", "threads"])
 def test_a_client_with_several_open_calls_raises_no_alarm(style: str, seed: int) -> None:
@@ -141,7 +142,7 @@ def test_a_client_with_several_open_calls_raises_no_alarm(style: str, seed: int)
     ]
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("seed", range(3))
 @pytest.mark.parametrize("style", ["timeouts", "pipeline", "threads"])
 @pytest.mark.parametrize("stale", [False, True])

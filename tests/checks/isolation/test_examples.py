@@ -23,7 +23,7 @@ from tracekit.results import Verdict
 from tracekit.trace.trace import Trace
 
 
-@pytest.mark.sweep(quick=5)
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(("text", "holds", "fails", "anomaly", "name"), [
     ("a fail: w x 1; b: r x 1", "read-uncommitted", "read-committed", "G1a", "Aborted read"),
     ("a: w x 1, w x 2; b: r x 1", "read-uncommitted", "read-committed", "G1b", "Intermediate read"),
@@ -200,7 +200,7 @@ def test_a_snapshot_store_passes_snapshot_isolation_but_not_serializability(
     ]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("lists", [False, True])
 @pytest.mark.parametrize("timed", [False, True])
 def test_no_alarm_where_events_are_left_out(tmp_path: Path, lists: bool, timed: bool) -> None:

@@ -78,6 +78,7 @@ def test_the_skeleton_has_the_same_paths(
     )
 
 
+@pytest.mark.slow
 def test_compiled_sweeps_find_the_same(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def found() -> list[object]:
         result = analyze(tmp_path / "h.parquet", checks=["isolation.read-*", "isolation.causal"])

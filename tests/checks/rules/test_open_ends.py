@@ -85,7 +85,7 @@ def test_correct_runs_break_no_rule_wherever_their_logs_end(
     assert not violated(cut, FAMILIES[protocol])
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("protocol", "name"),
     [

@@ -19,7 +19,6 @@ from tracekit.trace.trace import Trace
 PROTOCOLS = st.sampled_from(["chandy-lamport", "lai-yang"])
 
 
-@pytest.mark.slow
 @examples(25)
 @given(PROTOCOLS, st.integers(0, 15), st.integers(0, 2**32), st.booleans())
 def test_no_false_alarm_with_kinds_of_events_left_out(

@@ -19,7 +19,7 @@ SAMPLES = tomllib.loads((FOLDER / "MANIFEST.toml").read_text())["sample"]
 VIOLATED = [sample["path"] for sample in SAMPLES if sample["verdict"] == "violated"]
 
 
-@pytest.mark.sweep(slow=17)
+@pytest.mark.sweep(slow=9)
 @pytest.mark.parametrize("name", VIOLATED)
 def test_a_violated_sample(name: str, tmp_path: Path) -> None:
     original = tracekit.read_trace(FOLDER / name)

@@ -197,7 +197,7 @@ def test_a_violated_history_never_has_all_its_responses_allowed() -> None:
     assert seen[LINEARIZABLE] and seen["violation"] and len(seen) > 3
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize(
     "model",
     ["sequential", "causal-convergence", "causal-memory", "causal", "pram", "read-your-writes"],
@@ -345,7 +345,7 @@ def test_a_dequeue_is_explained_by_enqueues_that_overlapped() -> None:
     )
 
 
-@pytest.mark.sweep(quick=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("model", "put", "get", "values"),
     [("register", "write", "read", 10**6), ("register", "write", "read", 3), ("queue", "enqueue", "dequeue", 10**6),

@@ -630,7 +630,7 @@ def test_any_file_gets_a_draft_or_an_error(tmp_path: Path, data: bytes) -> None:
         assert error.code.startswith("TK2")
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize("long", ["a-b_", "1.", "abc", "a=", "[", '{"a":'])
 def test_very_long_lines_are_drafted_quickly(tmp_path: Path, long: str) -> None:

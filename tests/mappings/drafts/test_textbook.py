@@ -11,13 +11,13 @@ import tracekit
 from tests.mappings.drafts.textbook import STYLES, judge
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("style", STYLES)
 def test_a_correct_and_a_buggy_run(style, tmp_path):
     assert judge(style, tmp_path)[1] == [(0, "holds"), (1, "violated")]
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize(
     "style", ["vector_map_without_ids", "vector_nested", "snapshot_with_clocks", "store_table"]
 )
@@ -40,7 +40,7 @@ def outcome(path, text, check):
     return result.exit_code, {c.check: str(c.verdict) for c in result.checks}.get(check)
 
 
-@pytest.mark.sweep(slow=6)
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize("heading", SHORT)
 def test_short_logs_get_the_right_verdict_or_none(heading, tmp_path):
     check = heading.partition(":")[0]

@@ -104,7 +104,7 @@ def shows(probe, word):
     ) != wanted.startswith("!")
 
 
-@pytest.mark.sweep(slow=24)
+@pytest.mark.sweep(slow=12)
 @pytest.mark.parametrize("name", [name for name in LISTS if not name.startswith("subjects.")])
 def test_each_word_has_its_effect(name):
     probes = [probe for probe in PROBES[name] if not shows(probe, probe[3] or MEANINGLESS)]
@@ -112,7 +112,7 @@ def test_each_word_has_its_effect(name):
     assert [word for word in words if not any(shows(probe, word) for probe in probes)] == []
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.sweep(slow=2)
 @pytest.mark.parametrize("subject", WORDS["subjects"])
 def test_each_word_of_a_subject_keeps_clocks_from_carrying_a_pass(subject):
     def asks(words):

@@ -75,7 +75,7 @@ def test_neither_a_template_nor_a_gap_splits_a_word():
         assert expressions.near.found_in(pa.array(texts))[found].all(), pieces
 
 
-@pytest.mark.sweep(quick=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "template", ["{x} a ... b {lamport}", "[{x}] ... {y...} b", "{lamport} ... {vclock}"]
 )
@@ -147,6 +147,7 @@ def test_a_placeholder_that_is_not_a_field_gets_no_meaning_from_its_name():
     ]
 
 
+@pytest.mark.sweep(quick=6)
 @pytest.mark.parametrize(("first", "second"), [
     ("2026-03-04T10:00:00Z", "2026-03-04T10:00:01.5Z"),
     ("[2026-03-04 10:00:00,000]", "[2026-03-04 10:00:01,500]"),

@@ -23,6 +23,7 @@ VOTE = "{process} voted for {candidate} ... term {term} => vote"
 WON = "won {term} => leader"
 
 
+@pytest.mark.sweep(quick=8)
 @pytest.mark.parametrize(("log", "lines", "phrases"), [
     ("a", ["a leads"], ["TK211", "TEMPLATE => VERB"]),
     ("a", ["a => leeder"], ["unknown verb `leeder`", "did you mean leader"]),
@@ -121,6 +122,7 @@ def test_a_command_that_is_cut_short_blocks_a_pass():
     assert verdict("a applies 1 set x=1 / b applies 1 set x=1", line) == HOLDS
 
 
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("names", "expected"), [(("0-run7", "1-run7"), VIOLATED), (("ann", "bob"), UNKNOWN)]
 )
@@ -215,7 +217,7 @@ def test_folders_with_the_same_files_are_runs():
     assert verdict(logs | {"two/a.log": "won 1"}, WON) == VIOLATED
 
 
-@pytest.mark.slow
+@pytest.mark.sweep(slow=3)
 @pytest.mark.parametrize(
     ("path", "expected"),
     [

@@ -34,6 +34,7 @@ def anomalies(text: str, name: str) -> set[str]:
     return {v.anomaly for v in judge(trace_of(program(text)), name).violations}
 
 
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("case", FIGURE_2)
 def test_figure_2_of_the_paper(case: str) -> None:
     text, holding = FIGURE_2[case]

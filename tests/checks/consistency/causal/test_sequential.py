@@ -147,6 +147,7 @@ def test_an_exhausted_budget_gives_unknown_and_reports_the_progress() -> None:
     )
 
 
+@pytest.mark.slow
 @examples(100)
 @given(st.integers(0, 2**60), st.booleans())
 def test_the_compiled_search_takes_the_same_steps(seed: int, unique: bool) -> None:
