@@ -16,6 +16,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from decimal import Context, Decimal
 from functools import cached_property, partial
+from itertools import compress
 
 import numpy as np
 import pyarrow as pa
@@ -68,7 +69,7 @@ def settle_numerals(trace: Trace, *, are_numbers: bool) -> Trace:
     if doubtful is None or declared is not None:
         return read(heed_doubts=False)
 
-    # The checks of lists and sets need distinct members, so those are first taken as they are spelled.
+    # The checks of lists and sets need distinct members, so the first reading keeps them apart.
     are_members = doubtful.uses.of_calls("add|append")[doubtful.row[doubtful.is_doubtful]].any()
     settled = read(heed_doubts=are_members)
     guess = _guess(doubtful.describe_doubt(), are_members, partial(read, not are_members))
@@ -181,7 +182,7 @@ class Spellings:
         return f"a key that {reason} has both {first} and {second}"
 
     def keep_apart(self, is_text: Bool | bool) -> Column | None:
-        """Returns the values with strings for the chosen occurrences and the rounded ones, if any."""
+        """Returns the values with strings for the chosen and the rounded occurrences, if any."""
         column = self.uses.value
         is_text = np.broadcast_to(is_text, len(self.row))
         rows = unique(self.row[is_text | self.is_rounded])
@@ -194,8 +195,9 @@ class Spellings:
         rewritten = []
         for row in rows[first]:
             own = slice(*np.searchsorted(self.row, [row, row + 1]))
-            is_quoted = dict(zip(self.numeral[own].to_pylist(), is_text[own], strict=True))
-            rewritten.append(_rewrite(self.texts[column.values[row]].as_py(), is_quoted))
+            rivals = self.numeral[own].to_pylist()
+            quoted = set(compress(rivals, is_text[own]))
+            rewritten.append(_rewrite(self.texts[column.values[row]].as_py(), set(rivals), quoted))
 
         codes = column.values.copy()
         codes[rows] = len(self.texts) + variant
@@ -259,14 +261,14 @@ def _vary(group: Int64, spelling: Int64, among: Bool | slice = slice(None)) -> B
     return isin(group, groups[position[is_other]])
 
 
-def _rewrite(text: str, is_quoted: Mapping[str, bool]) -> str:
-    """Rewrites the listed numerals in a JSON text: as strings, or else with all their digits."""
+def _rewrite(text: str, rivals: set[str], quoted: set[str]) -> str:
+    """Rewrites the rivals in a JSON text: the quoted ones as strings, others with all digits."""
 
     def identify(number: float) -> float | str:
         spelling = exact_json.dumps(number)
-        if spelling not in is_quoted or spelling == json_text(number):
+        if spelling not in rivals or spelling == json_text(number):
             return number
-        if is_quoted[spelling]:
+        if spelling in quoted:
             return spelling
         digits = _exact(spelling)
         if digits is None:
