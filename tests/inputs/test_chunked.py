@@ -25,6 +25,7 @@ from tracekit.inputs.drafting import draft_by_kind
 from tracekit.inputs.reading import read_traces
 from tracekit.results import Verdict
 from tracekit.trace.guesses import guesses_among
+from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
 
 TEXT = """[text]
@@ -122,6 +123,8 @@ def test_the_cases_at_random_cuts(monkeypatch: pytest.MonkeyPatch) -> None:
         except TracekitError as error:
             assert error.kind is ErrorKind.NOT_IN_PIECES, path
             continue
+        if UNLINKED in pieces[-1].run.other:
+            continue  # Pieces read with [lines] are finished later; see test_lines_in_chunks.py.
         if doubts(pieces[-1]):
             doubted.add(path.parent.name)
         elif not any(
