@@ -157,6 +157,7 @@ def test_every_protocol_that_runs_over_tcp_passes_its_checks_there(name: str) ->
     nodes = max(3, protocol.minimum_nodes)
     result = analyze(protocol.simulate(over_tcp(nodes, 20, faults=tuple(names)), None))
     fine = (Verdict.HOLDS, Verdict.NOT_APPLICABLE)  # where nothing went wrong, PBFT changes no view
+    assert [violation.summary for check in result.required for violation in check.violations] == []
     assert {c.check: c.verdict for c in result.required if c.verdict not in fine} == {}
     assert result.exit_code == 0
 
