@@ -30,7 +30,7 @@ from benchmarks.__main__ import (
 from benchmarks.measure import Cost, ratios, run
 
 TOLERANCE = 1.1
-MIN_PAIRS = 3
+MIN_PAIRS = 2
 MAX_PAIRS = 7
 NEVER_SCALED = ("small.edn", "timeouts", "documents")
 """How the names of the recordings start that are small already."""
@@ -69,7 +69,10 @@ def lowest_costs(run_now: Callable[[], Cost], run_before: Callable[[], Cost]) ->
 def compare(line: Line, other: Path, folder: Path, scale: str) -> tuple[str, bool]:
     """Returns a line's figures, and whether it got worse."""
     is_small = line.recording.startswith(NEVER_SCALED)
-    path = recording(line.recording, folder, "" if is_small else scale)
+    try:
+        path = recording(line.recording, folder, "" if is_small else scale)
+    except subprocess.CalledProcessError:
+        return "its recording could not be written; try another --scale", True
 
     def run_in(root: Path) -> Cost:
         command = [*tracekit_in(root), *arguments(line, path)]
@@ -94,7 +97,7 @@ def main() -> int:
     parser.add_argument("commit", metavar="COMMIT")
     parser.add_argument("words", metavar="WORD", nargs="*")
     parser.add_argument(
-        "--scale", type=float, default=0.2, help="the size of the large recordings (default: 0.2)"
+        "--scale", type=float, default=0.1, help="the size of the large recordings (default: 0.1)"
     )
     options = parser.parse_args()
     lines = choose_lines(options.words)

@@ -145,7 +145,7 @@ def test_a_peer_that_disagrees_or_gives_up_is_reported(tmp_path):
 
 @pytest.mark.parametrize(
     ("seconds", "is_worse"),
-    [([3, 1, 1], False), ([3, 2, 2, 2, 1], False), ([3, 2, 2, 2, 2, 2, 2], True)],
+    [([3, 1], False), ([3, 2, 2, 2, 1], False), ([3, 2, 2, 2, 2, 2, 2], True)],
 )
 def test_a_line_is_slower_than_another_commit_only_if_every_run_is(seconds, is_worse):
     costs = (Cost(wall, 1, 100) for wall in seconds)
