@@ -63,8 +63,7 @@ def test_mutants_and_samples_in_parts_get_the_whole_verdicts_or_unknown(search):
     outcomes(pairs)
     split = really_split(pairs)
     violated = [pair for pair in split if pair.whole.violations]
-    if search.is_full:
-        assert {pair.check.partition(".")[0] for pair in violated} == FAMILIES.keys()
+    assert {pair.check.partition(".")[0] for pair in violated} == FAMILIES.keys()
     assert outcomes(split)["equal"] >= 0.97 * len(split) > 1000 / search.shortening
     assert outcomes(violated)["equal"] >= 0.85 * len(violated)
 
