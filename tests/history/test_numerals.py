@@ -94,6 +94,7 @@ def test_a_read_may_respell_the_only_matching_write(format, mapping):
         ("add x 1.1; add x 1.10; read x [1.1]", 3),
         ("add x 1.1; add x 1.10; read x [1.1,1.10]", 0),
         ('write x {"a":1,"b":1.0}; write x {"a":1.0,"b":1.0}; read x {"a":1,"b":1.0}', 3),
+        ('write x 2; read x 2.0; write x "3-beta"; write x 3; write x 3.0; read x 3', 3),
         ('add x "a"; add x 1.10; read x ["a",1.1]', 3),
         ('write y "lamp"; write x 2.5; read x 2.50', 0),
         ("write y 2.5; write y 2.50; write x 2.5; read x 2.50", 0),

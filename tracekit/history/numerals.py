@@ -151,7 +151,7 @@ class Spellings:
         # A key that returns 2.0, although only 2 was written, shows that a final .0 means nothing.
         is_read = (uses.of_calls(READS) & uses.is_result)[self.row]
         is_respelled = is_read & self._was_written(shortened) & ~self._was_written(spelling)
-        ignores_zeros = isin(self.key, self.key[is_respelled])
+        ignores_zeros = isin(self.key, self.key[is_respelled]) & ~may_be_text
         return digits_differ | (_vary(self.group, spelling, self.is_written) & ~ignores_zeros)
 
     def _was_written(self, spelling: Int64) -> Bool:
