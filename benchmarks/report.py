@@ -23,7 +23,7 @@ from benchmarks.recordings import record
 from tests.report.browser import NAMES
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.report.html import write_report
 
 SHIVIZ = "ShiViz, measured earlier on 10,000 events: usable after 10,200 ms, 48,886 elements"

@@ -9,8 +9,8 @@ import time
 from pathlib import Path
 from random import Random
 
-from tests.formats.sessions import FILES, Session, Step, write
-from tracekit.inputs.reading import read_trace
+from tests.inputs.read.formats.sessions import FILES, Session, Step, write
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import formats
 
 OPERATIONS = 1_000_000

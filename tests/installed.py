@@ -81,7 +81,7 @@ def check_commands() -> None:
     """
     import reference_impls
     import tracekit
-    from tracekit.inputs.samples import samples
+    from tracekit.inputs.find.samples import samples
     from tracekit.trace.parquet import to_table
 
     packages = [Path(module.__file__).parent for module in (tracekit, reference_impls)]

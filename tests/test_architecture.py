@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from tests.startup import HEAVY, loaded_by
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.join import join
 from tracekit.trace.parquet import write_parquet
 from tracekit.trace.recorder import Recorder
@@ -172,7 +172,7 @@ def test_commands_and_functions_do_not_join_logs_themselves() -> None:
         r"^tracekit\.trace\.join$", "api", "explain.queries", "cli", "testing", "report"
     )
     joiners = {name for name, path in MODULES.items() if "join(align(" in path.read_text("utf-8")}
-    assert joiners == {"tracekit.inputs.runs", "tracekit.inputs.sources"}
+    assert joiners == {"tracekit.inputs.whole.runs", "tracekit.inputs.whole.wrapped_file"}
 
 
 def test_reference_implementations_know_only_the_trace() -> None:
@@ -183,12 +183,12 @@ def test_reference_implementations_know_only_the_trace() -> None:
         "tracekit.base.processes",
         "tracekit.base.proxy",
         "tracekit.base.shell",
-        "tracekit.inputs.samples",
+        "tracekit.inputs.find.samples",
         "tracekit.trace",
         "tracekit.vocabulary",
         "tracekit.errors",
         "tracekit.protocols",
-        "tracekit.inputs.reading",
+        "tracekit.inputs.whole.one_file",
     )
     for path in (ROOT / "reference_impls").rglob("*.py"):
         # the scripts that simulate and analyse are users of both

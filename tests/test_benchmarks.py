@@ -15,7 +15,7 @@ from benchmarks.workloads import WORKLOADS
 from benchmarks.workloads.timeouts import RegisterTest
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import main
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 
 SMALL = 2000
 

@@ -17,8 +17,8 @@ from tests.corpora import WANTED, corpus, manifest, verdict_of
 from tracekit.analysis.whole import analyze
 from tracekit.api.result import Result
 from tracekit.execution import Execution, Options
-from tracekit.inputs.reading import read_traces
-from tracekit.mappings.mapped import read_mapped
+from tracekit.inputs.read.mappings.reader import read_mapped
+from tracekit.inputs.whole.one_file import read_traces
 from tracekit.results import Verdict
 from tracekit.trace.columns import ListColumn
 from tracekit.trace.join import join
@@ -37,9 +37,9 @@ MODELS = {
     "priorityqueue": "priority-queue:order=max",
 }
 MAPPINGS = {
-    "raft/etcd-raft-": "tracekit/mappings/library/etcd-raft.toml",
-    "pysyncobj/": "tracekit/mappings/library/pysyncobj.toml",
-    "lock/": "tracekit/mappings/library/lock-server.toml",
+    "raft/etcd-raft-": "tracekit/inputs/read/mappings/library/etcd-raft.toml",
+    "pysyncobj/": "tracekit/inputs/read/mappings/library/pysyncobj.toml",
+    "lock/": "tracekit/inputs/read/mappings/library/lock-server.toml",
 }
 ENTRIES = manifest()
 

@@ -28,21 +28,24 @@ import pyarrow.parquet as pq
 import pytest
 
 from tests.damages import text_of
-from tests.formats import spans
-from tests.formats.logs import LOGS
 from tests.inputs.forms import tar, zipped, zstd
+from tests.inputs.read.formats.tracing import spans
+from tests.inputs.read.logs import LOGS
 from tests.inputs.support import CALLS, events, run, save
 from tests.platforms import needs_linux
 from tracekit import TracekitError, read_trace
 from tracekit.base.nesting import MAX_DEPTH, TOO_DEEP
-from tracekit.formats import expressions, leftovers, text, vector_clocks
-from tracekit.formats.compression import MAX_RATIO, SMALL, limit_expansion
-from tracekit.formats.native.recording import MAX_FIELDS
-from tracekit.formats.text import HEAD, MAX_FIRST_LINE, MAX_LINE
-from tracekit.formats.tracing import attributes
 from tracekit.inputs.chunked.reader import MAX_PENDING
-from tracekit.inputs.containers import MAX_MEMBERS, MAX_TAR_HEADER
-from tracekit.inputs.recognition import MAX_SET_UP
+from tracekit.inputs.find.archives import MAX_MEMBERS, MAX_TAR_HEADER
+from tracekit.inputs.open import text
+from tracekit.inputs.open.compression import MAX_RATIO, SMALL, limit_expansion
+from tracekit.inputs.open.text import HEAD, MAX_FIRST_LINE, MAX_LINE
+from tracekit.inputs.parse import vector_clocks
+from tracekit.inputs.parse.regex import expressions
+from tracekit.inputs.read.accounts import leftovers
+from tracekit.inputs.read.formats.native.recording import MAX_FIELDS
+from tracekit.inputs.read.formats.tracing import attributes
+from tracekit.inputs.recognize.detection import MAX_SET_UP
 from tracekit.kernels.edn import MAX_KEYS
 from tracekit.order import expressions as predicates
 from tracekit.trace import vectors
@@ -282,8 +285,8 @@ class TestLines:
         self, arguments: str, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(text, "MAX_LINE", 3 * MB)
-        monkeypatch.setattr("tracekit.formats.pieces.MAX_FIRST_LINE", MB)
-        monkeypatch.setattr("tracekit.formats.pieces.PIECE", MB)
+        monkeypatch.setattr("tracekit.inputs.open.pieces.MAX_FIRST_LINE", MB)
+        monkeypatch.setattr("tracekit.inputs.open.pieces.PIECE", MB)
         calls = b"2026-03-04T10:00:01Z a put 1\n2026-03-04T10:01:02Z a put 2\n2026-03-04T10:02:03Z b get 1\n"
         for size, code in ((3 * MB, 1), (3 * MB + 1, 2)):
             save(

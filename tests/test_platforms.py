@@ -19,7 +19,7 @@ import pytest
 from packaging.requirements import Requirement
 
 from tracekit.cli.main import main, tracekit_command
-from tracekit.inputs.paths import relative
+from tracekit.inputs.find.paths import relative
 from tracekit.trace.recorder import Recorder
 
 ROOT = Path(__file__).parents[1]

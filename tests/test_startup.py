@@ -7,10 +7,10 @@ from random import Random
 
 import pytest
 
-from tests.formats.logs import LOGS
+from tests.inputs.read.logs import LOGS
 from tests.startup import loaded_by
-from tracekit.formats.signatures import SIGNATURES
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.recognize.signatures import SIGNATURES
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.parquet import write_parquet
 
 MAX_MODULES = 280
@@ -44,7 +44,7 @@ def test_a_small_history_imports_only_its_reader_and_its_checks(
     readers = {
         name
         for name, signature in SIGNATURES.items()
-        if f"tracekit.formats.{signature.module}" in loaded
+        if f"tracekit.inputs.read.formats.{signature.module}" in loaded
     }
     assert readers == {format} - {"parquet"}
     assert not loaded & {

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from tracekit.errors import TracekitError
     from tracekit.execution import Execution, Options
     from tracekit.history.intervals import Operation
-    from tracekit.inputs.reading import read_trace, read_traces
+    from tracekit.inputs.whole.one_file import read_trace, read_traces
     from tracekit.order import cuts, predicates
     from tracekit.results import CheckResult, Verdict, Violation
     from tracekit.testing import assert_holds, assert_linearizable
@@ -41,8 +41,8 @@ _HOMES = {
     "TracekitError": "tracekit.errors",
     "Execution": "tracekit.execution",
     "Options": "tracekit.execution",
-    "read_trace": "tracekit.inputs.reading",
-    "read_traces": "tracekit.inputs.reading",
+    "read_trace": "tracekit.inputs.whole.one_file",
+    "read_traces": "tracekit.inputs.whole.one_file",
     "shrink": "tracekit.api.shrink",
     "sql": "tracekit.api.sql",
     "show": "tracekit.api.show",

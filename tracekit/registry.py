@@ -19,9 +19,9 @@ from tracekit.checks.rules.check import REGISTERED, Check, check
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Options
 from tracekit.exports.export import Export
-from tracekit.formats.format import Format
-from tracekit.formats.signatures import SIGNATURES
 from tracekit.history.models.choice import MODELS, models
+from tracekit.inputs.read.format import Format
+from tracekit.inputs.recognize.signatures import SIGNATURES
 from tracekit.trace.run import names_check
 
 __all__ = [
@@ -185,7 +185,7 @@ def has_plugins() -> bool:
 
 def _with_other_formats(names: Iterable[str]) -> list[Format]:
     """Some formats of `SIGNATURES`, and all that are not in it, in order of name."""
-    from tracekit.mappings.shipped import FORMATS
+    from tracekit.inputs.read.mappings.shipped import FORMATS
 
     chosen = [*map(_import_format, names), *FORMATS, *_plugged_formats().values()]
     return sorted(chosen, key=lambda format: format.name)
@@ -193,14 +193,14 @@ def _with_other_formats(names: Iterable[str]) -> list[Format]:
 
 @cache
 def _import_format(name: str) -> Format:
-    module = importlib.import_module(f"tracekit.formats.{SIGNATURES[name].module}")
+    module = importlib.import_module(f"tracekit.inputs.read.formats.{SIGNATURES[name].module}")
     defined: Iterable[Format] = getattr(module, "FORMATS", None) or [module.FORMAT]
     return next(format for format in defined if format.name == name)
 
 
 @cache
 def _plugged_formats() -> dict[str, Format]:
-    from tracekit.mappings.shipped import FORMATS
+    from tracekit.inputs.read.mappings.shipped import FORMATS
 
     taken = {"parquet", *SIGNATURES, *(format.name for format in FORMATS)}
     return installed("tracekit.formats", partial(named, kind=Format), taken)

@@ -15,7 +15,7 @@ from typing import Any
 
 from reference_impls.runtime.faults import FAULTS, Ambush, Nemesis, Step
 from tracekit.errors import TracekitError, nearest
-from tracekit.inputs.samples import find_schedule
+from tracekit.inputs.find.samples import find_schedule
 from tracekit.protocols import Simulation
 
 SCHEDULE = """\

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tracekit.formats.tracing import zipkin
+from tracekit.inputs.read.formats.tracing import zipkin
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

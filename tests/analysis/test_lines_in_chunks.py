@@ -11,7 +11,7 @@ import pytest
 import tracekit
 from tests.analysis.follow.compare import Script, at_random_paces, follow
 from tests.analysis.parts.forcing import analyze, force_parts, verdicts
-from tests.inputs.chunked import doubts, events, every_line, feed, random_cuts
+from tests.inputs.chunked.support import doubts, events, every_line, feed, random_cuts
 from tracekit.analysis.follow import rereading
 from tracekit.analysis.parts.large_input import LargeInput
 from tracekit.analysis.parts.linking import as_one_log
@@ -19,7 +19,7 @@ from tracekit.analysis.parts.rows import stack
 from tracekit.base import shell
 from tracekit.base.line_options import format_of_lines
 from tracekit.errors import TracekitError
-from tracekit.inputs.readers import with_file_names
+from tracekit.inputs.whole.one_log import with_file_names
 
 LEADER = "leads term {term} => leader"
 VOTE = "votes for {candidate} in {term} => vote"

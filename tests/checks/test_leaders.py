@@ -135,10 +135,16 @@ def test_each_group_has_its_own_leaders() -> None:
 @pytest.mark.parametrize(
     ("path", "expected"),
     [
-        ("tests/mappings/systems/patroni", [("pg1", None), ("pg2", None), ("pg3", None)]),
-        ("tests/mappings/systems/kubernetes", [("n1", None), ("n2", None)]),
-        ("tests/mappings/systems/zookeeper", [("zk3", 1), ("zk2", 2)]),
-        ("tests/mappings/systems/consul", [("127.0.0.1:18303", 2), ("127.0.0.1:18302", 5)]),
+        (
+            "tests/inputs/read/mappings/library/systems/patroni",
+            [("pg1", None), ("pg2", None), ("pg3", None)],
+        ),
+        ("tests/inputs/read/mappings/library/systems/kubernetes", [("n1", None), ("n2", None)]),
+        ("tests/inputs/read/mappings/library/systems/zookeeper", [("zk3", 1), ("zk2", 2)]),
+        (
+            "tests/inputs/read/mappings/library/systems/consul",
+            [("127.0.0.1:18303", 2), ("127.0.0.1:18302", 5)],
+        ),
         ("sample_traces/pbft-byzantine-primary.parquet", [("n1", 0), ("n2", 1)]),
         (
             "sample_traces/multi-paxos-ignore-reports.parquet",

@@ -13,7 +13,7 @@ from tracekit.base.pages.manual import contents, manual, read_page
 from tracekit.cli import completion
 from tracekit.cli.explain import OTHER_TOPICS, command
 from tracekit.cli.list_ import command as list_command
-from tracekit.inputs.samples import GROUPS, samples
+from tracekit.inputs.find.samples import GROUPS, samples
 from tracekit.report.markdown import render
 
 

@@ -15,7 +15,7 @@ import pytest
 
 from tests.cli.conftest import Run
 from tracekit.errors import TracekitError
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.assemble import UNKNOWN_KIND
 
 MOST = 2**63 - 1
@@ -264,10 +264,13 @@ def test_a_trace_too_large_for_memory_is_refused_before_it_is_read(
     packed = tmp_path / "packed.jsonl.gz"
     pq.write_table(pa.table(BASE), small)
     packed.write_bytes(gzip.compress(b" " * 100_000))
-    for reader in ("tracekit.trace.parquet.installed", "tracekit.formats.compression.installed"):
+    for reader in (
+        "tracekit.trace.parquet.installed",
+        "tracekit.inputs.open.compression.installed",
+    ):
         monkeypatch.setattr(reader, lambda: 400)
     # No real machine is that small.
-    monkeypatch.setattr("tracekit.formats.compression.ALWAYS_FITS", 0)
+    monkeypatch.setattr("tracekit.inputs.open.compression.ALWAYS_FITS", 0)
     for path in (small, packed):
         with pytest.raises(TracekitError, match="not enough memory"):
             read_trace(path, "tracekit-jsonl" if path is packed else None)

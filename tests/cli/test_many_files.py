@@ -13,7 +13,7 @@ from random import Random
 import pytest
 
 from tests.damages import text_of
-from tests.formats.logs import LOGS
+from tests.inputs.read.logs import LOGS
 
 pytestmark = [
     pytest.mark.slow,

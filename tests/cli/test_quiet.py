@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 import tracekit as library
-from tracekit.inputs.samples import samples
+from tracekit.inputs.find.samples import samples
 from tracekit.report.terminal import render
 
 WAITING = """

@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from tests.docs.mapping_examples import EXAMPLES, PAGE, TEXT
-from tracekit.formats.times import UNITS
-from tracekit.inputs.reading import read_trace
-from tracekit.mappings.mapping import OPERATION, OPTIONS, TOP, parse_mapping
+from tracekit.inputs.parse.times.dates import UNITS
+from tracekit.inputs.read.language.mapping_parser import OPERATION, OPTIONS, TOP, parse_mapping
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import describe
 

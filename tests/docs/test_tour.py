@@ -3,7 +3,7 @@
 import re
 
 from tests.manual import ROOT
-from tracekit.inputs.samples import find_sample, samples
+from tracekit.inputs.find.samples import find_sample, samples
 
 TOUR = ROOT / "docs/learn/tour"
 

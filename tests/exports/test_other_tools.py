@@ -20,7 +20,7 @@ from tracekit.analysis.whole import analyze
 from tracekit.cli.main import main
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record.otlp import JSON, parse_request
 from tracekit.registry import exports
 from tracekit.trace.trace import Trace

@@ -15,7 +15,7 @@ from tests.exports.traces import NAMES, traces
 from tests.strategies import executions, trace_of
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import exports
 from tracekit.trace.columns import ListColumn
 from tracekit.trace.parquet import to_table

@@ -17,7 +17,7 @@ from hypothesis import strategies as st
 from tests.strategies import examples, trace_of
 from tracekit.base.spreadsheet import escape, has_formulas, unescape
 from tracekit.cli.main import main
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import exports
 
 FORMULAS = [

@@ -10,7 +10,7 @@ import tracekit
 from tests.analysis.follow.files import follow_files
 from tests.analysis.follow.logs import END, append
 from tests.analysis.parts.forcing import force_parts
-from tests.formats.tables.spellings import HEADER, MAPPINGS
+from tests.inputs.read.tables.spellings import HEADER, MAPPINGS
 from tests.inputs.support import run, save
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")

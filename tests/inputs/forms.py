@@ -25,7 +25,7 @@ import pyarrow as pa
 
 import tracekit
 from tests.damages import text_of
-from tests.formats.logs import LOGS
+from tests.inputs.read.logs import LOGS
 
 Files = dict[str, bytes]
 

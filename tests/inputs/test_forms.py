@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.formats.logs import LOGS
 from tests.inputs.forms import FORMS, differences
+from tests.inputs.read.logs import LOGS
 
 
 @pytest.mark.sweep(slow=1)

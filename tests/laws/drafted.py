@@ -6,7 +6,7 @@ from pathlib import Path
 
 import tracekit
 from tests.damages import text_of
-from tests.mappings.drafts.planted import logs
+from tests.inputs.read.drafts.planted import logs
 
 PLANTED = {log.name: log for log in logs(0)}
 PROSE = [name for name in PLANTED if name.endswith(("python", "time-of-day"))]

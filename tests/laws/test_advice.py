@@ -8,7 +8,7 @@ import pytest
 from tests.case_manifests import CASES
 from tests.laws.drafted import PROSE, planted
 from tracekit.cli.main import main
-from tracekit.inputs.logs import draft_for
+from tracekit.inputs.whole.many_files import draft_for
 
 OPEN = [
     case for case in CASES if case["exit"] in ([0, 3], [1, 3]) and "--follow" not in case["run"]

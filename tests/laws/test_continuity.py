@@ -16,9 +16,9 @@ from tests import samples
 from tests.analysis.parts.compare import in_parts
 from tests.case_manifests import CASES
 from tracekit.cli.main import main
-from tracekit.formats.text import DAMAGED
 from tracekit.history.operations import Outcome, operations_of
 from tracekit.inputs.chunked import read_in_chunks
+from tracekit.inputs.open.text import DAMAGED
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.trace import MAY_BE_TORN
 

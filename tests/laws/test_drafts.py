@@ -8,7 +8,7 @@ import pytest
 
 import tracekit
 from tests.laws.drafted import PROSE, STYLES, analyze, at, calls, election, planted
-from tracekit.mappings.drafts.infer import draft
+from tracekit.inputs.read.drafts.infer import draft
 
 
 @pytest.mark.sweep(slow=2)

@@ -17,7 +17,7 @@ import tracekit
 from tests import samples
 from tests.analysis.parts.compare import in_parts
 from tracekit.analysis.whole import analyze
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.schema import Kind

@@ -9,7 +9,7 @@ from tracekit.analysis.parts.merging import Merged
 from tracekit.analysis.request import Request, require_examined
 from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import CheckResult
 
 CHECK = "raft.log-matching"

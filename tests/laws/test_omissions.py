@@ -9,7 +9,7 @@ import pytest
 
 import tracekit
 from tests.laws.drafted import PROSE, STYLES, analyze, at, calls, election, like, planted
-from tracekit.mappings.shipped import FORMATS
+from tracekit.inputs.read.mappings.shipped import FORMATS
 
 ALWAYS = {
     "f": "answered that the key basket is gone, deleted by itself",

@@ -12,7 +12,7 @@ from tests.laws.late_events import plant
 from tests.laws.late_raft import LATE, LongRun, with_late_events
 from tracekit.analysis.follow.sources import Tail
 from tracekit.analysis.parts.splitters.raft import elections, logs
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 
 
 @pytest.fixture(autouse=True)

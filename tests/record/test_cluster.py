@@ -16,8 +16,8 @@ from tests.record.toy_system import Servers
 from tracekit.base.processes import Child
 from tracekit.base.threads import Task
 from tracekit.errors import TracekitError
-from tracekit.inputs.paths import find_files
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.find.paths import find_files
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record import read_back
 from tracekit.record.cluster import host_of
 from tracekit.record.history import History

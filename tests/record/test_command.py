@@ -19,7 +19,7 @@ import pytest
 
 from tests.platforms import needs_unix
 from tests.record.support import ROOT, events, processes_in, require, tracekit
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record.systems.redis import RedisCluster
 
 pytestmark = pytest.mark.usefixtures("scratch")

@@ -13,7 +13,7 @@ import pytest
 
 from tests.record.support import ROOT, events, require, tracekit
 from tracekit.analysis.whole import analyze
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record.clients import without_passwords
 from tracekit.record.cluster import WAIT_LIMIT_S
 from tracekit.record.databases.levels import claims

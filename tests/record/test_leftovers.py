@@ -17,7 +17,7 @@ import sqlalchemy as sa
 from tests.record.servers import PgBouncer
 from tests.record.support import events, processes_in, require, tracekit
 from tracekit.base.processes import Child
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record.clients import Target
 from tracekit.record.cluster import WAIT_LIMIT_S
 from tracekit.record.databases.postgres import PostgresCluster

@@ -15,7 +15,7 @@ import pytest
 from tests.record.servers import MariaDB, MySQL
 from tests.record.support import require, tracekit
 from tracekit.analysis.whole import analyze
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record.cluster import WAIT_LIMIT_S
 from tracekit.record.databases.levels import claims, identify, known_to_lose_updates
 from tracekit.record.databases.sql import Database

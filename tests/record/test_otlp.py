@@ -22,12 +22,12 @@ import pytest
 from google.protobuf import json_format
 from google.rpc.status_pb2 import Status
 
-from tests.formats.spans import events, otlp, span, trace_of
+from tests.inputs.read.formats.tracing.spans import events, otlp, span, trace_of
 from tests.manual import commands, shell, shows
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import main
 from tracekit.errors import TracekitError
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record import otlp as receiving
 from tracekit.record.otlp import (
     JSON,

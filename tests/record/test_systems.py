@@ -15,7 +15,7 @@ from tests.record.servers import ShardedRedis
 from tests.record.support import events, require, tracekit
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record.clients import Target
 from tracekit.record.cluster import WAIT_LIMIT_S, Cluster, host_of
 from tracekit.record.history import History, Session

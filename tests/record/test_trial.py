@@ -19,7 +19,7 @@ from tests.platforms import needs_unix
 from tests.record.support import events, tracekit
 from tests.record.toy_system import Servers, Store
 from tracekit.analysis.whole import analyze
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record import read_back
 from tracekit.record.history import History, Session
 from tracekit.record.load import running

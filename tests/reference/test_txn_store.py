@@ -29,7 +29,7 @@ from reference_impls.runtime.process import Stable
 from reference_impls.runtime.reference import declared, plan_of, simulate
 from tests.reference.blame import assert_blamed
 from tracekit.analysis.whole import analyze
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.protocols import Simulation
 from tracekit.results import Verdict
 from tracekit.trace.schema import Kind

@@ -10,7 +10,7 @@ import pytest
 
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.builder import TraceBuilder
 
 SAMPLES = Path(__file__).parents[2] / "sample_traces"

@@ -16,7 +16,7 @@ from tests.report.runs import HOSTILE, figure8, hostile, quiet, stale_read
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.report.html import render_report, write_report
 from tracekit.report.times import Times
 from tracekit.trace.schema import Kind

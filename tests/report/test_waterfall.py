@@ -6,7 +6,7 @@ from pathlib import Path
 
 from click.testing import CliRunner
 
-from tests.formats.spans import span, trace_of
+from tests.inputs.read.formats.tracing.spans import span, trace_of
 from tests.report.browser import Tab
 from tracekit.cli.main import tracekit_command
 

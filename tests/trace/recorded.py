@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tracekit.formats.native.recording import read
+from tracekit.inputs.read.formats.native.recording import read
 from tracekit.trace.join import join
 from tracekit.trace.trace import Trace
 

@@ -27,7 +27,7 @@ from tests.platforms import needs_unix
 from tests.trace.recorded import joined
 from tracekit.api.result import Result
 from tracekit.errors import TracekitError
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict
 from tracekit.trace.context import HEADER
 from tracekit.trace.recorder import Recorder

@@ -23,11 +23,11 @@ from tracekit.base.words import size
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution, Options
 from tracekit.inputs.config import Config
-from tracekit.inputs.paths import Files
-from tracekit.inputs.reading import Reader, read_traces
-from tracekit.inputs.runs import Inputs, read_runs
+from tracekit.inputs.find.paths import Files
 from tracekit.inputs.settings import Settings
-from tracekit.inputs.sharing import share
+from tracekit.inputs.whole.one_file import Reader, read_traces
+from tracekit.inputs.whole.runs import Inputs, read_runs
+from tracekit.inputs.whole.workers import share
 from tracekit.trace.memory import BASE, MINIMUM, allowed
 from tracekit.trace.trace import Trace
 

@@ -28,9 +28,8 @@ from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.initial import AS_FIRST_READ
 from tracekit.errors import TracekitError
 from tracekit.history.value_uses import may_write
-from tracekit.inputs.config import Config
-from tracekit.inputs.grouping import MAX_TRIED
-from tracekit.inputs.series import (
+from tracekit.inputs.assemble.grouping import MAX_TRIED
+from tracekit.inputs.assemble.series import (
     Member,
     declared_run,
     find_series,
@@ -38,6 +37,7 @@ from tracekit.inputs.series import (
     members_of,
     split_series,
 )
+from tracekit.inputs.config import Config
 from tracekit.results import Verdict
 from tracekit.trace.guesses import Alternative, Guess, guesses_among
 from tracekit.trace.trace import Trace

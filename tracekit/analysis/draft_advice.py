@@ -10,7 +10,7 @@ from tracekit.base import shell
 from tracekit.base.statements import Why, has_code
 from tracekit.base.words import listed
 from tracekit.execution import Execution
-from tracekit.mappings.drafts.line_shapes import is_sentence, template_of
+from tracekit.inputs.read.drafts.line_shapes import is_sentence, template_of
 from tracekit.results import CheckResult
 from tracekit.trace.accounts import DRAFTED, Shape, joint_uses
 from tracekit.trace.trace import Trace

@@ -13,15 +13,15 @@ from tracekit.analysis.draft_advice import templates_for_other_lines
 from tracekit.base.words import clean
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
-from tracekit.inputs.guessed_lines import have_same_events, read_if_small
-from tracekit.inputs.logs import draft_for
-from tracekit.inputs.paths import Files
-from tracekit.inputs.recognition import INFER
-from tracekit.inputs.runs import read_runs
-from tracekit.inputs.unknown_logs import LogShapes
-from tracekit.mappings.descriptions.language import parse_line
-from tracekit.mappings.drafts.infer import Draft
-from tracekit.mappings.drafts.log_columns import inline
+from tracekit.inputs.find.paths import Files
+from tracekit.inputs.read.drafts.infer import Draft
+from tracekit.inputs.read.drafts.log_columns import inline
+from tracekit.inputs.read.language.line import parse_line
+from tracekit.inputs.recognize.detection import INFER
+from tracekit.inputs.recognize.suggestions import LogShapes
+from tracekit.inputs.whole.guessed_lines import have_same_events, read_if_small
+from tracekit.inputs.whole.many_files import draft_for
+from tracekit.inputs.whole.runs import read_runs
 from tracekit.results import Verdict
 from tracekit.trace.accounts import joint_uses
 from tracekit.trace.guesses import ANY_FIELD

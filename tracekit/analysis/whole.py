@@ -22,7 +22,7 @@ from tracekit.checks.consistency import effort, ladder
 from tracekit.checks.rules.check import Check
 from tracekit.checks.rules.gaps import Gaps
 from tracekit.execution import Execution, Interrupted, Options
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import check_names
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.guesses import Guess
@@ -372,7 +372,7 @@ def describe_unchecked(
     absent = sorted({name.partition(".")[0] for name in check_names()} - families)
     phrases = [f"{count(unasked, 'other check')} (--all runs them)"] if unasked else []
     if execution.trace.run.is_described:
-        from tracekit.mappings.descriptions.verbs import describe_other_rules
+        from tracekit.inputs.read.language.verbs import describe_other_rules
 
         phrases += describe_other_rules(execution.trace.run.claims or (), applicable)
     if not execution.trace.run.quiescent:

@@ -24,7 +24,7 @@ from tracekit.history.models.model import Model
 from tracekit.history.models.user import model_of
 from tracekit.inputs.settings import Settings as RunSettings
 from tracekit.inputs.settings import with_lines
-from tracekit.inputs.values import Source, not_a_run, trace_of
+from tracekit.inputs.whole.python_values import Source, not_a_run, trace_of
 
 if TYPE_CHECKING:
     from tracekit.monitors.loading import MonitorSource

@@ -6,7 +6,7 @@ from typing import Unpack
 
 from tracekit.api import Settings, result_of
 from tracekit.api.result import Result
-from tracekit.inputs.values import Source
+from tracekit.inputs.whole.python_values import Source
 from tracekit.report.notebook import Page
 
 

@@ -7,7 +7,7 @@ from typing import Unpack
 from tracekit import api
 from tracekit.execution import Execution
 from tracekit.explain.shrinking import Excerpt, excerpt_of
-from tracekit.inputs.values import Source
+from tracekit.inputs.whole.python_values import Source
 
 
 def shrink(

@@ -11,7 +11,7 @@ from tracekit.api import Settings, execution_of, result_of
 from tracekit.api.result import Result
 from tracekit.execution import Execution
 from tracekit.explain.queries import run_query
-from tracekit.inputs.values import Source
+from tracekit.inputs.whole.python_values import Source
 
 if TYPE_CHECKING:
     import pandas as pd

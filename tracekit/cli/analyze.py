@@ -407,7 +407,7 @@ def command(
     elapsed = stopwatch()
     from tracekit.analysis.analyst import Resources
     from tracekit.cli.checking import check_files, check_followed
-    from tracekit.inputs.paths import find_files
+    from tracekit.inputs.find.paths import find_files
 
     shown, files = split_outputs(outputs)
     if shown != "text":

@@ -18,7 +18,7 @@ from tracekit.base.words import clean, count
 from tracekit.cli.delivery import Delivery, Report, collect_error, warn
 from tracekit.cli.text import check_progress, interruptible, read_with_progress, stages, status
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.runs import Inputs, unjoined_logs
+from tracekit.inputs.whole.runs import Inputs, unjoined_logs
 from tracekit.report.ci.outcome import CheckedRun, Outcome
 from tracekit.results import Verdict
 from tracekit.trace.accounts import DRAFTED
@@ -27,7 +27,7 @@ from tracekit.trace.memory import limited_to
 if TYPE_CHECKING:
     from tracekit.execution import Execution
     from tracekit.inputs.config import Config
-    from tracekit.inputs.paths import Files
+    from tracekit.inputs.find.paths import Files
 
 
 def check_files(
@@ -150,7 +150,7 @@ def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> Non
         drafts = [account for account in run.result.trace.accounts if account.reader == DRAFTED]
         if run.result.verdict is not Verdict.UNKNOWN or not drafts:
             continue
-        from tracekit.inputs.unknown_logs import LogShapes
+        from tracekit.inputs.recognize.suggestions import LogShapes
 
         own = [files[path] for path in run.files if path in files]
         checked_nothing = all(

@@ -121,7 +121,7 @@ def command(
 
     trace = read_one(sources, with_lines(from_, lines), output)
     if any("mapping" in facts_of(phrase) for phrase in trace.inferred):
-        from tracekit.mappings.guessing import with_open_questions
+        from tracekit.inputs.read.mappings.guessing import with_open_questions
 
         trace, questions = with_open_questions(trace)
         for question in questions:
@@ -146,9 +146,9 @@ def command(
 def _print_draft(sources: tuple[str, ...]) -> None:
     from tracekit.analysis.saved_drafts import write_mapping
     from tracekit.base.words import clean
-    from tracekit.formats.text import head_of
-    from tracekit.inputs.paths import find_files
-    from tracekit.inputs.recognition import own_reader
+    from tracekit.inputs.find.paths import find_files
+    from tracekit.inputs.open.text import head_of
+    from tracekit.inputs.recognize.detection import own_reader
 
     files = find_files(sources)
     for error in files.errors.values():

@@ -30,10 +30,10 @@ from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
 from tracekit.inputs.chunked.choice import formats_by_file
 from tracekit.inputs.config import Config
-from tracekit.inputs.containers import is_pipe
-from tracekit.inputs.paths import expand_glob
-from tracekit.inputs.readers import is_function
-from tracekit.inputs.rotation import has_live_file, named_alike
+from tracekit.inputs.find.archives import is_pipe
+from tracekit.inputs.find.paths import expand_glob
+from tracekit.inputs.find.rotation import has_live_file, named_alike
+from tracekit.inputs.whole.one_log import is_function
 from tracekit.report.ci.baseline import Baseline
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.terminal import render_violation

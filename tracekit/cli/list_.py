@@ -57,7 +57,7 @@ def command(what: str, output: str) -> None:
 def _groups(what: str, entries: list[dict[str, Any]]) -> dict[str, list[dict[str, Any]]]:
     if what != "samples":
         return {"": entries}
-    from tracekit.inputs.samples import GROUPS
+    from tracekit.inputs.find.samples import GROUPS
 
     return {title: [entry for entry in entries if entry["group"] == title] for title in GROUPS}
 
@@ -136,7 +136,7 @@ def _models() -> list[dict[str, Any]]:
 
 
 def _samples() -> list[dict[str, Any]]:
-    from tracekit.inputs.samples import samples
+    from tracekit.inputs.find.samples import samples
 
     return samples()
 

@@ -16,10 +16,10 @@ from tracekit.cli.text import avoid_pandas_import, read_with_progress
 
 if TYPE_CHECKING:
     from tracekit.inputs.config import Config
-    from tracekit.inputs.paths import Files
-    from tracekit.inputs.reading import Reader
-    from tracekit.inputs.runs import Inputs
+    from tracekit.inputs.find.paths import Files
     from tracekit.inputs.settings import Settings
+    from tracekit.inputs.whole.one_file import Reader
+    from tracekit.inputs.whole.runs import Inputs
     from tracekit.trace.trace import Trace
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -59,7 +59,7 @@ def read_with_settings(
     output: a file that the caller is going to write. It must not be one that is read.
     """
     from tracekit.errors import TracekitError
-    from tracekit.inputs.runs import read_run, read_runs
+    from tracekit.inputs.whole.runs import read_run, read_runs
     from tracekit.trace.output import same_file
 
     given = dict(options)

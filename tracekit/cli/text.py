@@ -342,7 +342,7 @@ def avoid_pandas_import() -> None:
 
 def read_with_progress(path: Path, format_names: Sequence[str]) -> list[Trace]:
     """The executions in a file, with a progress bar."""
-    from tracekit.inputs.reading import read_traces
+    from tracekit.inputs.whole.one_file import read_traces
 
     with progress(f"reading {path.name}") as advance:
         return read_traces(path, format_names, advance)
@@ -357,10 +357,10 @@ def read_one(
 
     Raises as `read_run`.
     """
-    from tracekit.inputs.drafting import how_to_save
-    from tracekit.inputs.reading import stored_history
-    from tracekit.inputs.runs import read_run
+    from tracekit.inputs.recognize.drafting import how_to_save
     from tracekit.inputs.settings import Settings
+    from tracekit.inputs.whole.one_file import stored_history
+    from tracekit.inputs.whole.runs import read_run
     from tracekit.trace.accounts import DRAFTED
 
     def note(line: str) -> None:

@@ -22,10 +22,10 @@ from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError
 from tracekit.exports.export import Export
 from tracekit.exports.text import as_json, batches, concatenate, write_lines
-from tracekit.formats.tracing.span_table import cells
 from tracekit.history.operations import Operations, Outcome, operations_of
 from tracekit.history.sessions import READS
 from tracekit.history.spelling import settle_values
+from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.output import write_whole

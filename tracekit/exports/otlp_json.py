@@ -25,7 +25,7 @@ from tracekit.exports.text import (
     write_json_lines,
 )
 from tracekit.exports.window import DECLARATIONS, MEANING, Window
-from tracekit.formats.tracing.span_table import SpanTable, cells
+from tracekit.inputs.read.formats.tracing.span_table import SpanTable, cells
 from tracekit.order.spans import SpanKind
 from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.output import write_whole

@@ -29,7 +29,7 @@ from tracekit.exports.text import (
     write_json_lines,
 )
 from tracekit.exports.window import DECLARATIONS, MEANING, Window, diagram
-from tracekit.formats.tracing.span_table import cells
+from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.order.spans import span_rows
 from tracekit.trace.output import write_whole
 

@@ -19,7 +19,7 @@ from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.exports.export import Export
 from tracekit.exports.text import concatenate
-from tracekit.formats.tracing.span_table import cells
+from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

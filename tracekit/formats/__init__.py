@@ -1,4 +1,1 @@
-"""Readers of file formats.
-
-A reader's module defines ``FORMAT`` or ``FORMATS``, and is listed in `signatures`.
-"""
+"""Keeps a public import path. The formats are in `tracekit.inputs.read.formats`."""

@@ -23,10 +23,10 @@ from tracekit.base.statements import Assumed, Statement
 from tracekit.base.usercode import names_file
 from tracekit.base.words import count, listed, parse_duration
 from tracekit.errors import TracekitError, nearest
-from tracekit.inputs.paths import matches, matches_a_file, relative
-from tracekit.inputs.readers import is_function
-from tracekit.inputs.reading import validate_format
+from tracekit.inputs.find.paths import matches, matches_a_file, relative
 from tracekit.inputs.settings import Settings, overlay, with_lines
+from tracekit.inputs.whole.one_file import validate_format
+from tracekit.inputs.whole.one_log import is_function
 from tracekit.trace.run import Run
 
 REQUIREMENTS = ("check", "never", "inevitable", "monitor")

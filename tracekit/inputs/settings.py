@@ -17,7 +17,7 @@ from tracekit.checks.consistency.ladder import expected
 from tracekit.errors import TracekitError
 from tracekit.execution import Options
 from tracekit.history.models.choice import parse_model
-from tracekit.inputs.readers import is_mapping, mapping_in
+from tracekit.inputs.whole.one_log import is_mapping, mapping_in
 from tracekit.registry import check_names, monitor_checks, select_checks
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import declare_repeats

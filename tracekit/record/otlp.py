@@ -31,7 +31,7 @@ from opentelemetry.proto.trace.v1.trace_pb2 import Status, TracesData
 
 from tracekit.base.local_server import LocalHandler
 from tracekit.errors import TracekitError
-from tracekit.formats.tracing.otlp_protobuf import LOSS
+from tracekit.inputs.read.formats.tracing.otlp_protobuf import LOSS
 
 MAX_REQUEST_BYTES = 1 << 26
 """Maximum size of a request, both before and after decompression. The specification recommends 20

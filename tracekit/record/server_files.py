@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from tracekit.errors import TracekitError
-from tracekit.inputs.paths import KEPT_LOGS
+from tracekit.inputs.find.paths import KEPT_LOGS
 from tracekit.record.cluster import Cluster, host_of
 from tracekit.record.signals import uninterrupted
 

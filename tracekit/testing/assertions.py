@@ -9,7 +9,7 @@ from tracekit.api.result import CheckFailed, Result
 from tracekit.base import shell
 from tracekit.base.statements import Why, code_of
 from tracekit.errors import TracekitError
-from tracekit.inputs.values import Source
+from tracekit.inputs.whole.python_values import Source
 from tracekit.registry import select_checks
 from tracekit.results import Verdict
 

@@ -25,7 +25,7 @@ DESCRIBED = "tracekit.described"
 read."""
 UNLINKED = "tracekit.unlinked"
 """A key of `Run.other`. It marks a log that awaits the others of its run; see
-`tracekit.mappings.lines.linking`."""
+`tracekit.inputs.read.descriptions.linking.run`."""
 
 NOT_READ_BACK = "the recording did not read back"
 """How an entry of `Run.unread` starts if it comes from ``tracekit record`` and not from a

@@ -16,7 +16,7 @@ from reference_impls.runtime.faults import Nemesis
 from reference_impls.runtime.plan import Plan
 from reference_impls.runtime.tcp.cluster import ProcessCluster
 from tracekit.errors import TracekitError
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.protocols import Simulation
 from tracekit.trace.columns import from_values
 from tracekit.trace.join import join

@@ -9,7 +9,7 @@ import pytest
 
 import tracekit
 from tests.examples import recording
-from tests.formats.spans import otlp, span
+from tests.inputs.read.formats.tracing.spans import otlp, span
 from tracekit.analysis.causes.calls import miss_of
 from tracekit.protocols import Simulation, protocols
 

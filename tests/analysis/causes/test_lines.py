@@ -12,8 +12,8 @@ import tracekit
 from tests.analysis.causes.logs import FIRST, SERVED, STORIES, STYLES, at_replica, write
 from tracekit.analysis.causes import with_server_events
 from tracekit.errors import TracekitError
-from tracekit.inputs.mentions import names_write
-from tracekit.inputs.server_line import Stage, split_header, stage_of
+from tracekit.inputs.recognize.mentions import names_write
+from tracekit.inputs.recognize.server_line import Stage, split_header, stage_of
 
 LATE = STORIES["late-write"]
 LATE_SUMMARY = (

@@ -25,7 +25,7 @@ from tracekit.analysis.parts.rows import without_columns
 from tracekit.exports.jsonl import write
 from tracekit.inputs.chunked.choice import formats_by_file
 from tracekit.inputs.config import Config
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict
 
 

@@ -14,7 +14,7 @@ from tests.analysis.follow.command import following
 from tests.analysis.follow.compare import Script, at_random_paces, follow
 from tests.analysis.follow.logs import append, rounds
 from tests.inputs.consul import consul
-from tests.mappings.system_logs import REAL, real
+from tests.inputs.read.mappings.library.system_logs import REAL, real
 from tracekit.analysis.follow import rereading
 from tracekit.errors import TracekitError
 from tracekit.results import Verdict

@@ -12,7 +12,7 @@ from tracekit.analysis.follow import follower
 from tracekit.analysis.follow.checkpoint import CheckpointFile
 from tracekit.analysis.follow.checkpoint_task import describe_task
 from tracekit.inputs.config import Config
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 
 SAMPLES = [
     "raft-figure8", "raft-two-leaders-in-term", "history-two-cas", "history-read-before-write",

@@ -19,8 +19,8 @@ from tracekit.analysis.parts.schedule import Sizes
 from tracekit.analysis.parts.scratch import scratch_folder
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
-from tracekit.inputs.reading import read_traces
 from tracekit.inputs.settings import Settings
+from tracekit.inputs.whole.one_file import read_traces
 from tracekit.results import CheckResult, Verdict
 
 MISSING = CheckResult(applicable=False)

@@ -15,7 +15,7 @@ from tests.checks.partition import runs as partition
 from tests.checks.paxos.machine import trace_of
 from tests.checks.smr.runs import copies
 from tests.deletions import selections, shorter, without
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.protocols import Simulation, protocols
 
 SAMPLES = Path(__file__).parents[3] / "sample_traces"

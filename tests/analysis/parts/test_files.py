@@ -100,7 +100,7 @@ def test_a_rotated_log_is_read_in_chunks_without_concatenating_its_files(
         Path(name).write_bytes(b"".join(some))
     code, (whole,), _ = analyze(capsys, "app.log*", *options)
     force_parts(monkeypatch, 7000)
-    monkeypatch.setattr("tracekit.inputs.rotation.read_binary", None)
+    monkeypatch.setattr("tracekit.inputs.find.rotation.read_binary", None)
     merged_code, (merged,), errors = analyze(capsys, "app.log*", *options)
     assert (
         (merged_code, findings(merged)) == (code, findings(whole)) and code == 1 and merged["cuts"]

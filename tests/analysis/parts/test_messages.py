@@ -14,7 +14,7 @@ from tests.analysis.parts.verdicts import both, really_split, verdicts, written
 from tests.checks.snapshot import executions
 from tracekit.analysis.parts.splitters import messages
 from tracekit.analysis.parts.traffic import NEW_IDS
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.protocols import Simulation, protocols
 from tracekit.results import Verdict
 

@@ -17,7 +17,7 @@ from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.parts.splitters import splitters_of
 from tracekit.analysis.parts.splitters.raft import elections, forgotten, logs
 from tracekit.analysis.parts.windows import Windows
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.protocols import Simulation, protocols
 from tracekit.results import Verdict
 

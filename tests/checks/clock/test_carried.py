@@ -15,7 +15,7 @@ from tests.analysis.parts.compare import compare, outcomes
 from tests.strategies import examples, executions
 from tracekit.cli.main import tracekit_command
 from tracekit.execution import Execution, Options
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import checks
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder

@@ -11,7 +11,7 @@ import tracekit
 from tests.analysis.parts.compare import compare, outcomes
 from tests.examples import recording
 from tracekit.execution import Execution, Options
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import checks
 
 BOTH = ["clock.lamport", "clock.vector"]

@@ -7,7 +7,7 @@ import json
 import pytest
 
 import tracekit
-from tests.mappings.drafts.runs import clocks
+from tests.inputs.read.drafts.runs import clocks
 
 
 def verdict(tmp_path, events, field, duplicates=False):

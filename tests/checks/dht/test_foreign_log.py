@@ -6,7 +6,7 @@ from pathlib import Path
 
 from tracekit.analysis.whole import analyze
 from tracekit.api.result import Result
-from tracekit.mappings.mapped import read_mapped
+from tracekit.inputs.read.mappings.reader import read_mapped
 from tracekit.results import Verdict
 
 MAPPING = """

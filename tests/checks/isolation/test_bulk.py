@@ -23,9 +23,9 @@ from tracekit.checks.isolation.transactions import MicroOps
 from tracekit.checks.isolation.versions import Versions
 from tracekit.errors import TracekitError
 from tracekit.execution import Budget, Execution
-from tracekit.formats.checkers import awdit, plume, sessions
 from tracekit.history import canonical
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.read.formats.checkers import awdit, plume, sessions
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.kernels import visibility
 from tracekit.kernels.engine import kernels
 from tracekit.trace import steps

@@ -16,7 +16,7 @@ from tests.checks.isolation.examples import WRITE_SKEW, history, judged
 from tests.examples import recording
 from tracekit import Recorder, analyze
 from tracekit.checks.isolation.levels import LEVELS
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.report.finding import finding
 from tracekit.report.terminal import render
 from tracekit.results import Verdict

@@ -18,7 +18,7 @@ from tracekit.checks.isolation.levels import LEVELS
 from tracekit.checks.isolation.relations import NONE, Kind, edges
 from tracekit.checks.isolation.versions import Versions
 from tracekit.execution import Budget, Execution
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.kernels.engine import Kernels, kernels
 
 

@@ -19,7 +19,7 @@ from tracekit.checks.isolation.choices import Choices
 from tracekit.checks.isolation.graph import Graph, Nodes
 from tracekit.checks.isolation.relations import Edges, Kind, edges
 from tracekit.execution import Budget, Execution, Options, counting_budgets
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.kernels.engine import kernels
 from tracekit.registry import checks
 from tracekit.results import Verdict

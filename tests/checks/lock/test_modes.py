@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.checks.lock.events import Row, check, event, in_order
-from tests.mappings.drafts.logs import drafted, iso, run
+from tests.inputs.read.drafts.logs import drafted, iso, run
 from tests.oracle.lock import writer_not_alone
 from tests.strategies import examples
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from tracekit.analysis.whole import analyze
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict
 
 MAPPING = """

@@ -11,7 +11,7 @@ from typing import Any
 
 import orjson
 
-from tracekit.formats.text import read_bytes
+from tracekit.inputs.open.text import read_bytes
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import Trace
 

@@ -14,8 +14,8 @@ import pytest
 import tracekit
 from tests.checks.raft.machine import Machine, Process
 from tracekit import Recorder, Run, Verdict
-from tracekit.inputs.grouping import group_into_runs
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.assemble.grouping import group_into_runs
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.join import join
 

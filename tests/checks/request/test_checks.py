@@ -12,7 +12,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.formats.spans import span, trace_of
+from tests.inputs.read.formats.tracing.spans import span, trace_of
 from tests.oracle import request as oracle
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze

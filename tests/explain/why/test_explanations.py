@@ -23,7 +23,7 @@ from tracekit.execution import Budget, Execution, Options
 from tracekit.explain.why import Explanation, explain
 from tracekit.explain.why.orders import linearize, timed_subhistories
 from tracekit.inputs.settings import Settings
-from tracekit.inputs.values import trace_of
+from tracekit.inputs.whole.python_values import trace_of
 from tracekit.report.explanation import explanation_text
 
 LINEARIZABLE = "consistency.linearizable"

@@ -8,7 +8,7 @@ import pytest
 
 from tests.report.ci.conftest import BAD, GOOD, SAFETY, analyze, leader, log, write
 from tracekit.inputs.config import find_config
-from tracekit.inputs.paths import matches
+from tracekit.inputs.find.paths import matches
 
 
 def test_later_sections_win_and_a_run_gets_the_checks_of_all_its_files(

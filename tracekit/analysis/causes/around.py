@@ -17,7 +17,7 @@ from tracekit.analysis.causes.wordings import LEADERSHIP, read_topic
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.words import duration
 from tracekit.execution import Execution
-from tracekit.inputs.server_line import split_header
+from tracekit.inputs.recognize.server_line import split_header
 from tracekit.results import Violation
 
 # How many elections, and how many faults, are listed on each side of the result.

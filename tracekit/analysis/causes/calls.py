@@ -13,7 +13,7 @@ from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
 from tracekit.history.operations import Operations, Outcome
 from tracekit.history.sessions import READS
-from tracekit.inputs.mentions import MAX_LENGTH
+from tracekit.inputs.recognize.mentions import MAX_LENGTH
 from tracekit.results import Violation
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.trace import Trace

@@ -13,8 +13,8 @@ from tracekit.analysis.causes.calls import Call, clock_of, time_at
 from tracekit.analysis.causes.sightings import Sighting
 from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.execution import Execution
-from tracekit.inputs.mentions import MAX_SIGHTINGS, containing, is_searchable, names_write
-from tracekit.inputs.server_line import Stage
+from tracekit.inputs.recognize.mentions import MAX_SIGHTINGS, containing, is_searchable, names_write
+from tracekit.inputs.recognize.server_line import Stage
 from tracekit.order.real_time import compare_clocks
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import FIELD, Kind

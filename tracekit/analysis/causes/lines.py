@@ -23,10 +23,10 @@ from tracekit.analysis.causes.sightings import Sighting
 from tracekit.base.arrays import Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
-from tracekit.formats.authors import name_of_file
-from tracekit.formats.stamps import find_stamps
-from tracekit.inputs import server_line
-from tracekit.inputs.mentions import (
+from tracekit.inputs.parse.times.stamps import find_stamps
+from tracekit.inputs.read.authors import name_of_file
+from tracekit.inputs.recognize import server_line
+from tracekit.inputs.recognize.mentions import (
     KEY_LABELS,
     MAX_SIGHTINGS,
     containing,
@@ -36,7 +36,7 @@ from tracekit.inputs.mentions import (
     names_write,
     token,
 )
-from tracekit.inputs.server_line import (
+from tracekit.inputs.recognize.server_line import (
     MESSAGE,
     PEER,
     REQUEST,

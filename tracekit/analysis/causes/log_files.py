@@ -16,9 +16,9 @@ import pyarrow as pa
 from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
-from tracekit.formats.pieces import Text
-from tracekit.formats.text import head_of, is_binary, split_lines, strip_colours
 from tracekit.history.operations import client_rows
+from tracekit.inputs.open.pieces import Text
+from tracekit.inputs.open.text import head_of, is_binary, split_lines, strip_colours
 from tracekit.trace.accounts import DRAFTED, Account
 from tracekit.trace.columns import matching
 from tracekit.trace.parquet import MAGIC

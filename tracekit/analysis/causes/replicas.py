@@ -19,7 +19,7 @@ from tracekit.analysis.causes.wordings import Effect
 from tracekit.analysis.causes.written import NO_KEY, Written
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by
 from tracekit.execution import Execution
-from tracekit.formats.values import Values
+from tracekit.inputs.parse.values import Values
 
 
 class ServerEvents:

@@ -23,12 +23,12 @@ from tracekit.analysis.causes.wordings import NETWORK, Effect, read_effect, read
 from tracekit.analysis.causes.written import NO_KEY, Written, extract
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
 from tracekit.execution import Execution
-from tracekit.formats.authors import name_of_file
-from tracekit.formats.leftovers import mask
-from tracekit.formats.values import Values
-from tracekit.formats.words import split_words, word_list
-from tracekit.inputs.mentions import BETWEEN
-from tracekit.inputs.server_line import (
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.parse.words import split_words, word_list
+from tracekit.inputs.read.accounts.leftovers import mask
+from tracekit.inputs.read.authors import name_of_file
+from tracekit.inputs.recognize.mentions import BETWEEN
+from tracekit.inputs.recognize.server_line import (
     ID,
     MESSAGE_LABELS,
     PEER,

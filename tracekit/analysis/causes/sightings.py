@@ -10,7 +10,7 @@ from typing import Any, Protocol
 
 from tracekit.analysis.causes.calls import Call
 from tracekit.base.immutable import immutable
-from tracekit.inputs.server_line import Stage
+from tracekit.inputs.recognize.server_line import Stage
 from tracekit.results import WitnessEvent
 
 

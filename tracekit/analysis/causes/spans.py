@@ -17,9 +17,9 @@ from tracekit.analysis.causes.calls import Call
 from tracekit.analysis.causes.sightings import Sighting
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
-from tracekit.inputs.mentions import MAX_SIGHTINGS
-from tracekit.inputs.server_line import Stage
-from tracekit.mappings.span_rows import read_spans
+from tracekit.inputs.read.mappings.span_rows import read_spans
+from tracekit.inputs.recognize.mentions import MAX_SIGHTINGS
+from tracekit.inputs.recognize.server_line import Stage
 from tracekit.results import WitnessEvent
 from tracekit.vocabulary.span import SPAN_ID
 

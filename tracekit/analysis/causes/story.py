@@ -19,7 +19,7 @@ from tracekit.analysis.causes.sightings import Evidence, Sighting
 from tracekit.base.statements import Link, Statement
 from tracekit.base.words import duration, listed, shorten
 from tracekit.execution import Execution
-from tracekit.inputs.server_line import Stage
+from tracekit.inputs.recognize.server_line import Stage
 from tracekit.results import Cause, Edge, Violation, WitnessEvent
 from tracekit.trace.schema import Kind
 

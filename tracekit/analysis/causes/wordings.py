@@ -9,8 +9,8 @@ import re
 from collections.abc import Collection
 from enum import IntEnum
 
-from tracekit.formats.leftovers import has_words, signs_in
-from tracekit.inputs.server_line import SPEAKER, Stage, stage_of
+from tracekit.inputs.read.accounts.leftovers import has_words, signs_in
+from tracekit.inputs.recognize.server_line import SPEAKER, Stage, stage_of
 
 # These stand for a key of the run and for its value, so that lines about different writes are read
 # only once.

@@ -11,7 +11,7 @@ import pyarrow.compute as pc
 from tracekit.analysis.causes.wordings import KEY, VALUE
 from tracekit.base.arrays import Int64, isin
 from tracekit.history.operations import Operations
-from tracekit.inputs.mentions import BETWEEN, KEY_LABELS, is_searchable
+from tracekit.inputs.recognize.mentions import BETWEEN, KEY_LABELS, is_searchable
 from tracekit.trace.columns import Column, matching, numbers_of
 
 MAX_KEYS = 1_000

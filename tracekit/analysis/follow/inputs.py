@@ -18,9 +18,9 @@ from tracekit.analysis.follow.state import Activity, Event, InputState, event_af
 from tracekit.analysis.parts.stats import ChunkSummary
 from tracekit.base.immutable import immutable
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.formats.text import UTF_16_MARKS, head_of, is_binary
 from tracekit.inputs.chunked import LogReader
-from tracekit.inputs.recognition import recognise
+from tracekit.inputs.open.text import UTF_16_MARKS, head_of, is_binary
+from tracekit.inputs.recognize.detection import recognise
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import Trace
 

@@ -13,11 +13,11 @@ from tracekit.analysis.parts.rows import stack
 from tracekit.analysis.parts.sample import sample_of
 from tracekit.analysis.parts.stats import ChunkSummary, sample_of_log
 from tracekit.base.statements import facts_of
-from tracekit.formats.chunk_scope import not_in_chunks
 from tracekit.inputs.config import Config
-from tracekit.inputs.logs import Origins
-from tracekit.inputs.readers import has_lines, mapping_in
-from tracekit.inputs.runs import as_run, join_aligned
+from tracekit.inputs.read.chunk_scope import not_in_chunks
+from tracekit.inputs.whole.many_files import Origins
+from tracekit.inputs.whole.one_log import has_lines, mapping_in
+from tracekit.inputs.whole.runs import as_run, join_aligned
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.run import SAMPLED
@@ -155,7 +155,7 @@ def require_templates(logs: Sequence[Log], config: Config) -> None:
     read = [log for log in logs if log.summary]
     formats = dict.fromkeys(format for log in read for format in config.settings(log.name).from_)
     for format in filter(has_lines, formats):
-        from tracekit.inputs.described import require_matches
+        from tracekit.inputs.read.descriptions.unused_templates import require_matches
 
         own = [log for log in read if format in config.settings(log.name).from_]
         require_matches(
@@ -237,7 +237,7 @@ def _only_run(logs: Origins) -> Origins:
     """Raises TracekitError TK114 if `new-run` lines put the logs' events in different runs."""
     if not any(map(is_unlinked, logs)):
         return logs
-    from tracekit.inputs.described_files import group_described
+    from tracekit.inputs.assemble.described_runs import group_described
 
     first, *others = group_described(logs, lambda alike: [alike], join=True)
     if others:

@@ -13,9 +13,9 @@ from pathlib import Path
 
 from tracekit.base.descriptors import open_shared
 from tracekit.errors import TracekitError
-from tracekit.formats.compression import SUFFIXES, decompressed
-from tracekit.formats.text import HEAD
-from tracekit.inputs.rotation import named_alike
+from tracekit.inputs.find.rotation import named_alike
+from tracekit.inputs.open.compression import SUFFIXES, decompressed
+from tracekit.inputs.open.text import HEAD
 
 Listing = dict[Path, os.stat_result]
 

@@ -19,8 +19,8 @@ from tracekit.base.descriptors import O_BINARY, open_shared
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import Task
 from tracekit.errors import TracekitError
-from tracekit.formats.compression import compression_of, decompressed
-from tracekit.formats.holes import measure_hole
+from tracekit.inputs.open.compression import compression_of, decompressed
+from tracekit.inputs.open.holes import measure_hole
 
 MARK = 4096
 """A file is recognized by this many bytes before the position."""

@@ -14,8 +14,8 @@ import pyarrow as pa
 from tracekit.analysis.parts.rows import without_columns
 from tracekit.analysis.parts.scratch import Scratch, StoredChunk
 from tracekit.base.immutable import immutable
-from tracekit.inputs.rotation import JoinedPath
-from tracekit.inputs.tables import partition_columns, parts_of
+from tracekit.inputs.find.rotation import JoinedPath
+from tracekit.inputs.find.table_parts import partition_columns, parts_of
 from tracekit.trace.arrow_types import schema_spelling
 from tracekit.trace.parquet import damaged, from_rows, open_parquet
 from tracekit.trace.repetitions import without_repetitions

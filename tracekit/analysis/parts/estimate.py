@@ -12,8 +12,8 @@ from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import facts_of
 from tracekit.errors import TracekitError
-from tracekit.formats.compression import compression_of
-from tracekit.formats.holes import measure_hole
+from tracekit.inputs.open.compression import compression_of
+from tracekit.inputs.open.holes import measure_hole
 from tracekit.results import CheckResult
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.parquet import MAGIC, open_parquet

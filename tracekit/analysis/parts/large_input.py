@@ -34,18 +34,18 @@ from tracekit.base.usercode import names_file
 from tracekit.base.words import size
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.execution import Execution, Options
-from tracekit.formats.text import head_of
 from tracekit.inputs.chunked.choice import formats_by_file
 from tracekit.inputs.chunked.kept_lines import read_sifted
 from tracekit.inputs.config import Config
-from tracekit.inputs.paths import Files
-from tracekit.inputs.readers import file_names_of, is_mapping, with_file_names
-from tracekit.inputs.reading import Reader, existing
-from tracekit.inputs.recognition import INFER, NATIVE
-from tracekit.inputs.rotation import JoinedPath
-from tracekit.inputs.runs import Inputs, read_runs
+from tracekit.inputs.find.paths import Files
+from tracekit.inputs.find.rotation import JoinedPath
+from tracekit.inputs.find.table_parts import is_trace, with_missing_parts
+from tracekit.inputs.open.text import head_of
+from tracekit.inputs.recognize.detection import INFER, NATIVE
 from tracekit.inputs.settings import Settings
-from tracekit.inputs.tables import is_trace, with_missing_parts
+from tracekit.inputs.whole.one_file import Reader, existing
+from tracekit.inputs.whole.one_log import file_names_of, is_mapping, with_file_names
+from tracekit.inputs.whole.runs import Inputs, read_runs
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.join import shared_without_seq

@@ -1,6 +1,6 @@
 """Links the chunks of logs that templates describe.
 
-Only the run's sample goes through `tracekit.mappings.lines.linking`. It has every name that the
+Only the run's sample goes through `tracekit.inputs.read.descriptions.linking.run`. It has every name that the
 logs use, so it shows which process each name in a chunk means.
 """
 
@@ -12,8 +12,8 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.analysis.parts.rows import stack, with_columns, without_columns
-from tracekit.mappings.lines.names import NAMES
-from tracekit.mappings.lines.vectors import AS_WRITTEN, with_processes
+from tracekit.inputs.read.descriptions.linking.names import NAMES
+from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, with_processes
 from tracekit.trace.columns import from_arrow, matching
 from tracekit.trace.join import first_seqs, has_line_order
 from tracekit.trace.run import UNLINKED

@@ -16,7 +16,7 @@ from tracekit.analysis.parts.rows import FEW_STRINGS, compacted, with_columns
 from tracekit.analysis.parts.splitter import first_of_each, last_of_each
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.history.operations import client_rows
-from tracekit.mappings.lines.names import NAMES
+from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.trace import Trace
 

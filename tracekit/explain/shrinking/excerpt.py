@@ -30,8 +30,8 @@ from tracekit.explain.shrinking.guesses import guesses
 from tracekit.explain.shrinking.search import OutOfBudgetError, Progress, Search
 from tracekit.explain.shrinking.target import Target, select
 from tracekit.history.models.choice import Chosen, parse_model
-from tracekit.inputs.reading import read_trace
 from tracekit.inputs.settings import Settings
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import exports
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.excerpt import Mark, mark_of

@@ -1,4 +1,1 @@
-"""Distributed tracing.
-
-Each format has a module; `spans` turns spans into events, and `span_table` turns them back.
-"""
+"""Keeps a public import path. The formats are in `tracekit.inputs.read.formats`."""

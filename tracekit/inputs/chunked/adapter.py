@@ -10,9 +10,9 @@ from typing import NamedTuple
 
 from tracekit.base.arrays import Int64
 from tracekit.base.statements import Assumed
-from tracekit.formats.chunk_scope import READ_WHOLE, ChunkScope
-from tracekit.formats.pieces import after_last_line
 from tracekit.inputs.chunked.raw import RawChunk
+from tracekit.inputs.open.pieces import after_last_line
+from tracekit.inputs.read.chunk_scope import READ_WHOLE, ChunkScope
 from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 

@@ -7,16 +7,19 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from tracekit.formats.chunk_scope import not_in_chunks
-from tracekit.formats.compression import compression_of
-from tracekit.formats.text import UTF_16_MARKS, head_of
 from tracekit.inputs.chunked.adapter import Adapter
 from tracekit.inputs.chunked.jepsen import Lines, Maps
 from tracekit.inputs.chunked.native import Csv, JsonLines
 from tracekit.inputs.config import Config
-from tracekit.inputs.containers import TAR, ZIP
-from tracekit.inputs.memory_files import MemoryPath
-from tracekit.inputs.readers import (
+from tracekit.inputs.find.archives import TAR, ZIP
+from tracekit.inputs.open.compression import compression_of
+from tracekit.inputs.open.memory_files import MemoryPath
+from tracekit.inputs.open.text import UTF_16_MARKS, head_of
+from tracekit.inputs.open.wrappers.prefixes import is_wrapped
+from tracekit.inputs.read.chunk_scope import not_in_chunks
+from tracekit.inputs.recognize.detection import NATIVE
+from tracekit.inputs.whole.one_file import read_with_best_format, validate_format
+from tracekit.inputs.whole.one_log import (
     choose_reader,
     file_names_of,
     has_lines,
@@ -24,13 +27,10 @@ from tracekit.inputs.readers import (
     mapping_in,
     with_file_names,
 )
-from tracekit.inputs.reading import read_with_best_format, validate_format
-from tracekit.inputs.recognition import NATIVE
-from tracekit.inputs.wrappers import is_wrapped
 from tracekit.trace.parquet import MAGIC
 
 if TYPE_CHECKING:
-    from tracekit.mappings.mapping import MappingFile
+    from tracekit.inputs.read.language.mapping_parser import MappingFile
 
 
 def formats_by_file(
@@ -44,7 +44,7 @@ def formats_by_file(
     for shared in set(formats.values()):
         if not any(map(has_lines, shared)):
             continue
-        from tracekit.inputs.described_files import name_files
+        from tracekit.inputs.assemble.described_runs import name_files
 
         alike = {name: file for name, file in files.items() if formats[name] == shared}
         names = name_files(alike.values(), join=join or bool(config.settings(*alike).join))
@@ -133,7 +133,7 @@ def adapter_for(path: Path, choice: Mapping[str, str]) -> Adapter:
         return own[name]
 
     from tracekit.inputs.chunked.mapped import Mapped
-    from tracekit.mappings.mapping import UNSAVED, parse_mapping
+    from tracekit.inputs.read.language.mapping_parser import UNSAVED, parse_mapping
 
     if "process" in choice:
         name = with_file_names(name, {str(path): choice["process"]})
@@ -149,7 +149,7 @@ def adapter_for(path: Path, choice: Mapping[str, str]) -> Adapter:
 
 def mapping_of(name: str) -> MappingFile | None:
     """Loads the user's mapping or the shipped one with this name, if there is one."""
-    from tracekit.mappings.mapping import LIBRARY
+    from tracekit.inputs.read.language.mapping_parser import LIBRARY
 
     file = name if is_mapping(name) else str(LIBRARY / f"{name}.toml")
     return mapping_in(file) if is_mapping(name) or Path(file).is_file() else None

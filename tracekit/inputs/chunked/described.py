@@ -13,17 +13,23 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, inverse_permutation, isin
 from tracekit.base.statements import facts_of
-from tracekit.formats.chunk_scope import ChunkScope, not_in_chunks
-from tracekit.formats.text import MAX_TITLE_LINES, head_of, split_lines, strip_colours, valid_utf8
 from tracekit.inputs.chunked.adapter import Reading, event_lines
 from tracekit.inputs.chunked.mapped import Mapped
 from tracekit.inputs.chunked.raw import RawChunk
-from tracekit.inputs.recognition import recognise
-from tracekit.mappings.building import OP_NAME
-from tracekit.mappings.descriptions.description import Description
-from tracekit.mappings.descriptions.verbs import NEW_RUN
-from tracekit.mappings.lines.reader import read_described
-from tracekit.mappings.lines.times import SAMPLE, SPELLINGS, at_start
+from tracekit.inputs.open.text import (
+    MAX_TITLE_LINES,
+    head_of,
+    split_lines,
+    strip_colours,
+    valid_utf8,
+)
+from tracekit.inputs.read.chunk_scope import ChunkScope, not_in_chunks
+from tracekit.inputs.read.descriptions.reader import read_described
+from tracekit.inputs.read.descriptions.times import SAMPLE, SPELLINGS, at_start
+from tracekit.inputs.read.language.description import Description
+from tracekit.inputs.read.language.verbs import NEW_RUN
+from tracekit.inputs.read.mappings.events.building import OP_NAME
+from tracekit.inputs.recognize.detection import recognise
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.join import without_line_order
 from tracekit.trace.trace import Trace

@@ -14,15 +14,15 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.base.statements import Assumed, code_of, facts_of
-from tracekit.formats.chunk_scope import ChunkScope, not_in_chunks
-from tracekit.formats.jepsen import history, log, scan
-from tracekit.formats.jepsen.store import log_beside
-from tracekit.formats.pieces import after_last_line
-from tracekit.formats.text import head_of
 from tracekit.inputs.chunked.adapter import Adapter, Reading, event_lines
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.chunked.totals import statement_from, statement_to_json
-from tracekit.inputs.memory_files import MemoryPath, Tree
+from tracekit.inputs.open.memory_files import MemoryPath, Tree
+from tracekit.inputs.open.pieces import after_last_line
+from tracekit.inputs.open.text import head_of
+from tracekit.inputs.read.chunk_scope import ChunkScope, not_in_chunks
+from tracekit.inputs.read.formats.jepsen import history, log, scan
+from tracekit.inputs.read.formats.jepsen.store import log_beside
 from tracekit.trace.columns import matching
 from tracekit.trace.guesses import Guess
 from tracekit.trace.schema import NEMESIS

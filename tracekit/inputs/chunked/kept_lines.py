@@ -2,7 +2,7 @@
 
 A server writes a few lines about elections among millions of others. Its mapping ignores the rest,
 except that their times, captions and headings show where one log ends and another was pasted in
-(`tracekit.mappings.servers`).
+(`tracekit.inputs.read.mappings.servers`).
 """
 
 from __future__ import annotations
@@ -20,18 +20,18 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
-from tracekit.formats import authors
-from tracekit.formats.captures import bytes_of
-from tracekit.formats.losses import LOSS
-from tracekit.formats.pieces import after_last_line
-from tracekit.formats.stamps import find_stamps
-from tracekit.formats.text import all_lines, split_lines, strip_colours, valid_utf8
 from tracekit.inputs.chunked.choice import choose_format, mapping_of
 from tracekit.inputs.chunked.reader import SAMPLE, bytes_in_chunks
-from tracekit.inputs.memory_files import MemoryPath, Origin
-from tracekit.inputs.reading import read_traces
-from tracekit.inputs.rotation import JoinedPath
-from tracekit.mappings.mapping import MappingFile
+from tracekit.inputs.find.rotation import JoinedPath
+from tracekit.inputs.open.memory_files import MemoryPath, Origin
+from tracekit.inputs.open.pieces import after_last_line
+from tracekit.inputs.open.text import all_lines, split_lines, strip_colours, valid_utf8
+from tracekit.inputs.open.wrappers.losses import LOSS
+from tracekit.inputs.parse.regex.captures import bytes_of
+from tracekit.inputs.parse.times.stamps import find_stamps
+from tracekit.inputs.read import authors
+from tracekit.inputs.read.language.mapping_parser import MappingFile
+from tracekit.inputs.whole.one_file import read_traces
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.parquet import Progress

@@ -13,11 +13,13 @@ from typing import Any
 import numpy as np
 
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.formats.chunk_scope import not_in_chunks
-from tracekit.formats.compression import decompressed
-from tracekit.formats.pieces import after_last_line
-from tracekit.formats.tables.json_rows import parse_object
-from tracekit.formats.text import (
+from tracekit.inputs.chunked.choice import adapter_for, choose_format
+from tracekit.inputs.chunked.raw import RawChunk
+from tracekit.inputs.chunked.stream import Stream
+from tracekit.inputs.find.rotation import JoinedPath
+from tracekit.inputs.open.compression import decompressed
+from tracekit.inputs.open.pieces import after_last_line
+from tracekit.inputs.open.text import (
     HEAD,
     MAX_FIRST_LINE,
     MAX_TITLE_LINES,
@@ -27,13 +29,11 @@ from tracekit.formats.text import (
     read_block,
     size_of,
 )
-from tracekit.inputs.chunked.choice import adapter_for, choose_format
-from tracekit.inputs.chunked.raw import RawChunk
-from tracekit.inputs.chunked.stream import Stream
-from tracekit.inputs.drafting import Drafted
-from tracekit.inputs.readers import MISFITS
-from tracekit.inputs.recognition import INFER
-from tracekit.inputs.rotation import JoinedPath
+from tracekit.inputs.parse.json.records import parse_object
+from tracekit.inputs.read.chunk_scope import not_in_chunks
+from tracekit.inputs.recognize.detection import INFER
+from tracekit.inputs.recognize.drafting import Drafted
+from tracekit.inputs.whole.one_log import MISFITS
 from tracekit.trace.join import in_sequence
 from tracekit.trace.parquet import Progress
 from tracekit.trace.trace import Trace

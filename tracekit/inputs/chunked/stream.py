@@ -13,12 +13,12 @@ import orjson
 
 from tracekit.base.arrays import Int64, isin, unique
 from tracekit.errors import TracekitError
-from tracekit.formats.chunk_scope import ChunkScope
 from tracekit.inputs.chunked.adapter import Adapter, Reading, doubt
 from tracekit.inputs.chunked.context import digests, examples, has_fixed_type
 from tracekit.inputs.chunked.raw import Line, RawChunk
 from tracekit.inputs.chunked.totals import Totals
-from tracekit.inputs.memory_files import MemoryPath
+from tracekit.inputs.open.memory_files import MemoryPath
+from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.trace.assemble import file_order
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.guesses import ANY_FIELD, Guess

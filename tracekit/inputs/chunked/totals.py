@@ -11,8 +11,8 @@ from dataclasses import asdict, replace
 from typing import Any
 
 from tracekit.base.statements import Assumed, Statement, facts_of
-from tracekit.formats.accounting import MAX_SHAPES
-from tracekit.formats.tallies import CARRIED, Tally, tally_of
+from tracekit.inputs.read.accounts.ledger import MAX_SHAPES
+from tracekit.inputs.read.accounts.tallies import CARRIED, Tally, tally_of
 from tracekit.trace.accounts import UNMATCHED, Account, Shape, TemplateUse, joint_uses
 from tracekit.trace.guesses import ANY_FIELD, Alternative, Guess
 from tracekit.trace.run import SAMPLED
@@ -237,7 +237,7 @@ def _tallies_from(checkpoint: Mapping[str, Any]) -> dict[Tally, int]:
 
 def _form(shape: Shape) -> str:
     """Returns what the examples of one shape have in common in every chunk."""
-    from tracekit.formats.leftovers import VARIABLE
+    from tracekit.inputs.read.accounts.leftovers import VARIABLE
 
     return re.sub(VARIABLE, "#", shape.example)
 

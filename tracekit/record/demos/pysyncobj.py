@@ -18,7 +18,7 @@ from typing import Any
 from xmlrpc.client import ServerProxy
 
 from tracekit.errors import TracekitError
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record.cluster import Cluster
 from tracekit.record.demos import Analysis
 from tracekit.trace.join import join

@@ -21,7 +21,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.nesting import parse_shallow
 from tracekit.base.words import as_json, count
 from tracekit.errors import TracekitError
-from tracekit.inputs.paths import matches, relative
+from tracekit.inputs.find.paths import matches, relative
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.output import write_whole

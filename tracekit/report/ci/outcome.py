@@ -24,7 +24,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clean, count
 from tracekit.errors import TracekitError
-from tracekit.inputs.paths import relative
+from tracekit.inputs.find.paths import relative
 from tracekit.report.finding import sentences
 from tracekit.report.terminal import explain
 from tracekit.results import CheckResult, Verdict

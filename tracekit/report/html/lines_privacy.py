@@ -15,7 +15,7 @@ from tracekit.analysis.result import TraceSummary
 from tracekit.base.arrays import Bool
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
-from tracekit.mappings.descriptions.verbs import IGNORE
+from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.report.html.axis import Numbering
 from tracekit.trace.accounts import TemplateUse
 from tracekit.trace.trace import SkipKind, having, skip_kind

@@ -24,7 +24,7 @@ from tracekit.analysis.result import RunResult
 from tracekit.base.statements import facts_of
 from tracekit.base.words import as_sentence, duration
 from tracekit.execution import Execution
-from tracekit.inputs.paths import relative
+from tracekit.inputs.find.paths import relative
 from tracekit.report.divergence import Divergence
 from tracekit.report.html.data import SIZE, Report
 from tracekit.report.html.lines_privacy import validate_choice

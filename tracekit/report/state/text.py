@@ -10,7 +10,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, Rows, order_by
 from tracekit.base.words import clean, count, shorten
 from tracekit.execution import Execution
-from tracekit.mappings.lines.names import in_natural_order
+from tracekit.inputs.read.descriptions.linking.names import in_natural_order
 from tracekit.report.state.model import (
     ALL_KEYS,
     NEVER,

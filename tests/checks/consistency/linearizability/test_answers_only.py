@@ -11,7 +11,7 @@ from pathlib import Path
 from tests.oracle.linearizability import Op, linearizable
 from tests.selection import Search
 from tracekit.analysis.whole import analyze
-from tracekit.mappings.mapped import read_mapped
+from tracekit.inputs.read.mappings.reader import read_mapped
 from tracekit.results import CheckResult
 
 Row = tuple[str, str, int, int]

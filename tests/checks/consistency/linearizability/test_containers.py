@@ -26,7 +26,7 @@ from tracekit.checks.consistency.linearizability.containers import distinct
 from tracekit.checks.consistency.linearizability.search import exhaustive
 from tracekit.checks.consistency.subhistories import of_keys
 from tracekit.execution import Budget, Execution
-from tracekit.inputs.reading import read_traces
+from tracekit.inputs.whole.one_file import read_traces
 from tracekit.results import Verdict
 
 CALLS = {

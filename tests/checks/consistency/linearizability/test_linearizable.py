@@ -28,7 +28,7 @@ from tracekit.checks.consistency.linearizability.search.sweep import Precision, 
 from tracekit.checks.consistency.linearizability.search.timeline import open_at_once
 from tracekit.checks.consistency.subhistories import without_unobserved
 from tracekit.execution import Budget
-from tracekit.inputs.reading import read_trace
+from tracekit.inputs.whole.one_file import read_trace
 from tracekit.kernels import engine
 from tracekit.results import CheckResult, Verdict
 

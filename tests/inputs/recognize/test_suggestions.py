@@ -1,0 +1,158 @@
+"""An unknown log shows its shapes, as options and as a table that are ready to edit."""
+
+import codecs
+import gzip
+import random
+import re
+import shlex
+import sys
+import tomllib
+
+import pyarrow as pa
+import pytest
+from click.testing import CliRunner
+
+from tracekit.cli.main import tracekit_command
+from tracekit.inputs.read.descriptions.templates import compile_line
+from tracekit.inputs.read.drafts.line_shapes import find_shapes
+from tracekit.inputs.read.language.description import Description
+from tracekit.inputs.read.language.line import parse_line
+from tracekit.inputs.recognize import suggestions as unknown_logs
+from tracekit.inputs.recognize.suggestions import LogShapes
+
+LOG = (
+    "10:00:01 INFO k1 ist's in Runde 4\n10:00:02 INFO k2 wartet auf $HOME\n"
+    "10:00:03 WARN k2 ist's in Runde 4\n"
+)
+PIECES = [
+    *re.findall(
+        r"\S+",
+        "ab cd A B T3 n1 7 -1 2.5ms 10:00:01 INFO [1,2] {a:1} {x} {} {x...} ... .. "
+        "=> \\n größe 节点 节点1 x_y ٣",
+    ),
+    *"{}[]()<>\"'\\.,:;=-*#|/@?\t\x1b\x00\xa0\u2003\u202e→",
+    *" " * 25,
+]
+
+
+def run(*arguments):
+    return CliRunner().invoke(tracekit_command, list(map(str, arguments)), standalone_mode=False)
+
+
+def templates(lines):
+    return [shape.template for shape in find_shapes(lines)]
+
+
+def assert_templates_match(lines):
+    for shape in find_shapes(lines):
+        line = parse_line(f"{shape.template} => event")
+        own = [lines[position] for position in shape.lines]
+        assert shape.template.isprintable() and not line.placeholders and line.height == 1, own
+        assert compile_line(line, Description((line,))).found.found_in(pa.array(own)).all(), (
+            shape.template,
+            own,
+        )
+
+
+def random_lines(seed):
+    rng = random.Random(seed)
+    lines = []
+    for _ in range(60):
+        pieces = rng.choices(PIECES, k=rng.choice([2, 5, 9, 14]))
+        position = rng.randrange(len(pieces))
+        for _ in range(3):
+            pieces[position] = rng.choice(PIECES[:8])
+            lines.append("".join(pieces))
+    return lines
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize("seed", range(3))
+def test_every_template_matches_the_lines_that_it_was_made_from(seed):
+    assert_templates_match(random_lines(seed))
+
+
+def test_long_lines_get_valid_templates():
+    assert_templates_match(
+        ["a=1 " * 500, "word " * 500, "x" * 5000, "{" * 100 + "a", "lengthy-word-" * 40 + " b" * 99]
+    )
+
+
+@pytest.mark.parametrize(
+    ("lines", "expected"),
+    [
+        (["[2025-01-02 10:00:00.5] [INFO] n1 at [1, 0] id=9f-3a"], ["{} at {} id={}"]),
+        (["2025-01-02 10:00:00,123 - WARN - S1 wins T2"], ["S{} wins T{}"]),
+        (["sent by A", "sent by B"], ["sent by {}"]),
+        (["got 1 back", "got nil back"], ["got {} back"]),
+        (["n1 enters cs", "n1 leaves cs"], ["{} enters cs", "{} leaves cs"]),
+        (
+            [f"{who} {does}" for who in ("ann", "bob", "eve") for does in ("locks", "unlocks")],
+            ["{} locks", "{} unlocks"],
+        ),
+        (["=====", ""], []),
+    ],
+)
+def test_values_become_placeholders(lines, expected):
+    assert templates(lines) == expected
+
+
+def test_shapes_do_not_depend_on_the_language():
+    lines = [
+        f"{who} became {role} in term 1"
+        for who in ("ann", "bob", "eve")
+        for role in ("leader", "follower")
+    ]
+    foreign = templates(codecs.encode(line, "rot13") for line in lines)
+    assert [codecs.decode(template, "rot13") for template in foreign] == templates(lines)
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.skipif(sys.platform == "win32", reason="the quoting is that of a POSIX shell")
+@pytest.mark.parametrize(("options", "code"), [((), 2), (("--from", "infer"), 3)])
+def test_a_suggested_option_needs_only_names_and_a_verb(tmp_path, options, code):
+    (tmp_path / "a.log").write_text(LOG)
+    result = run("analyze", tmp_path / "a.log", *options)
+    assert result.return_value == code and "tracekit explain lines" in result.output
+    option, line = shlex.split(re.search("2 × (.*)", result.output)[1])
+    edited = line.format("{process}", "{term}").replace("VERB", "leader")
+    assert "k1 and k2 both led term 4" in run("analyze", tmp_path / "a.log", option, edited).output
+
+
+def test_many_files_share_one_screen_with_the_rarest_shape(tmp_path):
+    chatter = "".join(f"{'bla ' * length}1\n" for length in range(1, 30))
+    for number in range(12):
+        (tmp_path / f"{number}.log").write_text(chatter)
+    (tmp_path / "last.log.gz").write_bytes(
+        gzip.compress(b"\x1b[31mganz selten\x1b[0m und ziemlich \x07 laut 5\n")
+    )
+    output = run("analyze", tmp_path).output
+    assert output.count("error[TK201]") == 1 and len(output.splitlines()) < 36
+    assert "ganz selten und ziemlich ... laut {} => VERB" in output
+
+
+def test_infer_lists_every_shape_for_editing(tmp_path):
+    (tmp_path / "a.log").write_text(LOG)
+    table = run("convert", tmp_path / "a.log", "--infer").stdout
+    assert tomllib.loads(table) == {
+        "lines": {"{} ist's in Runde {}": "", "{} wartet auf $HOME": ""}
+    }
+    assert "# 2 × 10:00:01 INFO k1" in table
+    edited = table.replace(
+        '{} ist\'s in Runde {}" = ""', '{process} ist\'s in Runde {term}" = "leader"'
+    )
+    (tmp_path / "a.toml").write_text(edited, encoding="utf-8")
+    assert run("analyze", tmp_path / "a.log", "--from", tmp_path / "a.toml").return_value == 1
+
+
+def test_only_the_start_of_a_large_log_is_surveyed(tmp_path, monkeypatch):
+    monkeypatch.setattr(unknown_logs, "MAX_BYTES", len(LOG) + 20)
+    (tmp_path / "a.log").write_text(LOG * 100)
+    assert LogShapes([tmp_path / "a.log"]).summary.startswith("2 shapes in the first 3 lines")
+
+
+def test_a_skipped_file_is_not_surveyed(tmp_path, monkeypatch):
+    monkeypatch.delattr(unknown_logs, "LogShapes")
+    (tmp_path / "a.log").write_text(LOG)
+    (tmp_path / "run.jsonl").write_text('{"process": "a", "kind": "internal"}\n')
+    assert "skipped" in run("analyze", tmp_path).output

@@ -1,0 +1,258 @@
+"""Which process each described file is, and which files are one run."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+from tracekit.base.statements import Assumed
+from tracekit.base.words import count
+from tracekit.inputs.assemble.aligning import time_range
+from tracekit.inputs.assemble.series import follow_each_other
+from tracekit.inputs.read.descriptions.linking.names import pattern_of
+from tracekit.inputs.read.language.verbs import NEW_RUN
+from tracekit.inputs.read.mappings.rows.table import without_extensions
+from tracekit.trace.accounts import Account
+from tracekit.trace.guesses import PASS, Alternative, Guess
+from tracekit.trace.run import UNLINKED
+from tracekit.trace.trace import Trace
+
+Origins = dict[Trace, tuple[str, ...]]
+DATE = r"[._-]?(?:\d{10,}|\d{4}-?\d\d-?\d\d(?:[T_-]?[\d-]{6,8})?)"
+RUN_NAME = re.compile(r"(?i)run|test|seed|trial")
+SERVER_NAME = re.compile(
+    r"(?i)[a-z]|(?:[a-z]|node|server|replica|peer|host|proc|process)[-_]?(?:\d+|(?<=..)[a-z])"
+)
+
+
+def name_files(files: Collection[Path], *, join: bool = False) -> dict[str, str]:
+    """Returns, by path, the last part of it that tells the files apart.
+
+    If no single part does, the last one that differs is the process, and the others name runs,
+    unless `join` is set.
+    """
+    stems = _stems(files)
+    parts = {file: (stems[file], *reversed(file.absolute().parent.parts)) for file in files}
+    different = set(parts.values())
+    levels = [
+        {own[level] for own in different} for level in range(min(map(len, different), default=0))
+    ]
+    varying = [level for level, names in enumerate(levels) if len(names) > 1]
+    telling = [level for level in varying if len(levels[level]) == len(different)]
+    chosen = telling[:1] or (varying if join else varying[:1]) or [0]
+    return {
+        str(file): "/".join(own[level] for level in reversed(chosen)) for file, own in parts.items()
+    }
+
+
+def _stems(files: Collection[Path]) -> dict[Path, str]:
+    """The files of a rotated log share a stem.
+
+    If all would, and none is the live one, they are processes.
+    """
+    stems = {
+        file: re.sub(DATE, "", without_extensions(file)) or without_extensions(file)
+        for file in files
+    }
+    if len({(file.parent, stem) for file, stem in stems.items()}) > 1:
+        return stems
+    if len(files) > 1 and all(file.suffix[1:].isdecimal() for file in files):
+        return {file: file.name for file in files}
+    return {file: without_extensions(file) for file in files}
+
+
+def rename_by_content(names: Mapping[str, str], with_events: Collection[Path]) -> dict[str, str]:
+    """Names files by their folders if only one kind of file has events.
+
+    An example is ``n1/dump.txt`` next to ``n1/meta.txt``.
+    """
+    files = list(map(Path, names))
+    kinds = {pattern_of(without_extensions(file)) for file in with_events}
+    logs = [file for file in files if pattern_of(without_extensions(file)) in kinds]
+    if (
+        len({file.parent for file in logs}) < 2
+        or len({without_extensions(file) for file in logs}) > 1
+    ):
+        return dict(names)
+    return {**names, **name_files(logs)}
+
+
+def group_described(
+    logs: Origins, group: Callable[[Origins], list[Origins]], *, join: bool
+) -> list[Origins]:
+    """Returns the logs of each run.
+
+    `group` does that for logs with events that follow equally many `new-run` lines.
+
+    A file without events in a run still belongs to it, since it is a process and may have lines
+    that nearly match.
+    """
+    by_number: dict[int, Origins] = defaultdict(dict)
+    for log, files in logs.items():
+        if len(log):
+            by_number[_run_number(log)][log] = files
+    runs = []
+    for number, alike in sorted(by_number.items()):
+        silent = {
+            files: log
+            for log, files in logs.items()
+            if files not in alike.values() and _is_unlinked(log)
+        }
+        folders = [alike] if join else _split_by_folder(alike, logs)
+        groups = _doubt_separation([own for folder in folders for own in group(folder)])
+        for own in groups:
+            beside = {files: log for files, log in silent.items() if _is_beside(files, own, groups)}
+            model = next(filter(_is_unlinked, own), None)
+            others = {_without_events(log, model or log): files for files, log in beside.items()}
+            runs.append(
+                _doubt_numbering(own | others) if number or len(by_number) > 1 else own | others
+            )
+    return runs or [logs]
+
+
+def _split_by_folder(chosen: Origins, logs: Origins) -> list[Origins]:
+    """Folders that each have the same series of files are runs.
+
+    This holds even if different files have the events in each.
+    """
+    stems = defaultdict(set)
+    for path in (Path(files[0]) for files in logs.values() if files):
+        stems[path.parent].add(re.sub(DATE, "", without_extensions(path)))
+    shared = set.intersection(*stems.values()) if stems else set()
+    if len(stems) < 2 or not _has_series(shared) or not all(chosen.values()):
+        return [chosen]
+    folders: dict[Path, Origins] = defaultdict(dict)
+    for log, files in chosen.items():
+        folders[Path(files[0]).parent][log] = files
+    return list(folders.values())
+
+
+def _has_series(names: Collection[str]) -> bool:
+    return len(set(map(pattern_of, names))) < len(set(names))
+
+
+def _doubt_separation(runs: list[Origins]) -> list[Origins]:
+    """Logs that share a process are checked apart, which hides whatever they disagree on.
+
+    That is surely right if they follow each other, or if their names show that they are runs.
+    """
+    if len(runs) < 2 or _are_named_like_runs(runs):
+        return runs
+    periods = [_period(run) for run in runs]
+    if all(periods) and follow_each_other(sorted(filter(None, periods))):
+        return runs
+    other = Alternative(
+        "they are one run", "nothing shows that they ran apart", "--join", reverses=(PASS,)
+    )
+    declare = "give one run at a time" if any(len(run) > 1 for run in runs) else "--separate"
+    guess = Guess(
+        Assumed.READER, f"the files are {len(runs)} runs", "they share a process", declare, [other]
+    )
+    return [_with_guess(run, guess) for run in runs]
+
+
+def _are_named_like_runs(runs: Sequence[Origins]) -> bool:
+    """Whether each has a series of processes: the same one, or one in folders of its own."""
+    processes = [frozenset(name for log in run for name in log.processes) for run in runs]
+    paths = [{Path(file) for files in run.values() for file in files} for run in runs]
+    if _may_be_folders_of_servers(set().union(*paths), set().union(*processes)):
+        return False
+    if len(set(processes)) == 1 and _has_series(processes[0]):
+        return True
+    folders = [{path.parent for path in own} for own in paths]
+    are_apart = sum(map(len, folders)) == len(set().union(*folders))
+    return are_apart and all(any(pattern_of(name) != name for name in own) for own in processes)
+
+
+def _may_be_folders_of_servers(files: Collection[Path], processes: set[str]) -> bool:
+    """Whether the folders may be those of servers, if only paths name the processes.
+
+    In that case, ``run1/n2.log`` and ``n1/part2.log`` differ in nothing but their words.
+    """
+    if not processes <= set(_stems(files).values()):
+        return False
+    folders = {file.parent.name for file in files}
+    if all(map(RUN_NAME.match, folders)):
+        return False
+    if any(map(SERVER_NAME.fullmatch, folders)):
+        return True
+    return not all(map(SERVER_NAME.fullmatch, processes))
+
+
+def _period(logs: Origins) -> tuple[int, int] | None:
+    times = [time for log in logs for time in time_range(log) or ()]
+    return (min(times), max(times)) if times else None
+
+
+def _with_guess(logs: Origins, guess: Guess) -> Origins:
+    return {replace(log, inferred=(*log.inferred, guess)): files for log, files in logs.items()}
+
+
+def _is_unlinked(log: Trace) -> bool:
+    return UNLINKED in log.run.other
+
+
+def _run_number(log: Trace) -> int:
+    return int(log.run.other[UNLINKED]["run"]) if _is_unlinked(log) else 0
+
+
+def _is_beside(files: Sequence[str], run: Origins, runs: Sequence[Origins]) -> bool:
+    """Whether no other run has a log that is nearer to a file in the tree of folders."""
+    if not files:
+        return True
+    folders = set(Path(files[0]).absolute().parents)
+
+    def nearness(logs: Origins) -> int:
+        shared = (
+            folders.intersection(Path(file).absolute().parents)
+            for own in logs.values()
+            for file in own
+        )
+        return max(map(len, shared), default=0)
+
+    return nearness(run) == max(map(nearness, runs))
+
+
+def _without_events(log: Trace, model: Trace) -> Trace:
+    run = replace(log.run, claims=(), other=model.run.other)
+    return replace(log.select(slice(0)), columns={}, run=run, inferred=(), kept=None)
+
+
+def _doubt_numbering(logs: Origins) -> Origins:
+    """If one file lacks a `new-run` line, its events are compared with those of the wrong run."""
+    starts = {
+        _count_starts(account): account.source
+        for log in logs
+        for account in log.accounts
+        if account.used
+    }
+    if len(starts) < 2:
+        return logs
+
+    most = max(starts)
+    fewest = min(starts)
+    evidence = (
+        f"{starts[most]} has {count(most, 'new-run line')}, and {starts[fewest]} has {fewest}"
+    )
+    advice = (
+        "describe a line that every file has once per run, or use --separate if the files are "
+        "unrelated"
+    )
+    other = Alternative("they start different runs", evidence, advice)
+    guess = Guess(
+        Assumed.READER,
+        "the k-th new-run lines of all files start one run",
+        "assumed",
+        advice,
+        [other],
+    )
+    return _with_guess(logs, guess)
+
+
+def _count_starts(account: Account) -> int:
+    return sum(
+        use.count for use in account.templates if NEW_RUN in use.line.rpartition("=>")[2].lower()
+    )

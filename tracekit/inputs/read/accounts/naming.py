@@ -1,0 +1,80 @@
+"""Finds the lines that show a logical clock, or name a run's key, transaction or other object."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool
+from tracekit.inputs.parse.words import WORDS, word_list
+from tracekit.trace.columns import numbers_of
+
+_LINK = r"""["'\s]*[=:#\[ ]["'\s]*"""
+_LABELLED = "\x01"
+_FILLER = re.compile("|".join(word_list("fillers")))
+_NO_NAME = re.compile(
+    "|".join(
+        [
+            *word_list("fillers"),
+            *word_list("hedges"),
+            *" ".join(WORDS["verbs"]["lock"].values()).split(),
+        ]
+    )
+)
+
+
+def labels_of(role: str) -> str:
+    """Returns an RE2 expression for the names of a role's columns.
+
+    ``logicaltime`` also matches ``logical_time``.
+    """
+    names = (
+        "[ _-]?".join(name) if len(name) > 4 else name for name in WORDS["columns"][role].split()
+    )
+    return rf"(?i)(?:^|[^\w.-])(?:{'|'.join(names)})"
+
+
+CLOCKS = {
+    "lamport": rf"{labels_of('lamport')}(?:[ _]?(?:clock|time|timestamp))?{_LINK}\d+(?:[,;)\]}}]|\s*$| [^mnµus]|\.\s)",
+    "vclock": rf"""{labels_of("vclock")}{_LINK}[\[({{<] ?(?:["']?[\w.-]+["']? ?[:=] ?)?\d+[,; |]""",
+}
+"""By field, an RE2 expression for a label with such a clock's value."""
+
+
+def names_some_lock(text: str) -> bool:
+    """Whether a word for a lock is followed by a name, as in ``lock watchdog``.
+
+    A verb or a small word is not a name.
+    """
+    following = re.findall(r"\b(?:lock|lease|mutex) ([a-z][\w-]*)", text.lower())
+    return any(not _NO_NAME.fullmatch(word) for word in following)
+
+
+def naming(texts: pa.Array, names: Collection[str], role: str) -> Bool:
+    """Returns which texts have one of the names as a value. O(bytes).
+
+    role: of ``words.toml``. A number or a small word could be anything, so it counts only after one
+        of its labels.
+    """
+    rows = np.zeros(len(texts), np.bool_)
+    if not len(texts) or not names:
+        return rows
+    telling = [
+        name for name in names if re.search(r"[^\W\d]", name) and not _FILLER.fullmatch(name)
+    ]
+    wanted = pa.array([*telling, *(_LABELLED + name for name in names)], pa.string())
+    marked = pc.replace_substring_regex(
+        texts, rf"{labels_of(role)}{_LINK}([^\s,;=\]\"'])", rf" {_LABELLED}\1"
+    )
+    values = pc.replace_substring_regex(marked, r""""[^"]*"\s*:|[\w.-]+=""", " ")
+    for separators in (r"""[\s,;=()\[\]{}<>"'|?&]+""", r"""[\s,;=()\[\]{}<>"'|?&/:]+"""):
+        tokens = pc.split_pattern_regex(values, separators)
+        is_name = pc.is_in(
+            pc.utf8_rtrim(tokens.flatten(), ".:!"), value_set=wanted.cast(tokens.type.value_type)
+        )
+        rows[numbers_of(pc.list_parent_indices(tokens))[numbers_of(is_name)]] = True
+    return rows

@@ -1,0 +1,198 @@
+"""Says what became of each line of a described log, to reveal a wrong or too narrow template."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from difflib import SequenceMatcher
+from functools import cached_property
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.words import shorten
+from tracekit.inputs.open.text import Clues
+from tracekit.inputs.parse.regex.expressions import Expression
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.read.accounts.leftovers import mask
+from tracekit.inputs.read.descriptions.fields import Batch
+from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.matching import Matches
+from tracekit.inputs.read.descriptions.templates import fixed_words
+from tracekit.inputs.read.language.line import Line
+from tracekit.inputs.read.language.mapping_parser import MappingFile
+from tracekit.inputs.read.language.verbs import IGNORE
+from tracekit.trace.accounts import GLUED, NEAR, Shape, TemplateUse
+from tracekit.trace.columns import numbers_of
+from tracekit.trace.trace import Trace
+
+MAX_SHAPES = 20
+MANY_ROWS = 20_000
+STEM = 4
+"""Words are alike if they begin with the same this many letters, as "voted" and "votes" do."""
+
+
+class Shapes:
+    """Some rows of a log, grouped by what remains of them without their numbers.
+
+    Grouping is slow, so of many rows it takes only those that share a long word with one of the
+    templates.
+    """
+
+    def __init__(self, log: Log, rows: Int64, lines: Sequence[Line]) -> None:
+        self.log = log
+        stems = sorted(
+            {word[:STEM] for line in lines for word in fixed_words(line) if len(word) >= STEM}
+        )
+        if len(rows) > MANY_ROWS and stems:
+            related = rows[Expression(f"(?i){'|'.join(stems)}", ()).found_in(log.texts)[rows]]
+            rows = related if len(related) else rows[:1]
+        shapes = mask(log.texts_at(rows))
+        self.texts = pc.utf8_lower(shapes.distinct)
+        self.counts = np.bincount(shapes.codes, minlength=len(self.texts))
+        self.firsts = np.zeros(len(self.texts), np.int64)
+        self.firsts[shapes.codes[::-1]] = rows[::-1]
+
+    def likeness(self, line: Line) -> NDArray[np.float64]:
+        """Returns the share of a template's words that each shape has.
+
+        Long words count for more.
+        """
+        words = fixed_words(line)
+        shared = np.zeros(len(self.texts))
+        for word in words:
+            shared += len(word) * numbers_of(pc.match_substring(self.texts, word[:STEM]))
+        return shared / max(sum(map(len, words)), 1)
+
+    def most_like(self, lines: Sequence[Line]) -> list[Shape]:
+        """Returns the shapes that are most like any of the templates."""
+        likeness = np.max([self.likeness(line) for line in lines], axis=0)
+        best = np.lexsort((self.counts, -likeness))[:MAX_SHAPES]
+        return [
+            Shape(self.log.text(row), self.log.place(row), int(number), likeness=float(share))
+            for row, number, share in zip(
+                self.firsts[best], self.counts[best], likeness[best], strict=True
+            )
+        ]
+
+    def nearest(self, line: Line) -> TemplateUse:
+        """Returns the use of a template that matches nothing."""
+        shape = max(
+            self.most_like([line]), key=lambda shape: closeness(line, shape.example), default=None
+        )
+        if shape:
+            return TemplateUse(str(line), 0, shape.place, shape.example)
+        return TemplateUse(str(line), 0)
+
+
+def closeness(line: Line, text: str) -> tuple[int, float]:
+    """Ranks a line of the log as an example of a template."""
+    shared = sum(len(word) for word in fixed_words(line) if word[:STEM] in text.lower())
+    return shared, SequenceMatcher(None, line.template, text).ratio()
+
+
+class Accountant:
+    """Draws up the account of one log.
+
+    is_free: the rows that no template matched. is_near: those of them that nearly match.
+    """
+
+    def __init__(
+        self, log: Log, ledger: Ledger, matches: Sequence[Matches], is_free: Bool, is_near: Bool
+    ) -> None:
+        self.log = log
+        self.ledger = ledger
+        self.matches = matches
+        self.others = np.flatnonzero(is_free & ~is_near)
+        ledger.use(log.numbers[~is_free])
+        for some in matches:
+            if some.line.has(IGNORE):
+                ledger.ignore(log.numbers[some.covered])
+            self._skip(some.glued, GLUED)
+        self._skip(np.flatnonzero(is_near), NEAR)
+
+    def close(self, trace: Trace, mapping: MappingFile, batches: Sequence[Batch]) -> Trace:
+        """Adds the account to a trace.
+
+        Nobody chose a draft's question, so any of its other lines may matter.
+        """
+        if mapping.drafted:
+            trace = self.ledger.close(
+                trace, Clues(by_words=True, dismissed=mapping.harmless), rows=()
+            )
+            account = trace.accounts[-1]
+        else:
+            self.ledger.ignore(self.log.numbers[self.others])
+            trace = self.ledger.close(trace, Clues(by_likeness=False), rows=())
+            account = trace.accounts[-1]
+            others = self._new(self.others)
+            lines = [some.line for some in self.matches if not some.line.has(IGNORE)]
+            alike = Shapes(self.log, others, lines).most_like(lines) if len(others) else []
+            account = replace(
+                account, ignored=account.ignored - len(others), shapes=(*account.shapes, *alike)
+            )
+        uses = tuple(self._use(some, batches) for some in self.matches)
+        return replace(trace, accounts=(replace(account, templates=uses),))
+
+    def _skip(self, rows: Int64, reason: str) -> None:
+        self.ledger.add_many(
+            self.log.numbers[rows].tolist(), reason, lambda k: self.log.text(rows[k])
+        )
+
+    def _new(self, rows: Int64) -> Int64:
+        return rows[self.log.scope.owns(self.log.numbers[rows])]
+
+    @cached_property
+    def _all_shapes(self) -> Shapes:
+        return Shapes(
+            self.log,
+            np.arange(len(self.log)),
+            [some.line for some in self.matches if not len(some.rows)],
+        )
+
+    def _use(self, some: Matches, batches: Sequence[Batch]) -> TemplateUse:
+        rows = np.append(some.rows, some.glued)
+        if not len(rows):
+            is_needed = len(self.log) and not some.line.is_optional
+            if is_needed:
+                return self._all_shapes.nearest(some.line)
+            return TemplateUse(str(some.line), 0)
+        own = [
+            {"process": self.log.writers.take(rows[:1]), **batch.fields}
+            for batch in batches
+            if batch.line is some.line
+        ]
+        understood = _describe_first(own or [dict(some.values)])
+        return TemplateUse(
+            str(some.line),
+            len(self._new(rows)),
+            self.log.place(rows[0]),
+            self.log.text(rows[0]),
+            understood,
+        )
+
+
+def _describe_first(clauses: Sequence[Mapping[str, Values]]) -> str:
+    """Lists the fields of the first match. Each further verb adds only those that differ."""
+    phrases = []
+    earlier: list[str] = []
+    for fields in clauses:
+        given = {
+            name: values for name, values in fields.items() if len(values) and values.codes[0] >= 0
+        }
+        settings = [
+            _as_setting(name, values.distinct[int(values.codes[0])])
+            for name, values in given.items()
+        ]
+        phrases.append(" ".join(setting for setting in settings if setting not in earlier))
+        earlier = settings
+    return "; ".join(filter(None, phrases))
+
+
+def _as_setting(name: str, value: pa.Scalar) -> str:
+    text = shorten(value.as_py(), 40)
+    return f'{name}="{text}"' if " " in text or not text else f"{name}={text}"

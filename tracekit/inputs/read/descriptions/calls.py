@@ -1,0 +1,230 @@
+"""Completes the calls of one run.
+
+It pairs responses with requests, and splits a whole call into its two events.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.arrays import Bool, Int64, combine_codes
+from tracekit.history.intervals import READS
+from tracekit.inputs.open.text import Rejects
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.descriptions.events import INSTANT, ORIGIN, WHOLE, select
+from tracekit.inputs.read.descriptions.log import Log, deduplicate, latest
+from tracekit.inputs.read.language.description import RESPONSES
+from tracekit.inputs.read.mappings.events.blanks import WRITES
+from tracekit.inputs.read.mappings.events.from_rows import Events, operations_as_events
+from tracekit.inputs.read.mappings.guessing import Guesses
+from tracekit.inputs.read.tables.table import LogTable
+
+
+def take_process_from_call(events: Events, log: Log) -> Events:
+    """Gives a response that names only its request the process of that request."""
+    columns = events.columns
+    process = columns["process"]
+    is_anonymous = columns["kind"].among(RESPONSES) & ~process.present
+    is_call = columns["kind"].among(("invoke",))
+    if not is_anonymous.any() or not (is_call & process.present).any():
+        return events
+    request = _column(events, "op")
+    calls = latest(is_call & request.present, request.codes)
+    advice = "mark {process} in the response too, or a unique {request} in both lines"
+    _refuse(events, log, is_anonymous & (calls < 0), "nothing says whose response this is", advice)
+    is_repeated = np.bincount(calls[is_anonymous], minlength=len(calls))[calls] > 1
+    _refuse(
+        events, log, is_anonymous & is_repeated, "several responses belong to one request", advice
+    )
+    _note_calls(events, log, calls)
+    process = process.or_else(process.take(calls).only(is_anonymous))
+    return replace(events, columns={**columns, "process": deduplicate(process)})
+
+
+def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses) -> Events:
+    """Returns the events with the columns that a history has.
+
+    steps: the precision of each column of times.
+    """
+    columns = dict(events.columns)
+    columns["kind"] = columns.pop("outcome", columns["kind"]).or_else(columns["kind"])
+    events = _split_instant(replace(events, columns=columns))
+    columns = dict(events.columns)
+    is_call = columns["kind"].among(("invoke",))
+    is_response = columns["kind"].among(RESPONSES)
+    calls = np.full(len(is_call), -1)
+    if is_call.any():
+        calls = latest(
+            is_call, combine_codes(columns["process"].codes, _column(events, "op").codes)
+        )
+
+    is_whole = is_response & _column(events, "f").present
+    is_timed = is_whole & (_column(events, "start").present | _column(events, "duration").present)
+    is_timed &= (calls < 0) | _column(events, WHOLE).present
+    _require_values(events, log, calls)
+    has_both = _column(events, "value").present & _column(events, "answer").present
+    advice = "mark {took} or {start}; if calls never overlap, add took=0 after the verb"
+    _refuse(
+        events,
+        log,
+        has_both & ~is_timed,
+        "a call with a `value` and a `result` needs its duration",
+        advice,
+    )
+    events = _with_arguments(events)
+    if not is_timed.any():
+        return _without_parts(events)
+
+    timed = _split(select(events, np.flatnonzero(is_timed)), log, steps, guesses)
+    if is_timed.all():
+        return timed
+
+    # The requests of other lines may be numbers too.
+    timed = replace(
+        timed,
+        columns={**timed.columns, "op": timed.columns["op"].map(lambda number: f"call {number}")},
+    )
+    others = _without_parts(select(events, np.flatnonzero(~is_timed)))
+    return others.merge(timed).by_time()
+
+
+def _column(events: Events, name: str) -> Values:
+    return events.columns.get(name, Values.absent(len(events.rows)))
+
+
+def _split_instant(events: Events) -> Events:
+    """Puts an invocation directly before each call that takes no time."""
+    is_instant = _column(events, WHOLE).among((INSTANT,))
+    if not is_instant.any():
+        return events
+    origins = np.repeat(np.arange(len(is_instant)), 1 + is_instant)
+    is_call = np.append(np.diff(origins) == 0, False)
+    is_response = is_instant[origins] & ~is_call
+    columns = {name: values.take(origins) for name, values in events.columns.items()}
+    columns["kind"] = Values.constant("invoke", len(origins)).only(is_call).or_else(columns["kind"])
+    is_of_other_half = np.where(columns["f"].among(READS), is_call, is_response)
+    lacking = {"value": is_of_other_half, "old": is_response, "answer": is_call, WHOLE: is_response}
+    columns |= {
+        name: columns[name].only(~rows) for name, rows in lacking.items() if name in columns
+    }
+    return replace(events, rows=events.rows[origins], columns=columns)
+
+
+def _note_calls(events: Events, log: Log, calls: Int64) -> None:
+    """Tells the reader of a piece that responses need their calls."""
+    if not log.scope.is_chunked:
+        return
+    lines = log.numbers[events.rows]
+    is_call = calls == np.arange(len(calls))
+    is_open = is_call.copy()
+    is_open[calls[(calls >= 0) & ~is_call]] = False
+    log.scope.needs.append((lines, np.where(calls < 0, lines, lines[calls])))
+    # Without its response, a call that is repeated would seem open, and be kept forever.
+    log.scope.needs.append((lines[calls[calls >= 0]], lines[calls >= 0]))
+    log.scope.keep += lines[is_open].tolist()
+
+
+def _require_values(events: Events, log: Log, calls: Int64) -> None:
+    """A missing value would be taken for nil, and a history of nothing but nil always passes."""
+    kind = events.columns["kind"]
+    own = _column(events, "f")
+    f = own.or_else(own.take(calls).only(calls >= 0))
+    is_blank = ~_column(events, "value").present & ~_column(events, "answer").present
+    begins = kind.among(("invoke",)) | (
+        kind.among(("ok", "info")) & ((calls < 0) | _column(events, WHOLE).present)
+    )
+    advice = (
+        "mark it as {value} in the template; if such a line means that there is none, "
+        "add value=nil after the verb"
+    )
+    _refuse(
+        events,
+        log,
+        is_blank & begins & f.among((*WRITES, "set")),
+        "the write has no `value`",
+        advice,
+    )
+    _refuse(
+        events,
+        log,
+        is_blank & kind.among(("ok",)) & f.among(READS),
+        "the read has no `value`",
+        advice,
+    )
+    is_pair = (
+        _column(events, "value")
+        .only(f.among(("cas",)))
+        .map(lambda text: text if "[" in text else None)
+        .present
+    )
+    lacks_old = begins & f.among(("cas",)) & ~_column(events, "old").present & ~is_pair
+    _refuse(
+        events, log, lacks_old, "`cas` needs the field `old`", "mark the expected value as {old}"
+    )
+    _note_calls(events, log, calls)
+
+
+def _refuse(events: Events, log: Log, is_wrong: Bool, summary: str, advice: str) -> None:
+    is_wrong = is_wrong & log.scope.owns(log.numbers[events.rows])
+    if is_wrong.any():
+        first = int(is_wrong.argmax())
+        origin = events.columns[ORIGIN]
+        raise log.misfit(events.rows[first], summary, origin.labels[origin.codes[first]], advice)
+
+
+def _with_arguments(events: Events) -> Events:
+    """The argument of a cas is the list of its old and its new value."""
+    columns = dict(events.columns)
+    old = columns.pop("old", None)
+    if old is not None:
+        is_swap = old.present & _column(events, "f").among(("cas",))
+        value = _column(events, "value")
+        columns["value"] = Values.listed([old.only(is_swap), value.only(is_swap)]).or_else(value)
+    return replace(events, columns=columns)
+
+
+def _without_parts(events: Events) -> Events:
+    columns = {
+        name: values
+        for name, values in events.columns.items()
+        if name not in ("start", "duration", "answer")
+    }
+    if "answer" in events.columns:
+        columns["value"] = _column(events, "value").or_else(events.columns["answer"])
+    return replace(events, columns=columns)
+
+
+def _split(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses) -> Events:
+    """Returns an invocation and a response for each whole call, as an [operation] table does."""
+    columns = dict(events.columns)
+    is_read = columns["f"].among(READS)
+    value = columns.pop("value", Values.absent(len(is_read)))
+    columns["argument"] = value.only(~is_read)
+    columns["answer"] = _column(events, "answer").or_else(value.only(is_read))
+    columns["outcome"] = columns.pop("kind")
+    if "time_ns" in columns:
+        columns["end"] = columns.pop("time_ns")
+
+    given = [columns[name].present for name in ("start", "end", "duration") if name in columns]
+    if len(given) >= 2:
+        is_known = given[0] & (given[1] | columns["outcome"].among(("info",)))
+    else:
+        is_known = np.zeros_like(given[0])
+    advice = "give every call the same two of {start}, {took} and {time}, which is its end"
+    _refuse(events, log, ~is_known, "the start or the end of the call is unknown", advice)
+    if {"start", "end"} <= columns.keys():
+        is_reversed = columns["end"].present & (
+            columns["end"].integers() < columns["start"].integers()
+        )
+        _refuse(events, log, is_reversed, "the call ends before it starts", advice)
+
+    # No two lines count as copies.
+    table = LogTable(log.numbers[events.rows], pa.array(np.arange(len(is_read))), {})
+    split = operations_as_events(
+        columns, {**steps, "end": steps.get("time_ns", 1)}, table, Rejects(""), guesses
+    )
+    return replace(split, rows=events.rows[split.rows])

@@ -1,0 +1,281 @@
+"""Turns verbs with their fields into the columns of a trace.
+
+A value that contradicts its meaning is an error.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
+from tracekit.base.words import shorten
+from tracekit.inputs.open.text import Rejects
+from tracekit.inputs.parse.numbers import parse_integer
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.descriptions.columns import NULL
+from tracekit.inputs.read.descriptions.fields import Batch
+from tracekit.inputs.read.descriptions.linking.names import NAMES
+from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, are_vectors
+from tracekit.inputs.read.descriptions.log import Log, deduplicate, scatter, with_strings
+from tracekit.inputs.read.descriptions.times import Times, parse_times
+from tracekit.inputs.read.language.description import (
+    INSTANCES,
+    RESPONSES,
+    TIME_FIELD,
+    Description,
+    how_to_give,
+    own_column,
+)
+from tracekit.inputs.read.language.mapping_parser import Source
+from tracekit.inputs.read.mappings.events.blanks import OUTCOMES, TROUBLE
+from tracekit.inputs.read.mappings.events.channels import channel_contents
+from tracekit.inputs.read.mappings.events.column_reader import ColumnReader, type_of
+from tracekit.inputs.read.mappings.events.from_rows import Events
+from tracekit.inputs.read.tables.table import LogTable
+from tracekit.trace.columns import matching
+from tracekit.trace.schema import KINDS, Type
+
+ORIGIN = "@origin"
+"""The column that says where each event's template was written, for errors."""
+WHOLE = "@whole"
+"""The column that marks the lines with a whole call."""
+INSTANT = "instant"
+DATA = ("value", "old", "answer")
+NIL = r"^[<(]?(?:nil|null|NULL|None|undefined)[>)]?$"
+"""Matches how programming languages print that there is no value. A word such as ``none`` may be a
+value."""
+NARROW = (
+    "correct the template, or put a template for such lines before it, "
+    "with the verb `ignore` if they do not matter"
+)
+
+
+class Translator:
+    """Translates the batches of one log.
+
+    Attributes
+    ----------
+    line_times: the time of each row, for the events that give none.
+    times: by column, the times that were read into it.
+    """
+
+    def __init__(
+        self, log: Log, description: Description, line_times: Times | None, zone: int | None
+    ) -> None:
+        self.log = log
+        self.description = description
+        self.line_times = line_times
+        self.zone = zone
+        self.times: dict[str, list[Times]] = {}
+
+    def translate(self, batches: Sequence[Batch]) -> Events:
+        """Returns the events in the order of their rows and verbs. Raises TracekitError TK213."""
+        parts = [self._translate(batch) for batch in batches]
+        rows = np.concatenate([np.zeros(0, np.int64), *(part.rows for part in parts)])
+        order = order_by(rows)
+        positions = np.split(
+            inverse_permutation(order), np.cumsum([len(part.rows) for part in parts])
+        )
+        columns = {}
+        names = [name for part in parts for name in part.columns]
+        for name in dict.fromkeys(["process", "kind", *names]):
+            own = [
+                (at, part.columns[name])
+                for at, part in zip(positions, parts, strict=False)
+                if name in part.columns
+            ]
+            columns[name] = deduplicate(scatter(own, len(rows)))
+        return Events(rows[order], columns)
+
+    def _translate(self, batch: Batch) -> Events:
+        size = len(batch.rows)
+        constants = {"kind": "internal", ORIGIN: batch.line.at, **batch.clause.verb.constants}
+        if "f" in constants:
+            constants[WHOLE] = INSTANT if batch.clause.is_instant else "whole"
+        columns = {name: Values.constant(value, size) for name, value in constants.items()}
+        for field, values in batch.fields.items():
+            columns |= self._read_field(batch, field, values)
+
+        self._require_fields(batch, columns)
+        has_end = "time_ns" in columns or {"start", "duration"} <= columns.keys()
+        if self.line_times and not has_end:
+            columns["time_ns"] = self._note_times(
+                batch, "time_ns", self.line_times.take(batch.rows)
+            )
+
+        # Its index and term identify an entry.
+        if "entry_term" in columns and "smr.command" not in columns:
+            columns["smr.command"] = columns["entry_term"].map(
+                lambda term: f"an entry of term {term}"
+            )
+        if {"commit.vote", "commit.decision"} & columns.keys():
+            columns.setdefault("commit.txn", Values.constant("1", size))
+        events = Events(batch.rows, columns)
+        has_several_peers = "peer" in columns and matching(columns["peer"].distinct, ",").any()
+        if has_several_peers and constants["kind"] == "send":
+            return events.for_each("peer")
+        return events
+
+    def _read_field(self, batch: Batch, field: str, values: Values) -> dict[str, Values]:
+        column = self.description.column_of(batch.line, batch.clause, field)
+        if column is None:
+            is_of_other_verb = any(
+                self.description.column_of(batch.line, one, field) for one in batch.line.clauses
+            )
+            return {} if is_of_other_verb else {own_column(field): values}
+        if column not in (*DATA, "smr.command"):
+            values = values.only(~values.among((NULL,)))
+        if TIME_FIELD.fullmatch(field):
+            return {column: self._read_times(batch, field, column, _without_brackets(values))}
+        converted, expected = _convert(column, values, batch.clause.name)
+        self._refuse(batch, field, values.present & ~converted.present, expected, NARROW)
+        return {AS_WRITTEN.get(column, column): converted}
+
+    def _read_times(self, batch: Batch, field: str, column: str, written: Values) -> Values:
+        if not written.present.any():
+            return written
+        role, _, unit = field.partition("_")
+        times = parse_times(written, unit or None, self.zone)
+        advice = f"a number needs a unit: write {role}_s, {role}_ms, {role}_us or {role}_ns"
+        if role == "time":
+            advice += "\na logical time is `lamport`; to leave a value out, write {}"
+        is_read = times.ns.present if times else np.zeros(len(written), np.bool_)
+        self._refuse(
+            batch,
+            field,
+            written.present & ~is_read,
+            "a time with a known unit",
+            NARROW if unit else advice,
+        )
+        assert times is not None, "some value was read"
+        return self._note_times(batch, column, times)
+
+    def _note_times(self, batch: Batch, column: str, times: Times) -> Values:
+        self.times.setdefault(column, []).append(times)
+        if (
+            len({other.axis for name in ("time_ns", "start") for other in self.times.get(name, ())})
+            > 1
+        ):
+            advice = "mark times of the same kind in every template, or in none"
+            raise self.log.misfit(
+                batch.rows[0], "the events have times of different kinds", batch.line.at, advice
+            )
+        return times.ns
+
+    def _refuse(self, batch: Batch, field: str, is_wrong: Bool, expected: str, advice: str) -> None:
+        if is_wrong.any():
+            first = int(is_wrong.argmax())
+            values = batch.fields[field]
+            summary = (
+                f'`{field}` is "{shorten(values.labels[values.codes[first]], 60)}", '
+                f"which is not {expected}"
+            )
+            raise self.log.misfit(batch.rows[first], summary, batch.line.at, advice)
+
+    def _require_fields(self, batch: Batch, columns: Mapping[str, Values]) -> None:
+        """A column may be missing from a line, and a line may come before its header."""
+        verb = batch.clause.verb
+        targets = {
+            **verb.fields,
+            "process": "process",
+            "lamport": "lamport",
+            "vclock": AS_WRITTEN["vclock"],
+        }
+        needs = [
+            *verb.needs,
+            *(clock for clock in ("lamport", "vclock") if clock in batch.clause.settings),
+        ]
+        if batch.clause.name not in RESPONSES:
+            needs += [
+                field for field in batch.fields if targets.get(field) in ("process", *INSTANCES)
+            ]
+        for need in needs:
+            fields = need.split("|")
+            is_given = np.zeros(len(batch.rows), np.bool_)
+            for column in {targets[field] for field in fields} & columns.keys():
+                is_given |= columns[column].present
+            if not is_given.all():
+                summary = (
+                    f"`{batch.clause.name}` needs the field `{fields[0]}`, which this line lacks"
+                )
+                raise self.log.misfit(
+                    batch.rows[is_given.argmin()], summary, batch.line.at, how_to_give(fields[0])
+                )
+
+
+def select(events: Events, chosen: Int64) -> Events:
+    """Returns some of the events, without the columns that none of them has."""
+    columns = {
+        name: values.take(chosen).without_unused() for name, values in events.columns.items()
+    }
+    kept = {
+        name: values
+        for name, values in columns.items()
+        if name in ("process", "kind") or len(values.distinct)
+    }
+    return replace(events, rows=events.rows[chosen], columns=kept)
+
+
+def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
+    """Returns a column in its type, and what it expects. Values that do not fit become absent."""
+    if column in DATA:
+        is_nil = matching(values.distinct, NIL)
+        if is_nil.any():
+            values = with_strings(values, pc.if_else(is_nil, NULL, values.distinct))
+        return values, "a value"
+    if column in AS_WRITTEN:
+        is_vector = np.append(are_vectors(values.distinct), False)[values.codes]
+        return values.only(is_vector), "a vector clock"
+    if column in ("process", *NAMES):
+        names = _without_brackets(values)
+        return names.only(~names.among(("",))), "a name"
+    if column == "f":
+        return values.map(lambda word: word.lower().lstrip(":")), "a function"
+    if column == "kind":
+        kinds = values.map(lambda word: word.lower() if word.lower() in KINDS else None)
+        return kinds, f"one of {', '.join(KINDS)}"
+    if column == "outcome":
+        return values.map(_outcome_of), "ok, fail or info"
+    if column == "snapshot.value" and verb == "in-flight":
+        return values.map(_sum_of), "an amount or a list of amounts"
+    if column.endswith("_ns") and (lengths := parse_times(values, "ns", None)):
+        return lengths.ns, "a duration"
+
+    wanted = type_of(column)
+    if wanted in (Type.TEXTS, Type.VECTOR):
+        values = values.map(channel_contents)
+    elif wanted is Type.INT:
+        values = _without_brackets(values)
+        if matching(values.distinct, r"^0\d").any():
+            values = with_strings(
+                values, pc.replace_substring_regex(values.distinct, r"^0+(\d+)$", r"\1")
+            )
+    reader = ColumnReader(LogTable(np.arange(len(values)), pa.nulls(len(values)), {}), Rejects(""))
+    expected = "a whole number" if wanted is Type.INT else f"of type {wanted}"
+    return reader.convert_type(Source(column, 0, ""), values), expected
+
+
+def _without_brackets(values: Values) -> Values:
+    if not matching(values.distinct, r"^[\[(<{]").any():
+        return values
+    return with_strings(
+        values, pc.replace_substring_regex(values.distinct, r"^[\[(<{]\s*(.*?)\s*[\])>}]$", r"\1")
+    )
+
+
+def _outcome_of(word: str) -> str | None:
+    if re.fullmatch(r"2\d\d", word):
+        return "ok"
+    return OUTCOMES.get(word.lower()) or ("info" if TROUBLE.search(word) else None)
+
+
+def _sum_of(text: str) -> int | None:
+    amounts = [parse_integer(amount) for amount in channel_contents(text)]
+    total = sum(filter(None, amounts))
+    return None if None in amounts or abs(total) >= 2**62 else total

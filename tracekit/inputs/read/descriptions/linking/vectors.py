@@ -1,0 +1,208 @@
+"""Parses the vector clocks of a run, once its processes are known."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from itertools import permutations
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool, order_by, unique
+from tracekit.base.statements import Assumed, Statement
+from tracekit.base.words import clean, count, listed, shorten
+from tracekit.errors import TracekitError
+from tracekit.inputs.parse.vector_clocks import parse_clock
+from tracekit.inputs.read.descriptions.linking.names import (
+    in_natural_order,
+    number_of,
+    pattern_of,
+    resolve_names,
+)
+from tracekit.trace.columns import Column, ListColumn, from_arrow, matching
+from tracekit.trace.trace import Trace
+from tracekit.trace.vectors import VECTORS, as_matrix
+
+AS_WRITTEN = {column: f"tracekit.written.{column}" for column in VECTORS}
+"""The columns that hold the clocks as strings until the run is linked."""
+PLAIN_LIST = r"^[\[(<{ ]*\d{1,18}(?:[,;| \t]+\d{1,18})*[,;\])>} ]*$"
+SAMPLE = 10_000
+MAX_REORDERED = 5
+
+
+def are_vectors(texts: pa.Array) -> Bool:
+    """Returns which strings are vector clocks."""
+    is_valid = matching(texts, PLAIN_LIST).copy()
+    for position in np.flatnonzero(~is_valid).tolist():
+        with suppress(ValueError, TypeError):
+            clock = parse_clock(texts[position].as_py())
+            is_valid[position] = (
+                min(clock.values() if isinstance(clock, dict) else clock, default=0) >= 0
+            )
+    return is_valid
+
+
+def with_vectors(trace: Trace, declared: Sequence[str], mentioned: Collection[str]) -> Trace:
+    """Replaces the columns `AS_WRITTEN`.
+
+    Raises TracekitError TK213 if the components cannot be named.
+
+    declared: the components, if the mapping lists them. mentioned: other processes that may exist.
+    """
+    written = {
+        name: column for name, own in AS_WRITTEN.items() if (column := trace.get(own)) is not None
+    }
+    if not written:
+        return trace
+
+    clocks = {name: _parse(column) for name, column in written.items()}
+    keys = {
+        key
+        for some in clocks.values()
+        if isinstance(some, list)
+        for clock in some
+        for key in _keys(clock)
+    }
+    renamed = resolve_names(keys, trace.processes)
+    components = list(
+        dict.fromkeys([*declared, *in_natural_order({renamed.get(key, key) for key in keys})])
+    )
+    positions = {key: components.index(renamed.get(key, key)) for key in keys}
+    lists = {name: _as_lists(clocks[name], column, positions) for name, column in written.items()}
+    width = max(int(np.diff(column.offsets).max(initial=0)) for column in lists.values())
+    inferred = trace.inferred
+    if not components:
+        components = _name_components(trace, next(iter(lists.values())), width, mentioned)
+        inferred += (
+            Statement(
+                Assumed.READER, f"the components of vectors are {shorten(listed(components))}"
+            ),
+        )
+    if len(components) < width:
+        raise _unknown_components(trace, components, width)
+    if keys:  # A process that no clock names has never ticked.
+        components += [
+            name for name in _owners(trace, next(iter(lists.values()))) if name not in components
+        ]
+
+    columns = {
+        name: column for name, column in trace.columns.items() if name not in AS_WRITTEN.values()
+    }
+    ordered = with_processes(trace, list(dict.fromkeys([*components, *trace.processes])))
+    return replace(ordered, components=len(components), columns=columns | lists, inferred=inferred)
+
+
+def with_processes(trace: Trace, processes: Sequence[str]) -> Trace:
+    """Renumbers the processes of a trace without vectors.
+
+    Those that are left out must have no events.
+    """
+    position = {name: code for code, name in enumerate(processes)}
+    codes = np.array([position.get(name, -1) for name in trace.processes], np.int32)
+    return replace(
+        trace, processes=tuple(processes), components=len(processes), process=codes[trace.process]
+    )
+
+
+def _keys(clock: list[int] | dict[str, int]) -> Collection[str]:
+    return clock if isinstance(clock, dict) else ()
+
+
+def _parse(column: Column) -> pa.Array | list[list[int] | dict[str, int]]:
+    """Parses each distinct clock. Plain lists need no Python objects."""
+    texts = column.texts
+    assert texts is not None, "clocks are kept as written"
+    if not matching(texts, PLAIN_LIST).all():
+        return [parse_clock(text) for text in texts.to_pylist()]
+    for separator in ",;|":
+        texts = pc.replace_substring(texts, separator, " ")
+    return pc.ascii_split_whitespace(pc.ascii_trim(texts, "[](){}<> \t")).cast(pa.list_(pa.int64()))
+
+
+def _as_lists(
+    clocks: pa.Array | list[list[int] | dict[str, int]],
+    column: Column,
+    positions: Mapping[str, int],
+) -> ListColumn:
+    if isinstance(clocks, list):
+        clocks = pa.array([_as_list(clock, positions) for clock in clocks], pa.list_(pa.int64()))
+    lists = from_arrow(clocks.take(pa.array(column.values, mask=~column.present)))
+    assert isinstance(lists, ListColumn), "clocks are lists"
+    return lists
+
+
+def _as_list(clock: list[int] | dict[str, int], positions: Mapping[str, int]) -> list[int]:
+    if isinstance(clock, list):
+        return clock
+    entries = {positions[key]: ticks for key, ticks in clock.items()}
+    return [entries.get(position, 0) for position in range(max(entries, default=-1) + 1)]
+
+
+def _owners(trace: Trace, clocks: ListColumn) -> list[str]:
+    return in_natural_order(
+        [trace.processes[code] for code in unique(trace.process[clocks.present]).tolist()]
+    )
+
+
+def _name_components(
+    trace: Trace, clocks: ListColumn, width: int, mentioned: Collection[str]
+) -> list[str]:
+    """The components follow the processes' names.
+
+    If there are more, the number in a name is its position.
+    """
+    owners = _owners(trace, clocks)
+    if len(owners) >= width:
+        return _order_by_ticks(trace, clocks, owners)
+    everyone = {*trace.processes, *mentioned}
+    if len(everyone) == width:
+        return in_natural_order(everyone)
+    numbers = {number_of(name): name for name in owners}
+    choices = [
+        [numbers.get(position + base, f"component {position + base}") for position in range(width)]
+        for base in (0, 1)
+    ]
+    possible = [components for components in choices if set(owners) <= set(components)]
+    if not possible:
+        raise _unknown_components(trace, owners, width)
+    return max(possible, key=lambda components: _count_ticks(trace, clocks, components))
+
+
+def _order_by_ticks(trace: Trace, clocks: ListColumn, owners: list[str]) -> list[str]:
+    """Names such as "server" and "ann" have no natural order.
+
+    Takes the first in which every event ticks, if any.
+    """
+    if len(set(map(pattern_of, owners))) == 1 or len(owners) > MAX_REORDERED:
+        return owners
+    events = min(int(np.count_nonzero(clocks.present)), SAMPLE)
+    orders = map(list, permutations(owners))
+    return next((order for order in orders if _count_ticks(trace, clocks, order) == events), owners)
+
+
+def _count_ticks(trace: Trace, clocks: ListColumn, components: list[str]) -> int:
+    """Counts the events at which a process's own component grows."""
+    rows = np.flatnonzero(clocks.present)[:SAMPLE]
+    rows = rows[order_by(trace.process[rows])]
+    process = trace.process[rows]
+    positions = np.array(
+        [components.index(name) if name in components else 0 for name in trace.processes]
+    )
+    own = as_matrix(clocks, rows, len(components))[np.arange(len(rows)), positions[process]]
+    previous = np.where(np.diff(process, prepend=-1) == 0, np.roll(own, 1), 0)
+    return int(np.count_nonzero(own > previous))
+
+
+def _unknown_components(trace: Trace, processes: Sequence[str], width: int) -> TracekitError:
+    return TracekitError(
+        "TK213",
+        f"the vector clocks have {count(width, 'component')}, but the run has "
+        f"{count(len(processes), 'process')}",
+        at=trace.path,
+        found=clean(shorten(listed(processes))),
+        help="mark {process} in the templates, or add the missing logs\n"
+        'a mapping can also list the components: processes = ["a", "b", "c"] under [run]',
+    )

@@ -1,0 +1,115 @@
+"""The lines of one log, and the operations on their rows that all later steps share."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, order_by
+from tracekit.base.immutable import immutable
+from tracekit.base.words import clean, shorten
+from tracekit.errors import TracekitError
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.chunk_scope import ChunkScope
+from tracekit.trace.assemble import file_order
+
+
+@immutable
+class Log:
+    """The lines of a file that are not blank. A row is a position among them.
+
+    Attributes
+    ----------
+    name: what messages call the file.
+    numbers: the line number of each row.
+    writers: the process of each row unless it names another: the file, or a container in it.
+    """
+
+    name: str
+    numbers: Int64
+    texts: pa.Array
+    writers: Values
+    scope: ChunkScope
+
+    def __len__(self) -> int:
+        return len(self.numbers)
+
+    def texts_at(self, rows: Int64) -> pa.Array:
+        """Returns the texts of distinct rows in ascending order."""
+        return self.texts if len(rows) == len(self) else self.texts.take(rows)
+
+    def place(self, row: int) -> str:
+        """Returns ``file:line``."""
+        return f"{self.name}:{self.numbers[row]}"
+
+    def text(self, row: int) -> str:
+        """Returns a line, shortened for a message."""
+        return shorten(" ".join(self.texts[int(row)].as_py()[:1000].split()), 200)
+
+    def misfit(self, row: int, summary: str, at: str, help: str) -> TracekitError:
+        """Returns error TK213 for a line that contradicts its meaning."""
+        found = clean(f"{self.place(row)}  {self.text(row)}")
+        return TracekitError("TK213", clean(summary), at=at, found=found, help=help)
+
+    def carry_down(self, values: Values) -> Values:
+        """Fills each row without a value from the nearest row above it that has the same writer."""
+        origins = latest(values.present, self.writers.codes)
+        has_origin = origins >= 0
+        if self.scope.is_chunked and has_origin.any():
+            origin_lines = np.where(has_origin, self.numbers[origins], self.numbers)
+            self.scope.needs.append((self.numbers, origin_lines))
+            with_value = self.numbers[values.present & (self.numbers < self.scope.own.stop)]
+            self.scope.keep += with_value[-1:].tolist()
+        return values.take(origins).only(has_origin)
+
+
+def latest(chosen: Bool, groups: NDArray[Any]) -> Int64:
+    """Returns for each row the last chosen row of its group so far, or -1."""
+    order = order_by(groups)
+    last = np.maximum.accumulate(np.where(chosen[order], np.arange(len(order)), -1))
+    is_same_group = (last >= 0) & (groups[order[last]] == groups[order])
+    origins = np.empty(len(order), np.int64)
+    origins[order] = np.where(is_same_group, order[last], -1)
+    return origins
+
+
+def count_within(*keys: NDArray[Any]) -> Int64:
+    """Numbers the rows that agree in all keys, from 1."""
+    if not len(keys[0]):
+        return np.zeros(0, np.int64)
+    distinct, groups = factorize(combine_codes(*keys))
+    return file_order(groups.astype(np.int32), len(distinct)) + 1
+
+
+def scatter(parts: Sequence[tuple[Int64, Values]], size: int) -> Values:
+    """Builds a column from parts that each fill some of its rows.
+
+    Equal strings may get different codes.
+    """
+    parts = [(rows, values) for rows, values in parts if len(values.distinct)]
+    codes = np.full(size, -1, np.int32)
+    offset = 0
+    for rows, values in parts:
+        codes[rows] = np.where(values.present, values.codes + offset, -1)
+        offset += len(values.distinct)
+    types = {getattr(values.distinct, "type", None) for _, values in parts}
+    if len(types) == 1 and None not in types:
+        return Values(codes, pa.concat_arrays([values.distinct for _, values in parts]))
+    return Values.of(codes, [item for _, values in parts for item in values.items])
+
+
+def with_strings(values: Values, distinct: pa.Array) -> Values:
+    """Replaces a column's distinct values. Equal strings get one code, and nulls become absent."""
+    encoded = Values.of_texts(distinct)
+    return Values(
+        np.append(encoded.codes, np.int32(-1))[values.codes], encoded.distinct, unique=True
+    )
+
+
+def deduplicate(values: Values) -> Values:
+    """Gives equal strings the same code."""
+    return values if values.unique or not values.is_text else with_strings(values, values.distinct)

@@ -1,0 +1,223 @@
+"""Translates a template into regular expressions.
+
+RE2 matches them, so no template can take more than linear time.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+from tracekit.base.immutable import immutable_value
+from tracekit.inputs.parse.regex.expressions import Expression
+from tracekit.inputs.read.descriptions.times import TIMESTAMP
+from tracekit.inputs.read.language.description import TIME_FIELD, Description
+from tracekit.inputs.read.language.line import EVERY_LINE, PART, Line
+from tracekit.inputs.read.language.message_templates import DURATION, MARKS, WORD
+from tracekit.inputs.read.language.verbs import HEADER
+from tracekit.trace.schema import Type
+from tracekit.trace.vectors import VECTORS
+from tracekit.vocabulary import find_field
+
+Part = re.Match[str]
+BEFORE = "before"
+BEHIND = "behind"
+"""The groups with the text on either side of a match."""
+
+
+def _nested(opening: str, closing: str, depth: int) -> str:
+    plain = rf"[^\{opening}\{closing}\n]*"
+    inner = f"(?:{_nested(opening, closing, depth - 1)}{plain})*" if depth > 1 else ""
+    return rf"\{opening}{plain}{inner}\{closing}"
+
+
+BLANK = r"[ \t\xa0]"
+BRACKETED = "|".join(
+    [_nested("[", "]", 3), _nested("{", "}", 3), _nested("(", ")", 2), _nested("<", ">", 1)]
+)
+QUOTED = r""""[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\n]*'"""
+VALUE = f"{DURATION}|{WORD}|{QUOTED}|{BRACKETED}"
+NUMBER = r"""-?\d+(?:\.\d+)?|["'\[(<]-?\d+["'\])>]"""
+MEASURE = r"-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?(?: ?(?:ns|us|µs|μs|ms|s)\b)?"
+VECTOR = (
+    rf"[A-Za-z]*(?:{BRACKETED})|{QUOTED}|\w+[:=] ?\d+(?:[,; ] ?\w+[:=] ?\d+)+|\d+(?:[,;| \t] *\d+)*"
+)
+EDGE = r"(?:\b|[^\w\n])"
+GAP = rf"{EDGE}(?:|.*?{EDGE})"
+"""Matches any text that neither begins nor ends inside a word."""
+
+
+@immutable_value
+class Expressions:
+    """The expressions of one template, from the strictest to the loosest.
+
+    Attributes
+    ----------
+    exact: its groups are `BEFORE`, one for each placeholder, and `BEHIND`.
+    found: the same lines, without groups.
+    untyped: like `exact`, but any value can take the place of a number.
+    glued: like `found`, but it may directly follow a digit, as after a lost line feed.
+    near: its fixed text in order, in any letter case.
+    takes_rest: whether it ends in ``...`` or ``{name...}``.
+    """
+
+    exact: Expression
+    found: Expression
+    untyped: Expression
+    glued: Expression
+    near: Expression
+    takes_rest: bool
+
+
+def compile_line(line: Line, description: Description) -> Expressions:
+    """Compiles the template of a line."""
+    parts = list(PART.finditer("..." if line.template == EVERY_LINE else line.template))
+    takes_rest = bool(parts[-1]["gap"]) or parts[-1]["many"] == "..."
+    if parts[-1]["gap"]:
+        parts = parts[:-1]
+    if parts and parts[0]["gap"]:
+        parts = parts[1:]
+
+    forms = {name: _form_of(name, line, description) for name in line.placeholders}
+    untyped = {
+        name: VALUE if form in (NUMBER, MEASURE, VECTOR) else form for name, form in forms.items()
+    }
+    body = re.sub(r"\(\?P<_\d+>", "(?:", _translate(parts, forms))
+    return Expressions(
+        exact=_with_groups(parts, forms),
+        found=Expression(f"^{_start(parts, forms)}{body}", ()),
+        untyped=_with_groups(parts, untyped),
+        glued=Expression(_after_no_letter(parts) + body, ()),
+        near=Expression(f"(?i:{_after_no_letter(parts)}{_fixed_text(parts)})", ()),
+        takes_rest=takes_rest,
+    )
+
+
+def fixed_words(line: Line) -> list[str]:
+    """Returns the words of a template's fixed text, in lower case."""
+    text = PART.sub(lambda part: part["text"] or " ", line.template)
+    return list(dict.fromkeys(re.findall(r"[^\W\d_]{2,}", text.lower())))
+
+
+def _form_of(name: str, line: Line, description: Description) -> str:
+    """Returns what a placeholder matches.
+
+    A number ends with its digits, so ``{term}`` finds 5 in ``5:leader``.
+    """
+    if time := TIME_FIELD.fullmatch(name):
+        return MEASURE if time["unit"] else f"{TIMESTAMP}|{VALUE}"
+    for other, clause in description.events:
+        if (other is not line and not line.has(HEADER)) or name in clause.settings:
+            continue
+        column = description.column_of(other, clause, name)
+        field = find_field(column) if column else None
+        if column in VECTORS:
+            return VECTOR
+        if field and field.unit == "ns":
+            return MEASURE
+        if field and field.type is Type.INT and column != "op" and clause.name != "in-flight":
+            return NUMBER
+    return VALUE
+
+
+def _with_groups(parts: list[Part], forms: Mapping[str, str]) -> Expression:
+    text = f"^(?P<{BEFORE}>{_start(parts, forms)}){_translate(parts, forms)}(?P<{BEHIND}>.*)"
+    return Expression(text, (BEFORE, *(f"_{number}" for number in range(len(forms))), BEHIND))
+
+
+def _start(parts: list[Part], forms: Mapping[str, str]) -> str:
+    """Returns the expression for the text before a match."""
+    if not parts or parts[0]["many"] == "...":
+        return ""
+    if parts[0]["slot"] is None:
+        return _up_to(parts[0]) if parts[0]["text"] else ".*?"
+    if forms.get(parts[0]["slot"], VALUE) != VALUE:
+        return r"(?:.*?[^\w.\n])??"
+    return rf"(?:[^{MARKS}]*[{MARKS}])*?"
+
+
+def _translate(parts: list[Part], forms: Mapping[str, str]) -> str:
+    pieces = []
+    for position, part in enumerate(parts):
+        neighbors = parts[max(position - 1, 0) : position + 2]
+        if part["slot"] is not None:
+            pieces.append(
+                _placeholder(part, forms, is_last=part is parts[-1] or bool(neighbors[-1]["feed"]))
+            )
+        elif part["feed"]:
+            pieces.append(rf"(?:{EDGE}.*|)\n(?:|.*?{EDGE})")
+        elif part["gap"]:
+            pieces.append(_gap(neighbors[0], neighbors[-1]))
+        else:
+            pieces.append(f"{BLANK}+" if part["blank"] else _escape(part))
+    return "".join(pieces) + _end(parts, forms)
+
+
+def _gap(previous: Part, following: Part) -> str:
+    gap = EDGE + _up_to(following) if following["text"] else GAP
+    may_be_empty = any(part["text"] and not _is_word(part) for part in (previous, following))
+    return f"(?:|{gap})" if may_be_empty else gap
+
+
+def _up_to(character: Part) -> str:
+    """Returns the same as ``.*?`` before a character, in a form that jumps between occurrences."""
+    others = rf"[^{_escape(character)}\n]*"
+    boundary = r"\b" if _is_word(character) else ""
+    return f"{others}(?:{_escape(character)}{others})*?{boundary}"
+
+
+def _placeholder(part: Part, forms: Mapping[str, str], *, is_last: bool) -> str:
+    form = forms.get(part["slot"], VALUE)
+    if part["many"] == "...":
+        form = r"\S.*" if is_last else ".+?"
+    elif part["many"]:
+        form = f"(?:{VALUE})(?:, ?{WORD})*"
+    return f"(?P<_{list(forms).index(part['slot'])}>{form})" if part["slot"] else f"(?:{form})"
+
+
+def _end(parts: list[Part], forms: Mapping[str, str]) -> str:
+    if parts and _is_word(parts[-1]):
+        return r"\b"
+    is_number = parts and forms.get(parts[-1]["slot"]) in (NUMBER, MEASURE, VECTOR)
+    return r"(?:\b|\W|$)" if is_number else ""
+
+
+def _fixed_text(parts: list[Part]) -> str:
+    """Returns an expression in which each placeholder is any text or none.
+
+    That includes the blanks around the placeholder.
+    """
+    pieces = []
+    for position, part in enumerate(parts):
+        neighbors = parts[max(position - 1, 0) : position + 2]
+        boundary = r"\b" if any(map(_is_word, neighbors)) else ""
+        if part["text"]:
+            pieces.append(_escape(part))
+        elif part["blank"]:
+            is_beside_value = any(other["slot"] is not None for other in neighbors)
+            pieces.append(boundary if is_beside_value else f"{BLANK}*")
+        elif part["gap"]:
+            left = r"\b" if _is_word(neighbors[0]) else ""
+            right = r"\b" if _is_word(neighbors[-1]) else ""
+            pieces.append(f"{left}.*{right}")
+        else:
+            pieces.append(r".*\n.*" if part["feed"] else ".*")
+
+    ends_in_letter = bool(parts) and _is_word(parts[-1]) and parts[-1][0].isalpha()
+    ending = "(?:[^a-z_]|$)" if ends_in_letter else _end(parts, {})
+    return "".join(pieces) + ending
+
+
+def _after_no_letter(parts: list[Part]) -> str:
+    if not parts or not _is_word(parts[0]):
+        return ""
+    return "(?:^|[^A-Za-z_])" if parts[0][0].isalpha() else r"\b"
+
+
+def _is_word(part: Part) -> bool:
+    """Whether a part is a character of a word, as RE2 defines them."""
+    return re.fullmatch(r"\w", part["text"] or "", re.ASCII) is not None
+
+
+def _escape(part: Part) -> str:
+    return part[0] if _is_word(part) else rf"\x{{{ord(part[0]):x}}}"

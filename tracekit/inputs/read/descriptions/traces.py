@@ -1,0 +1,221 @@
+"""Builds the unlinked trace of one run in one log, with the parts that every mapping uses."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import numpy as np
+
+from tracekit.base.arrays import inverse_permutation
+from tracekit.base.statements import Assumed
+from tracekit.inputs.open.text import Rejects
+from tracekit.inputs.read.descriptions.calls import complete_calls, take_process_from_call
+from tracekit.inputs.read.descriptions.events import ORIGIN, WHOLE, Translator
+from tracekit.inputs.read.descriptions.linking.names import resolve_names
+from tracekit.inputs.read.descriptions.linking.single_process import FILE, PLACEHOLDER
+from tracekit.inputs.read.descriptions.linking.snapshots import BY_CHANNEL, BY_PROCESS
+from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, with_processes
+from tracekit.inputs.read.descriptions.log import Log, deduplicate
+from tracekit.inputs.read.descriptions.times import Times
+from tracekit.inputs.read.language.description import Description
+from tracekit.inputs.read.language.line import Clause, Line
+from tracekit.inputs.read.language.mapping_parser import Source
+from tracekit.inputs.read.mappings.events.building import build_trace
+from tracekit.inputs.read.mappings.events.column_reader import ColumnReader
+from tracekit.inputs.read.mappings.events.from_rows import Events
+from tracekit.inputs.read.mappings.events.timing import Timeline
+from tracekit.inputs.read.mappings.guessing import Guesses
+from tracekit.inputs.read.tables.table import LogTable
+from tracekit.trace.columns import Column, from_arrow
+from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.join import index_from_line_order, without_line_order
+from tracekit.trace.run import DESCRIBED, UNLINKED, Run
+from tracekit.trace.trace import Trace
+
+MANY_TIES = 10
+RECENT_NS = 10**18
+"""A larger number counts from 1970. A smaller one may be an uptime, which can start again."""
+
+
+def build_run(
+    path: Path, events: Events, translator: Translator, guesses: Guesses, number: int = 0
+) -> Trace:
+    """Returns the trace of some events.
+
+    number: how many `new-run` lines precede them.
+    """
+    log = translator.log
+    description = translator.description
+    run = _declare(events, description, guesses, number)
+    guesses.add_choices_of_draft()
+    guesses.mapping = replace(guesses.mapping, events=(_time_sources(translator.times),))
+    events = _with_processes(take_process_from_call(events, log), log)
+    events = _on_one_axis(events, translator, guesses)
+    if "f" in events.columns:
+        steps = {
+            column: max(times.step for times in some) for column, some in translator.times.items()
+        }
+        steps = {column: log.scope.finest(column, step) for column, step in steps.items()}
+        events = complete_calls(events, log, steps, guesses)
+
+    columns = {
+        name: values for name, values in events.columns.items() if name not in (ORIGIN, WHOLE)
+    }
+    clocks = {
+        name: from_arrow(columns.pop(name).texts())
+        for name in AS_WRITTEN.values()
+        if name in columns
+    }
+    if "commit.vote" in columns and "commit.participants" not in columns:
+        columns["commit.participants"] = (
+            columns["process"].only(columns["commit.vote"].present).map(lambda name: [name])
+        )
+    if "commit.txn" in columns and not any(
+        "commit.txn" in description.evidence_of(*own) for own in description.events
+    ):
+        evidence = (
+            "no `txn` is given; a line that starts each one can count them: => header txn={#}"
+        )
+        guesses.made.append(Guess(Assumed.READER, "there is one transaction", evidence, "txn=1"))
+
+    guesses.mapping = replace(guesses.mapping, run=run, processes=())
+    reader = ColumnReader(LogTable(log.numbers, log.texts, {}), Rejects(log.name), guesses)
+    trace = build_trace(path, guesses, reader, replace(events, columns=columns))
+    trace = replace(trace, columns={**trace.columns, **clocks})
+    if description.names_files:  # A process may have no line that matches.
+        idle = log.writers.labels if len(log.writers.labels) > 1 or not len(trace) else ()
+        trace = with_processes(trace, list(dict.fromkeys([*trace.processes, *idle])))
+    if not len(trace):
+        return without_line_order(trace)
+    return trace if guesses.mapping.drafted else _order_ties(trace, guesses)
+
+
+def _declare(events: Events, description: Description, guesses: Guesses, number: int) -> Run:
+    """Returns what the mapping declares, with the checks that its verbs require.
+
+    It also returns what linking needs to know.
+    """
+    mapping = guesses.mapping
+    memory = guesses.scope.memory
+    origins = events.columns[ORIGIN].labels if ORIGIN in events.columns else []
+    seen = {
+        term
+        for line, clause in description.events
+        if line.at in origins
+        for term in description.evidence_of(line, clause)
+    }
+    if guesses.scope.is_chunked:
+        seen.update(memory.get("evidence", ()))
+        memory["evidence"] = sorted(seen)
+
+    in_flight = []
+    for line, clause in description.events:
+        fields = description.fields_of(line, clause)
+        if clause.name == "in-flight":
+            in_flight.append(BY_CHANNEL if "peer" in fields else BY_PROCESS)
+    compared_origins = {
+        _origin_of_process(description, line, clause)
+        for line, clause in description.events
+        if clause.verb.compares
+    }
+    undescribed = [
+        verb for verb in ("committed", "aborted") if not (description.has(verb) or mapping.drafted)
+    ]
+    facts = {
+        "run": number,
+        "processes": list(mapping.processes),
+        "in_flight": min(in_flight, default=""),
+        "compares": sorted(compared_origins),
+        "undescribed": undescribed,
+        "sections": "process" in description.of_headers,
+    }
+    run = mapping.run
+    claims = description.claims(seen) if run.claims is None else run.claims
+    repeats = run.repeats or (None if mapping.drafted else "keep")
+    marks = {UNLINKED: facts} if mapping.drafted else {UNLINKED: facts, DESCRIBED: True}
+    return replace(run, claims=claims, repeats=repeats, other={**run.other, **marks})
+
+
+def _origin_of_process(description: Description, line: Line, clause: Clause) -> str:
+    if "process" not in description.fields_of(line, clause):
+        return FILE
+    return PLACEHOLDER if "process" in line.placeholders else "setting"
+
+
+def _time_sources(times: Mapping[str, Sequence[Times]]) -> tuple[Source, ...]:
+    """Returns the lines with which a mapping would declare these times."""
+    return tuple(
+        Source(column, 0, "", columns=("time",), unit=some[0].unit)
+        for column, some in times.items()
+    )
+
+
+def _with_processes(events: Events, log: Log) -> Events:
+    """The writer is the process of the lines that name none.
+
+    If the others all call it ``1``, that is ``node1``.
+    """
+    named = events.columns["process"]
+    if named.present.all():
+        return events
+    if len(named.labels) == len(log.writers.labels):
+        aliases = resolve_names(named.labels, log.writers.labels)
+        named = named.map(lambda name: aliases.get(name, name))
+    process = deduplicate(named.or_else(log.writers.take(events.rows))).without_unused()
+    return replace(events, columns={**events.columns, "process": process})
+
+
+def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Events:
+    columns = dict(events.columns)
+    instants = [times for name in ("time_ns", "start") for times in translator.times.get(name, ())]
+    zones = {zone for times in instants for zone in times.zones}
+    is_marked = translator.line_times is None and not zones and "time_ns" in columns
+    if (
+        is_marked
+        and guesses.mapping.in_order is None
+        and columns["time_ns"].integers().max(initial=0) > RECENT_NS
+    ):
+        # Such a time says when the event happened. Its line may have been written much later.
+        guesses.mapping = replace(guesses.mapping, in_order=False)
+    Timeline([columns], zones, translator.log.numbers[events.rows], guesses).settle()
+    return replace(events, columns=columns)
+
+
+def _order_ties(trace: Trace, guesses: Guesses) -> Trace:
+    """If the lines are in the order of their times, they also order events with equal times.
+
+    That is not so in a file that was merged by sorting. There, equal times always have the
+    processes in one order.
+    """
+    time = trace.get("time_ns")
+    line = trace.get("line")
+    if time is None or line is None or "index" in trace:
+        return trace
+    steps = np.diff(time.values[time.present])
+    if (steps < 0).any() or (np.diff(line.values) < 0).any():
+        return trace
+
+    rank = inverse_permutation(np.argsort(trace.processes))[trace.process[time.present]]
+    turns = np.diff(rank)[(steps == 0) & (np.diff(rank) != 0)]
+    if time.present.all() and not len(turns):
+        return trace
+    inferred = (*trace.inferred, index_from_line_order("some have equal times"))
+    if len(turns) >= MANY_TIES and (turns > 0).all():
+        evidence = "equal times always have the processes in the same order"
+        other = Alternative(
+            "it was merged by sorting",
+            evidence,
+            "give the original files",
+            partial(replace, trace),
+            reverses=(VIOLATION,),
+        )
+        declare = f"in {guesses.mapping.title}, write one_recorder = true"
+        inferred += (
+            Guess(Assumed.READER, "one program wrote the file", "assumed", declare, [other]),
+        )
+    return replace(
+        trace, columns={**trace.columns, "index": Column(np.arange(len(trace)))}, inferred=inferred
+    )

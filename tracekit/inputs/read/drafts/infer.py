@@ -1,0 +1,581 @@
+"""Drafts a mapping from a log.
+
+It finds how the log is written, what its columns mean, and how much of it the draft understands.
+"""
+
+from __future__ import annotations
+
+import csv
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from functools import lru_cache, partial
+from itertools import compress
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import orjson
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import difference
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import clean, count, listed, shorten
+from tracekit.errors import ErrorKind, TracekitError
+from tracekit.inputs.open.text import (
+    DELIMITERS,
+    MAX_TITLE_LINES,
+    Rejects,
+    as_utf8,
+    collector_paused,
+    first_line,
+    is_binary,
+    offsets_of,
+    open_binary,
+    read_block,
+)
+from tracekit.inputs.parse.json.records import parse_object
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.drafts.guesses import has_word, is_named
+from tracekit.inputs.read.drafts.guesses import listed as word_list
+from tracekit.inputs.read.drafts.layout import JSON, columns_of, keys_of, patterns_of
+from tracekit.inputs.read.drafts.log_columns import LogColumns, Tables, best_of, inline
+from tracekit.inputs.read.drafts.writer import Writer
+from tracekit.inputs.read.language.mapping_parser import UNSAVED, Layout, MappingFile, parse_mapping
+from tracekit.inputs.read.mappings.reader import read_with
+from tracekit.inputs.read.mappings.rows.damage import are_damaged
+from tracekit.inputs.read.mappings.rows.runner_headers import announces_test, strip_headers
+from tracekit.inputs.read.mappings.rows.table import FILE, PAIRS, PATH, read_table, stem
+from tracekit.inputs.read.mappings.shipped import FORMATS
+from tracekit.inputs.read.tables.table import LogTable, Needs
+from tracekit.trace.columns import matching, numbers_of
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import SkipKind, Trace
+from tracekit.vocabulary import summarize
+
+MAX_BYTES = 1 << 24
+MAX_LINE = 1 << 12
+"""Longer lines are skipped unless they are JSON, because searching them for words would take too
+long."""
+SAMPLE = 2000
+DEPTH = 3
+PATHS = 120
+SHOWN = 3
+RULED = r"^[ |+-]*--[ |+-]*$|^\(\d+ rows?\)$"
+"""Matches the rule that psql draws below its header, and its closing row count."""
+DRAFTED = "drafted = true    # delete this line once you have checked the mapping"
+TESTS = "tests = true    # each test that the runner announces has its own servers"
+NO_CHECK = """\
+# No check can use this draft yet, because tracekit did not recognize what the log is about.
+# Add the fields that a check reads. `tracekit explain mapping` lists them, with examples."""
+
+
+@immutable_value
+class Draft:
+    """A drafted mapping.
+
+    Attributes
+    ----------
+    text: the TOML, with comments that say what was found.
+    kind: what a line of the log represents, such as ``one line an operation``.
+    understood, total: numbers of rows.
+    checkable: whether a check can use what it maps. Only then is a file drafted without being
+        asked.
+    topic: the log's main subject, such as ``locks``.
+    meant: for each log, how many of its rows are about that subject.
+    """
+
+    text: str
+    kind: str
+    understood: int
+    total: int
+    checkable: bool
+    topic: str = ""
+    meant: tuple[int, ...] = ()
+
+    @property
+    def mapping(self) -> MappingFile:
+        """The draft, parsed as if it had been saved."""
+        return _parse_draft(self.text)
+
+    @property
+    def is_history(self) -> bool:
+        """Whether it maps the calls of clients."""
+        return any(source.target == "f" for source in self.mapping.sources)
+
+    @property
+    def has_clocks(self) -> bool:
+        """Whether it maps logical clocks."""
+        return any(source.target in ("lamport", "vclock") for source in self.mapping.sources)
+
+    @property
+    def is_of_prose(self) -> bool:
+        """Whether its meanings were guessed from sentences, and not from the labels of a table."""
+        if not self.checkable or not self.topic:
+            return False
+        layout = self.mapping.layout
+        texts = [template.text for templates in layout.templates.values() for template in templates]
+        return (
+            len(layout.templates) == 1
+            and layout.kind != "csv"
+            and any(re.search("[ {]", text) for text in texts)
+        )
+
+    def ignoring(self, patterns: Sequence[str]) -> Draft:
+        """Returns the draft with `ignore` set to some patterns."""
+        text = re.sub(r"(?m)^ignore = .*\n", "", self.text)
+        return replace(
+            self, text=text.replace(DRAFTED, f"{DRAFTED}\nignore = {inline(list(patterns))}", 1)
+        )
+
+
+def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[str] = ()) -> Draft:
+    """Returns a mapping for logs of one kind: a built-in one if it fits, or else a new one.
+
+    Only the start of a large log is read.
+
+    Parameters
+    ----------
+    about: the families of the checks that the user has asked for.
+    echoes: patterns for the lines that repeat the calls in other logs.
+
+    Raises
+    ------
+    TracekitError: TK210 if no row can be understood as an event, TK1xx or TK2xx if a file cannot be
+        read.
+    """
+    with collector_paused():
+        logs = _samples(paths)
+        kinds = _group(logs)
+        if len(kinds) > 1:
+            raise TracekitError(
+                "TK210",
+                "one mapping cannot read logs of several kinds",
+                at=str(kinds[1][0]),
+                found="; ".join(listed([path.name for path in kind]) for kind in kinds),
+                help="draft a mapping for each kind, then give --from once for each",
+            )
+
+        shipped = _draft_from_shipped(paths, logs)
+        if shipped is not None:
+            return shipped
+
+        stripped = [strip_headers(data) for data in logs.values()]
+        has_tests = any(announces_test(headers) for _, headers in stripped)
+        texts = [text for text, _ in stripped] if has_tests else logs.values()
+        kept = [_without_damage(_without(data, echoes)) for data in texts]
+        tables = _draft_tables(list(logs), kept, about, echoes)
+
+        ending = [""] if tables.checkable else ["", NO_CHECK, ""]
+        body = "\n".join([*tables.lines, *ending])
+        if has_tests:
+            body = body.replace(DRAFTED, f"{DRAFTED}\n{TESTS}", 1)
+        try:
+            annotated = _annotate(paths, _read(logs, body), body, tables.kind)
+            return replace(annotated, topic=tables.topic, meant=tables.meant)
+        except TracekitError as error:
+            raise _no_draft(paths[0], error.summary) from None
+
+
+def _draft_from_shipped(paths: Sequence[Path], logs: dict[Path, bytes]) -> Draft | None:
+    """Returns the first mapping that ships with tracekit and fits the logs, if there is one."""
+    for known in FORMATS:
+        if known.scattered and not any(known.can_read(path, data) for path, data in logs.items()):
+            continue
+
+        try:
+            # its first lines show most cheaply that a log is of another kind
+            if not known.scattered:
+                first_lines = {
+                    path: data[: data.find(b"\n", 1 << 16) + 1] or data
+                    for path, data in logs.items()
+                }
+                _read(first_lines, known.example)
+            traces = _read(logs, known.example)
+        except TracekitError:
+            continue
+
+        if known.scattered or all(trace.set_aside.count * 100 < len(trace) for trace in traces):
+            body = f"{DRAFTED}\n\n{known.example}"
+            return _annotate(paths, traces, body, f"a log for --from {known.name}")
+    return None
+
+
+def by_kind(paths: Sequence[Path]) -> list[list[Path]]:
+    """Groups the logs that one mapping could read: JSON, text, and tables with the same columns."""
+    return _group(_samples(paths))
+
+
+def _group(logs: Mapping[Path, bytes]) -> list[list[Path]]:
+    kinds: dict[tuple[str, ...], list[Path]] = {}
+    for path, data in logs.items():
+        lines = [
+            line.strip()
+            for line in data[: 1 << 16].decode("utf-8", "replace").splitlines()
+            if line.strip()
+        ]
+        if lines:
+            objects = sum(line.startswith(("{", "[{")) for line in lines) * 2 > len(lines)
+            kinds.setdefault(("JSON",) if objects else tuple(_header(lines)), []).append(path)
+    return list(kinds.values())
+
+
+@lru_cache(maxsize=8)
+def _parse_draft(text: str) -> MappingFile:
+    """Compiling the templates takes longer than reading a small log, and each file needs them."""
+    return parse_mapping(text, UNSAVED)
+
+
+def _read(logs: Mapping[Path, bytes], mapping: str) -> list[Trace]:
+    parsed = _parse_draft(mapping)
+    traces = []
+    for left, (path, data) in enumerate(logs.items(), 1 - len(logs)):
+        try:
+            traces.append(read_with(path, parsed, data))
+        except TracekitError as error:
+            # an idle process is not a mistake
+            if error.kind is not ErrorKind.ALL_IGNORED or not (traces or left):
+                raise
+    return traces
+
+
+def _samples(paths: Sequence[Path]) -> dict[Path, bytes]:
+    return {
+        path: _sample(_start_of(path), max(MAX_BYTES // len(paths), MAX_BYTES // 64))
+        for path in paths
+    }
+
+
+def _start_of(path: Path) -> bytes:
+    """Returns more than `MAX_BYTES` of a log in UTF-8, or all of it.
+
+    It may be larger than memory.
+    """
+    with open_binary(path) as stream:
+        return as_utf8(read_block(stream, 2 * MAX_BYTES + 8, path))
+
+
+def _sample(data: bytes, size: int) -> bytes:
+    """Returns enough lines to show what a log is, with overlong lines blanked."""
+    longest = len(data) if len(data) <= MAX_BYTES else data.rfind(b"\n", 0, MAX_BYTES) + 1
+    data = data[: data.find(b"\n", size, longest) + 1 or longest]
+    if np.diff(offsets_of(b"\n", data), prepend=-1, append=len(data)).max() <= MAX_LINE:
+        return data
+    return b"\n".join(
+        line if len(line) <= MAX_LINE or _json(line) is not None else b""
+        for line in data.split(b"\n")
+    )
+
+
+def _without(data: bytes, patterns: Sequence[str]) -> bytes:
+    """Removes the lines that match one of the patterns."""
+    for pattern in patterns:
+        expression = re.compile(pattern.encode())
+        data = b"\n".join(line for line in data.split(b"\n") if not expression.search(line))
+    return data
+
+
+def _without_damage(data: bytes) -> bytes:
+    """Removes the lines that would mislead a draft: damaged ones, and those shipped twice."""
+    lines = data.split(b"\n")
+    texts = pa.array(lines, pa.large_binary()).view(pa.large_string())
+    dropped = are_damaged(texts).copy()
+    if dropped.mean() > 0.3:
+        return data
+    repeats = 1 + np.flatnonzero(numbers_of(pc.equal(texts[1:], texts[:-1])))
+    dropped[repeats] |= matching(texts.take(repeats), r"\d[.,]\d{3}|\d{13}")
+    return b"\n".join(compress(lines, (~dropped).tolist())) if dropped.any() else data
+
+
+def _no_draft(path: Path, found: str) -> TracekitError:
+    return TracekitError(
+        "TK210",
+        "cannot draft a mapping for the log",
+        at=str(path),
+        found=found,
+        want="rows that say who did what",
+        help="tracekit explain lines shows how to say what its lines mean",
+        kind=ErrorKind.UNKNOWN_FORMAT,
+    )
+
+
+def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: str) -> Draft:
+    """Puts comments above the mapping that say how it reads the logs."""
+    accounts = [account for trace in traces for account in trace.accounts]
+    layout = _parse_draft(body).layout
+    understood = sum(
+        account.used - (layout.kind == "csv" and not layout.columns) for account in accounts
+    )
+    ignored = sum(trace.set_aside.count_of(SkipKind.IGNORED) for trace in traces)
+    total = understood + ignored + sum(account.not_understood for account in accounts)
+    missed = sorted(
+        (shape for account in accounts for shape in account.shapes),
+        key=lambda shape: not shape.fields,
+    )
+    names = listed([path.name for path in paths])
+    comments = [
+        (
+            f"Drafted from {names} ({kind}). Understood {understood:,} of {count(total, 'line')}, "
+            "such as:"
+        )
+    ]
+    events = [
+        (trace, row, _event(trace, row)) for trace in traces for row in range(min(len(trace), 200))
+    ]
+    events.sort(key=lambda event: event[2] is None)
+    comments += [
+        f"  {trace.source(row)}  {trace.event(row)} {text or 'internal'}"
+        for trace, row, text in events[:SHOWN]
+    ]
+    if missed:
+        comments += [
+            "Lines that were not understood, such as:",
+            *(f"  {shape.place}  {shape.example}" for shape in missed[:SHOWN]),
+        ]
+    text = "\n".join([*(f"# {clean(line)}" for line in comments), "", body])
+    return Draft(text, kind, understood, total, checkable=NO_CHECK not in body)
+
+
+def _event(trace: Trace, row: int) -> str | None:
+    """Describes an event in words, or else by its fields.
+
+    Returns None for an internal event that has neither.
+    """
+    fields = trace.fields(row)
+    text = summarize(fields, Kind(trace.kind[row]).label)
+    return (
+        text or " ".join(f"{name}={value}" for name, value in fields.items() if "." in name) or None
+    )
+
+
+def _draft_tables(
+    files: Sequence[Path],
+    logs: Sequence[bytes],
+    about: Collection[str] = (),
+    echoes: Sequence[str] = (),
+) -> Tables:
+    """Returns the mapping's tables for the first layout that a check can use, or else the first."""
+    beginnings = [log[: 1 << 22].decode("utf-8", "replace").splitlines() for log in logs]
+    if len(logs) > 1:
+        lines_per_log = SAMPLE // len(logs) + 1
+        beginnings = [beginning[:lines_per_log] for beginning in beginnings]
+    lines = [line for beginning in beginnings for line in beginning if line.strip()]
+    if not lines or is_binary(logs[0]):
+        raise _no_draft(files[0], first_line(logs[0]))
+    drafts = (
+        _with_layout(files, logs, written, paths, about)
+        for written, paths in _layouts(files[0], lines)
+    )
+    best = best_of((writer.parts.main.tables, writer) for writer in drafts if writer)
+    if not best:
+        raise _no_draft(files[0], shorten(lines[0]))
+    return best[1].write(echoes)
+
+
+def _with_layout(
+    files: Sequence[Path],
+    logs: Sequence[bytes],
+    written: list[str],
+    paths: list[str],
+    about: Collection[str],
+) -> Writer | None:
+    """Finds the main subject, assuming that the logs have this layout."""
+    layout = _parse_layout(written)
+    if layout.kind == "csv" and not layout.columns:  # keep only the first header
+        logs = [logs[0], *(log.removeprefix(logs[0].partition(b"\n")[0]) for log in logs[1:])]
+    data = b"\n".join(logs)
+    table = read_table(data, layout, files[0], Needs(paths), Rejects(""))
+    if not len(table):
+        return None
+
+    top = [DRAFTED, *_remove_absent(table)]
+    begins = np.cumsum([0, *(log.count(b"\n") + 1 for log in logs[:-1])])
+    record_of = np.searchsorted(begins, table.lines - 1, side="right") - 1
+    file = FILE if len(set(map(stem, files))) == len(files) else PATH
+    table.columns[file] = Values.of(
+        record_of.astype(np.int32), [stem(f) if file == FILE else str(f) for f in files]
+    )
+    columns = [name for name in paths or table.names() if table.column(name).present.any()]
+    table.columns |= {name: _deduplicate(table.column(name)) for name in columns}
+    log = LogColumns(table, columns, record_of, file, data[: 1 << 20].decode("utf-8", "replace"))
+    return Writer(log, top, written, about, partial(_unmatched, data, table, layout))
+
+
+def _unmatched(data: bytes, table: LogTable, layout: Layout) -> list[str]:
+    """Returns the lines that are not rows, unless they may be parts of a table or JSON document."""
+    lines = data.decode("utf-8", "replace").split("\n")
+    if layout.kind == "text" and not layout.filters:
+        return [
+            lines[number]
+            for number in difference(np.arange(len(lines)), table.lines - 1)
+            if lines[number]
+        ]
+    return [line for line in lines if re.match(r"\w", line)] if layout.kind == "jsonl" else []
+
+
+def _deduplicate(values: Values) -> Values:
+    """Gives equal numbers the same code. Readers skip that work if most numbers differ."""
+    if isinstance(values.distinct, list) or values.is_text:
+        return values
+    encoded = values.distinct.take(pa.array(values.codes, mask=~values.present)).dictionary_encode()
+    return Values(numbers_of(encoded.indices.fill_null(-1)), encoded.dictionary)
+
+
+def _remove_absent(table: LogTable) -> list[str]:
+    """Removes the strings that mean "no value" from an untyped table.
+
+    It returns the line that declares them.
+    """
+    if table.typed:
+        return []
+    markers = [
+        text
+        for text in word_list("@no_value")
+        if any(text in table.column(name).labels for name in table.names())
+    ]
+    table.columns = {
+        path: values.only(~values.among(markers)) for path, values in table.columns.items()
+    }
+    return [f"absent = {orjson.dumps(markers).decode()}"] if markers else []
+
+
+def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
+    """Returns the log's possible layouts, each as TOML.
+
+    Each comes with the paths of its columns if they may be nested.
+    """
+    some = lines[:SAMPLE]
+    starts_like_json = lines[0].lstrip().startswith(("[", "{"))
+    are_mostly_objects = 2 * sum(line.lstrip().startswith("{") for line in some) > len(some)
+    if starts_like_json or are_mostly_objects:
+        table = read_table("\n".join(lines).encode(), Layout("jsonl"), path, Needs(), Rejects(""))
+        texts = table.texts[:SAMPLE].to_pylist()
+        objects = [row for text in texts if isinstance(row := _json(text), dict)]
+        if objects:
+            paths = list(dict.fromkeys(path for row in objects for path in _paths(row)))
+            return [([], paths[:PATHS])]
+    if max(map(len, lines)) > MAX_LINE:
+        raise _no_draft(path, shorten(lines[0]))
+
+    cells = [line for line in some if not re.search(RULED, line)]
+    for title in range(min(MAX_TITLE_LINES, len(cells) - 1)):
+        if names := _header(cells[title:]):
+            toml = ["[csv]", ""]
+            if len(cells) < len(some):
+                toml = [f"ignore = '{RULED}'    # the table's borders and footer", "", *toml]
+            return [(toml, names)]
+
+    layouts = _aligned_layout(cells) + _without_header(cells)
+    for pattern in patterns_of(lines):
+        quotes = "'''" if "'" in pattern else "'"
+        groups = re.findall(r"\(\?<(\w+)>", pattern)
+        paths = (
+            [name for name in dict.fromkeys([*groups, *keys_of(some)]) if name != PAIRS]
+            if PAIRS in groups
+            else []
+        )
+        if pattern.endswith(JSON):
+            inner = (path for line in some for path in _paths({"json": line[line.find("{") :]}))
+            paths = [path for path in dict.fromkeys([*groups, *inner]) if path != "json"][:PATHS]
+        layouts.append((["[text]", f"pattern = {quotes}{pattern}{quotes}", ""], paths))
+    return layouts
+
+
+def _aligned_layout(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
+    """Returns the layout if the lines are a table with a header and spaces between its cells."""
+    names = lines[0].removeprefix("#").split() if lines else []
+    named = len(set(names)) == len(names) > 2 and all(
+        re.fullmatch(r"[A-Za-z_]+", name) for name in names
+    )
+    if not named or not all(
+        len(line.split()) == len(names) and re.search(r"\d", line) for line in lines[1:]
+    ):
+        return []
+
+    header = r"\s+".join(names)
+    cells = r"\s+".join(rf"(?<{name}>\S+)" for name in names)
+    return [
+        (
+            [
+                f"ignore = '{header}|{RULED}'    # the header",
+                "",
+                "[text]",
+                rf"pattern = '^\s*{cells}'",
+                "",
+            ],
+            names,
+        )
+    ]
+
+
+def _without_header(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
+    """Returns the layout of a table if all lines have the same number of short cells."""
+    for delimiter in DELIMITERS:
+        rows = [[cell.strip() for cell in line.split(delimiter)] for line in lines]
+        alike = len(set(map(len, rows))) == 1 and len(rows[0]) > 3
+        if alike and not any(re.search(" .* |=|: ", cell) for row in rows for cell in row):
+            names = columns_of(rows)
+            return [
+                (
+                    ["[csv]", f"delimiter = {inline(delimiter)}", f"columns = {inline(names)}", ""],
+                    names,
+                )
+            ]
+    return []
+
+
+def _parse_layout(written: Sequence[str]) -> Layout:
+    events = ["[event]", 'process = "x"', 'kind = "x"']
+    return parse_mapping("\n".join([*written, *events]), UNSAVED).layout
+
+
+def _header(lines: Sequence[str]) -> list[str]:
+    """Returns the column names if the first line has some and most others have as many cells."""
+    if re.search(r"\d\d", lines[0]):
+        return []
+    delimiter = max(DELIMITERS, key=lines[0].count)
+    rows = list(csv.reader(lines, delimiter=delimiter, skipinitialspace=True))
+    header = rows[0]
+
+    names = [name.strip() for name in header if name.strip()]
+    if len(names) < 2 or len(set(names)) < len(names):
+        return []
+    if not all(re.fullmatch(r"[A-Za-z_@#][\w @.()/-]*", name) for name in names):
+        return []
+
+    sentences = {re.sub(r"\d", "0", name) for name in names if " " in name}
+    below = {re.sub(r"\d+", "0", cell.strip()) for row in rows if row != header for cell in row}
+    if not sentences.isdisjoint(below):  # the first line is a row like the others
+        return []
+
+    equally_wide = sum(len(row) == len(header) for row in rows)
+    return names if equally_wide > 0.8 * len(rows) else []
+
+
+def _json(text: str | bytes) -> Any:
+    try:
+        return orjson.loads(text)
+    except orjson.JSONDecodeError:
+        return parse_object(text.encode() if isinstance(text, str) else text)
+
+
+def _paths(row: Mapping[str, Any], before: str = "", depth: int = 0) -> Iterator[str]:
+    """Yields an object's columns, even inside strings.
+
+    Numbers keyed by process or account form one column.
+    """
+    for name, written in row.items():
+        value = _json(written) if isinstance(written, str) and written.startswith('{"') else written
+        numbers = (
+            isinstance(value, dict)
+            and value
+            and all(type(number) is int for number in value.values())
+        )
+        named = is_named(name, "vclock") or has_word(name, "@accounts")
+        whole = numbers and (named or all(re.search(r"\d|^.$", key) for key in value))
+        whole = whole or (isinstance(value, dict) and has_word(name, "@channel"))
+        if isinstance(value, dict) and depth < DEPTH and not whole:
+            yield from _paths(value, f"{before}{name}.", depth + 1)
+        else:
+            yield f"{before}{name}"

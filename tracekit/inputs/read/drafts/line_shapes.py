@@ -1,0 +1,241 @@
+"""Groups the lines of any log into shapes, and writes each shape as a template for ``--line``.
+
+Nothing here depends on what a word means. A value is recognized by its digits, or by how it varies
+between lines.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+
+from tracekit.inputs.parse.times.spellings import TIMES
+from tracekit.inputs.parse.words import word_list
+from tracekit.inputs.read.language.line import MAX_PLACEHOLDERS, PART
+
+VALUE = "{}"
+ANY_TEXT = "..."
+MAX_LINE = 600
+MAX_TOKENS = 80
+MAX_SHAPES_TO_MERGE = 3000
+MAX_ROUNDS = 12
+MANY_WORDS = 8
+"""This many different words in one position of one shape are values, without further evidence."""
+
+_TIME = "|".join(expression for expression, _ in TIMES)
+_LEVEL = "|".join(word_list("levels"))
+_PREFIX = re.compile(
+    rf"(?:(?:\[ *(?:{_TIME}|(?i:{_LEVEL})) *\]|(?:[IWEF]?(?:{_TIME})|{_LEVEL.upper()})(?=[:,|]?\s))"
+    r"(?:\s|[-:,|](?=\s))*)*"
+)
+_ENTRY = r"""(?:["']?[\w.-]*\d["']?[:=] ?|["']?\w["']?[:=] ?)\d+"""
+_NUMBERS = r" ?\d+(?:(?:, ?| +)\d+)* ?"
+_TOKEN = re.compile(
+    rf"(?P<vector>\[(?=[^\]]*[, ]){_NUMBERS}\]|\{{{_ENTRY}(?:,? ?{_ENTRY})*\}})"
+    r"|(?P<syntax>\.{3,}|=>|\\n\w*)"
+    r"|(?P<word>(?:(?<![\w-])-(?=\d))?\w+(?:(?:[-./@+]|(?<=\d):(?=\d))\w+)*)"
+    r"|\S"
+)
+_ZEROS = str.maketrans("123456789", "0" * 9)
+
+Tokens = tuple[str, ...]
+"""The parts of a template. Each begins with a space if there is one before it."""
+Context = tuple[Tokens, Tokens]
+"""The tokens before and after one position. The first part ends with the space before that
+position, or with ""."""
+
+
+@dataclass
+class LineShape:
+    """Lines that differ only in their values.
+
+    Attributes
+    ----------
+    lines: their positions among all lines.
+    words: the values without digits that a placeholder stands for. They may have meanings of their
+        own.
+    """
+
+    tokens: Tokens
+    lines: list[int] = field(default_factory=list)
+    words: set[str] = field(default_factory=set)
+
+    @property
+    def template(self) -> str:
+        """A template that matches all of the lines."""
+        return _as_template(self.tokens)
+
+
+def find_shapes(lines: Iterable[str]) -> list[LineShape]:
+    """Returns the shapes of the lines that have a word or a value, commonest first.
+
+    O(characters).
+    """
+    shapes: dict[Tokens, LineShape] = {}
+    known: dict[str, Tokens] = {}
+    for position, line in enumerate(lines):
+        message = _message_of(line).translate(_ZEROS)
+        if message not in known:
+            known[message] = _tokenize(message)
+        tokens = known[message]
+        shapes.setdefault(tokens, LineShape(tokens)).lines.append(position)
+    ranked = _rank(shape for shape in shapes.values() if re.search(r"\w|\{\}", shape.template))
+    merged = _merge_names(ranked[:MAX_SHAPES_TO_MERGE])
+    return _rank([*merged, *ranked[MAX_SHAPES_TO_MERGE:]])
+
+
+def template_of(line: str) -> str:
+    """Returns a template for one line. If the line was shortened, its last word is incomplete."""
+    if line.endswith("…"):
+        line = line.rpartition(" ")[0]
+    return _as_template(_tokenize(_message_of(line)))
+
+
+def is_sentence(line: str) -> bool:
+    """Whether a line is made of words, unlike JSON or the row of a table."""
+    is_json = line.lstrip(" [").startswith(("{", '"'))
+    return not is_json and line.count(" ") > max(map(line.count, ",;\t"))
+
+
+def _rank(shapes: Iterable[LineShape]) -> list[LineShape]:
+    return sorted(shapes, key=lambda shape: (-len(shape.lines), min(shape.lines)))
+
+
+def _message_of(line: str) -> str:
+    """Removes the time and level from a line's start, and cuts a long line between two words."""
+    line = line.rstrip().lstrip(" \t")
+    if len(line) > MAX_LINE:
+        last_gap = max(line.rfind(mark, 0, MAX_LINE) for mark in ' ,;"')
+        line = line[: last_gap + 1]
+    return _PREFIX.sub("", line, count=1)
+
+
+def _tokenize(message: str) -> Tokens:
+    tokens: list[str] = []
+    end = 0
+    for match in _TOKEN.finditer(message):
+        if len(tokens) >= MAX_TOKENS:
+            break
+        gap = message[end : match.start()]
+        if gap.strip(" \t\xa0"):  # A template's blank does not match the blanks of other scripts.
+            tokens.append(ANY_TEXT)
+        tokens.append(f" {_generalize(match)}" if gap else _generalize(match))
+        end = match.end()
+    return tuple(tokens)
+
+
+def _generalize(token: re.Match[str]) -> str:
+    """Returns what stands for a token in a template."""
+    text = token[0]
+    if token.lastgroup == "syntax" or not text.isprintable():
+        return ANY_TEXT
+    if token.lastgroup == "vector" and _touches_skipped_text(token):
+        return ANY_TEXT  # A placeholder would begin inside a word.
+    if text == "{" and next(PART.finditer(token.string, token.start()))["slot"] is not None:
+        return ANY_TEXT  # It would begin a placeholder.
+    if re.fullmatch(r"[A-Z]\d{1,4}", text):
+        return text[0] + VALUE  # In T3, only the number is the term.
+    return VALUE if re.search(r"\d", text) else text
+
+
+def _touches_skipped_text(token: re.Match[str]) -> bool:
+    before = token.string[: token.start()].replace("\t", " ")
+    return not before[-1:].isprintable() or re.search(r"(?:\.|\\n\w*)$", before) is not None
+
+
+def _as_template(tokens: Tokens) -> str:
+    """Joins the tokens.
+
+    A template matches anywhere in a line, so it needs no ``...`` at its ends.
+    """
+    placeholders = [position for position, token in enumerate(tokens) if "{" in token]
+    if len(placeholders) > MAX_PLACEHOLDERS:
+        tokens = tokens[: placeholders[MAX_PLACEHOLDERS]]
+    parts = re.split(r"[ .]*\.\.\.[ .]*", "".join(tokens))
+    return f" {ANY_TEXT} ".join(filter(None, parts)).strip()
+
+
+def _merge_names(shapes: list[LineShape]) -> list[LineShape]:
+    """Merges the shapes that differ in one name.
+
+    Each round takes only the likeliest set of names. In "ann locks" and "bob unlocks" both
+    positions vary, but once the names are merged, nothing suggests that the verbs are names too.
+    """
+    for _ in range(MAX_ROUNDS):
+        fillers: dict[Context, dict[str, LineShape]] = defaultdict(dict)
+        for shape in shapes:
+            for context, word in _contexts(shape.tokens):
+                fillers[context][word] = shape
+        varying = {
+            context: frozenset(words) for context, words in fillers.items() if len(words) > 1
+        }
+        with_values = [context for context in varying if _are_values(fillers[context])]
+        chosen = with_values or _recurring_names(varying)
+        if not chosen:
+            break
+        remaining = {shape.tokens: shape for shape in shapes}
+        for context in chosen:
+            _merge(context, fillers[context], remaining)
+        shapes = list(remaining.values())
+    return shapes
+
+
+def _contexts(tokens: Tokens) -> Iterator[tuple[Context, str]]:
+    """Yields each word or value that may vary, with its context.
+
+    A shape keeps its labels and its only word.
+    """
+    words = [position for position, token in enumerate(tokens) if token[-1].isalpha()]
+    for position, token in enumerate(tokens):
+        after = tokens[position + 1 :]
+        is_label = after[:1] == ("=",) or after[:2] == ('"', ":")
+        if token.endswith(VALUE) or (position in words and len(words) > 1 and not is_label):
+            gap = " " if token.startswith(" ") else ""
+            yield ((*tokens[:position], gap), after), token.lstrip()
+
+
+def _are_values(members: dict[str, LineShape]) -> bool:
+    """Whether a position holds values rather than fixed text.
+
+    It does if it holds numbers in a good part of its lines, single letters, or many different
+    words.
+    """
+    if len(members) >= MANY_WORDS or all(len(word) == 1 for word in members):
+        return True
+    total = sum(len(shape.lines) for shape in members.values())
+    return VALUE in members and len(members[VALUE].lines) * 5 >= total
+
+
+def _recurring_names(varying: dict[Context, frozenset[str]]) -> list[Context]:
+    """Finds the positions of a set of words that replace each other in several shapes."""
+    uses = Counter(varying.values())
+    frames = defaultdict(set)
+    for (before, after), words in varying.items():
+        frames[words].add((len(before), len(after)))
+    # Two words are often opposites, such as "sent" and "received", so they need more evidence.
+    candidates = [
+        words for words in uses if (len(words) > 2 and uses[words] > 1) or len(frames[words]) > 2
+    ]
+    if not candidates:
+        return []
+    names = max(candidates, key=lambda words: (len(frames[words]), len(words)))
+    return [context for context, words in varying.items() if len(words & names) > 1]
+
+
+def _merge(
+    context: Context, members: dict[str, LineShape], shapes: dict[Tokens, LineShape]
+) -> None:
+    """Replaces some of the shapes by one, unless one of them has just been merged elsewhere."""
+    if any(shapes.get(member.tokens) is not member for member in members.values()):
+        return
+    for member in members.values():
+        del shapes[member.tokens]
+    (*before, gap), after = context
+    tokens = (*before, gap + VALUE, *after)
+    merged = shapes.setdefault(tokens, LineShape(tokens))
+    for member in members.values():
+        merged.lines += member.lines
+        merged.words |= member.words
+    merged.words |= {word for word in members if VALUE not in word}

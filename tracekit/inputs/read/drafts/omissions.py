@@ -1,0 +1,249 @@
+"""Finds what a draft leaves out although the log shows it. Such a line or field prevents a pass.
+
+It is a call, an applied entry, a vote or a clock value, or it names a transaction, index, key or
+request that the understood lines name too. Servers' lines that only repeat a client's call or its
+replication are exempt.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool
+from tracekit.base.words import clean, shorten
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.leftovers import mask, signs_in
+from tracekit.inputs.read.accounts.naming import CLOCKS, labels_of, naming
+from tracekit.inputs.read.drafts.echoes import REQUEST_ID, is_client, request_ids
+from tracekit.inputs.read.drafts.guesses import any_of, is_named, words
+from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns
+from tracekit.inputs.read.drafts.parts import Part
+from tracekit.trace.columns import matching, numbers_of
+
+MAX_SHAPES = 5000
+SIGNS = {"smr.command": "an applied entry", "raft.vote": "a vote", "f": "a call"}
+NAMES = {
+    "commit.txn": ("a transaction", "commit.decision"),
+    "smr.index": ("an index", "smr.command"),
+    "key": ("a key", "f"),
+}
+"""By field, what it names, and the field that a line with that name may have recorded."""
+REPLICATION = r"(?i)replicat|\bappl(?:y|ies|ied|ying)\b|\bcommit"
+_INDEX = rf"""{labels_of("smr.index")}["'\s]*[=:# ]\s*\d"""
+_COMMAND = r"""(?i)(?:^|[^a-z])(?:command|cmd)["']?[=: ]"""
+
+
+def _any_word(spec: str) -> str:
+    return rf"(?i)(?:^|[^a-z])(?:{any_of(spec).pattern})(?:[^a-z]|$)"
+
+
+def _with_labels(log: LogColumns, parts: Sequence[Part]) -> pa.Array:
+    """Returns the rows' texts.
+
+    A table has its labels in the header, so those of its unused columns are appended.
+    """
+    texts = log.table.texts.cast(pa.string())
+    if parts[0].mapping is None or parts[0].mapping.layout.kind != "csv":
+        return texts
+    used = {path for part in parts for path in part.paths()}
+    for path in (path for path in log.paths if path not in used):
+        cells = pc.binary_join_element_wise(
+            f" {' '.join(words(path))}=", log.table.column(path).texts(), ""
+        )
+        texts = pc.binary_join_element_wise(texts, cells.fill_null(""), "")
+    return texts
+
+
+class Omissions:
+    """The lines of a log, and what its draft takes from each.
+
+    unmatched: the lines that are not rows, because they have another layout.
+    """
+
+    def __init__(self, log: LogColumns, parts: Sequence[Part], unmatched: Sequence[str]) -> None:
+        self.log = log
+        self.parts = parts
+        self.padding = np.zeros(len(unmatched), np.bool_)
+        others = pa.array(unmatched, pa.string())
+        self.lines = pa.concat_arrays([log.table.texts.cast(pa.string()), others])
+        self.texts = pa.concat_arrays([_with_labels(log, parts), others])
+        self.left_out = ~self._padded(np.any([part.understood for part in parts], axis=0))
+
+    def doubts(self) -> Iterator[Doubt]:
+        """Yields a question for each field that may have been left out."""
+        for field, rows, what in self._suspects():
+            if rows.any():
+                example = shorten(" ".join(self.lines[int(rows.argmax())].as_py().split()), 160)
+                evidence = clean(f"the draft leaves out {what}: `{example}`")
+                yield Doubt("unread", field, [{"if": "that matters", "because": evidence}])
+
+    def _suspects(self) -> Iterator[tuple[str, Bool, str]]:
+        """Yields a field that may be missing, the lines that may have it, and what those are."""
+        without_clock = ~self._has(*CLOCKS) & ~self._meant("report", "summary")
+        for field, expression in CLOCKS.items():
+            # If the draft maps this clock, an understood line without it shows another's, such as a
+            # message's.
+            rows = without_clock & self.left_out if field in self._targets() else without_clock
+            yield field, self._matching(rows, expression), "a clock value"
+
+        for field in self._targets() & CLOCKS.keys():
+            yield field, self._unread_receipts(), "what may be the receipt of a message"
+        for part in self.parts:
+            yield from self._spare_names(part)
+        requests = set(request_ids(self.texts.filter(self._has("f"))).labels)
+        repeats = self._repeats(requests)
+        suspects = self.left_out & ~repeats
+
+        # A line that was understood as a role or a term may go on to say more.
+        of_servers = self._has("raft.term", "raft.role") & ~self._has("smr.command") & ~repeats
+        for field, rows in self._signs(suspects | of_servers):
+            yield (
+                field,
+                rows if field == "raft.vote" else rows & suspects,
+                f"what looks like {SIGNS[field]}",
+            )
+
+        entries = self._matching(self._matching(suspects | of_servers, _INDEX), _COMMAND)
+        yield (
+            "smr.command",
+            entries & ~self._matching(entries, _any_word("@talk")),
+            "a command with its index",
+        )
+        yield "commit.decision", self._failed_steps(), "a line that names a transaction of the run"
+        for target, (what, field) in NAMES.items():
+            rows = self._naming(suspects, self._labels(target), target)
+            yield field, rows, f"a line that names {what} of the run"
+        yield "f", self._naming(suspects, requests, "op"), "a line that names a request of the run"
+
+    def _signs(self, rows: Bool) -> Iterator[tuple[str, Bool]]:
+        """Judges the whole text of each shape, with the labels of its fields."""
+        shapes = mask(self.texts.filter(rows)).spread(rows)
+        signs = [signs_in(shape) for shape in shapes.labels[:MAX_SHAPES]]
+        for field in SIGNS:
+            with_sign = shapes.among(
+                [
+                    shape
+                    for shape, fields in zip(shapes.labels, signs, strict=False)
+                    if field in fields
+                ]
+            )
+            with_sign &= ~self._has(field)
+            if field == "raft.vote":  # A candidate's role shows its own vote.
+                with_sign &= ~self._matching(with_sign, _any_word("@not_for_others"))
+            yield field, with_sign
+
+    def _repeats(self, requests: Collection[str]) -> Bool:
+        """Returns the lines in which a server only repeats a client's call, or passes it on."""
+        by_server = (self.left_out | self._has("raft.term", "raft.role")) & ~self._by_client()
+        if "f" not in self._targets():
+            is_replicated_log = not self._targets().isdisjoint(("raft.term", "smr.index"))
+            return self._matching(
+                by_server & is_replicated_log, _any_word("@talk @stages.received")
+            )
+        has_known_id = self._naming(by_server, requests, "op")
+        has_other_id = self._matching(by_server & ~has_known_id & bool(requests), REQUEST_ID)
+        has_served = by_server & self._writers().among(self._labels("replica.server"))
+        return has_known_id | (
+            (self._matching(by_server, REPLICATION) | has_served) & ~has_other_id
+        )
+
+    def _failed_steps(self) -> Bool:
+        """Returns the rows of a table of which only the transaction is understood.
+
+        Rows that only say that the transaction is under way are left out.
+        """
+        rows = self._has("commit.txn") & ~self._has("commit.vote", "commit.decision")
+        is_undecided = self._matching(rows, _any_word("@undecided"))
+        is_under_way = is_undecided & ~self._matching(rows, _any_word("@hedges"))
+        return rows & ~is_under_way
+
+    def _unread_receipts(self) -> Bool:
+        """Returns the lines that name a message without being its send or its receive.
+
+        Only messages that have no receive count.
+        """
+        unreceived = set[str]()
+        for columns in (part.columns for part in self.parts if "message" in part.columns):
+            sent, received = (
+                columns["message"].only(columns["kind"].among([kind]))
+                for kind in ("send", "receive")
+            )
+            unreceived |= set(sent.labels) - set(received.labels)
+        return self._naming(~self._has("message"), unreceived, "message")
+
+    def _by_client(self) -> Bool:
+        """Returns the lines of processes that make calls, or are named like clients."""
+        writers = self._writers()
+        callers = set(writers.only(self._has("f")).labels) | set(filter(is_client, writers.labels))
+        if len(writers.labels) > 1:
+            return writers.among(callers)
+        return np.zeros(len(self.texts), np.bool_)
+
+    def _writers(self) -> Values:
+        """Returns the process of each line, or else its file."""
+        files = self.log.table.column(self.log.file)
+        writers = self.parts[0].columns.get("process", files)
+        if self.log.log.any():
+            writers = writers.or_else(files)
+        return writers.spread(self._padded(~self.log.present(None)))
+
+    def _spare_names(self, part: Part) -> Iterator[tuple[str, Bool, str]]:
+        """Finds unused columns in which an understood line names another key or transaction."""
+        used = {path.partition("[")[0] for path in part.paths()}
+        spare = [
+            path
+            for path in part.log.paths
+            if path not in used and not is_named(path, "client", "process")
+        ]
+        for target, (what, field) in NAMES.items():
+            names = {name for name in self._labels(target) if not name.isdecimal()}
+            names -= self._labels("process")
+            for path in spare if target in part.columns and len(names) > 1 else ():
+                values = part.log.table.column(path).spread(part.drafted)
+                if len(values.distinct) <= len(names) and names.issuperset(values.labels):
+                    differs = pc.not_equal(values.texts(), part.columns[target].texts()).fill_null(
+                        False
+                    )
+                    yield (
+                        field,
+                        self._padded(numbers_of(differs)),
+                        f"`{path}`, which names {what} of the run",
+                    )
+
+    def _targets(self) -> set[str]:
+        return {target for part in self.parts for target in part.columns}
+
+    def _labels(self, target: str) -> set[str]:
+        columns = (
+            (part.columns[target], part.understood) for part in self.parts if target in part.columns
+        )
+        return {label for values, rows in columns for label in values.only(rows).labels}
+
+    def _has(self, *targets: str) -> Bool:
+        present = [
+            part.columns[name].present
+            for part in self.parts
+            for name in targets
+            if name in part.columns
+        ]
+        return self._padded(np.any([self.log.present(None), *present], axis=0))
+
+    def _meant(self, *meanings: str) -> Bool:
+        return self._padded(self.parts[0].log.meant(*meanings))
+
+    def _padded(self, rows: Bool) -> Bool:
+        return np.append(rows, self.padding)
+
+    def _matching(self, rows: Bool, expression: str) -> Bool:
+        matches = rows.copy()
+        matches[rows] = matching(self.texts.filter(rows), expression) if rows.any() else False
+        return matches
+
+    def _naming(self, rows: Bool, names: Collection[str], role: str) -> Bool:
+        matches = rows.copy()
+        matches[rows] = naming(self.texts.filter(rows), names, role)
+        return matches

@@ -1,0 +1,291 @@
+"""Finds all that a log is about.
+
+That is its main subject, the subjects of its other lines, and rivals for the same lines.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property
+
+import numpy as np
+
+from tracekit.base.arrays import Bool
+from tracekit.base.words import count
+from tracekit.errors import TracekitError
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.naming import CLOCKS
+from tracekit.inputs.read.drafts.doubts import with_doubts, with_questions
+from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns, Tables, inline
+from tracekit.inputs.read.drafts.subjects.meanings import CALLS, Subject, Subjects, subjects_about
+from tracekit.inputs.read.language.mapping_parser import UNSAVED, MappingFile, parse_mapping
+from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
+from tracekit.inputs.read.mappings.account import with_content
+from tracekit.inputs.read.mappings.reader import mapped_columns
+from tracekit.inputs.read.mappings.rows.table import add_templates
+from tracekit.trace.columns import matching
+from tracekit.trace.run import DEFAULTS
+
+HEADER = re.compile(r"\[+(?P<name>[^\]]+)\]+")
+Condition = dict[str, list[str]]
+
+
+@dataclass
+class Part:
+    """The tables for one subject.
+
+    Attributes
+    ----------
+    layout: the lines of the mapping that say how the log is written.
+    log: the rows that were drafted, with the columns of the tables' templates.
+    drafted: which rows of the whole log those are.
+    """
+
+    subject: Subject
+    tables: Tables
+    layout: Sequence[str]
+    log: LogColumns
+    drafted: Bool
+
+    @cached_property
+    def mapping(self) -> MappingFile | None:
+        """The tables, parsed.
+
+        If they are invalid, reading the log with the draft will report it.
+        """
+        try:
+            return parse_mapping("\n".join([*self.layout, *self.tables.lines]), UNSAVED)
+        except TracekitError:
+            return None
+
+    @cached_property
+    def columns(self) -> dict[str, Values]:
+        """The columns that the tables fill, for the rows of the whole log."""
+        columns: dict[str, Values] = {}
+        for sources in (*self.mapping.events, self.mapping.operation) if self.mapping else ():
+            for target, values in mapped_columns(self.log.table, sources).items():
+                spread = values.spread(self.drafted)
+                columns[target] = columns[target].or_else(spread) if target in columns else spread
+        return columns
+
+    @cached_property
+    def understood(self) -> Bool:
+        """Which rows of the whole log have a meaning.
+
+        A term or a time in a message without one is not enough.
+        """
+        if "f" in self.columns:
+            has_content = self.columns["f"].present
+        else:
+            if "kind" in self.columns:
+                has_content = with_content(self.columns)
+            else:
+                has_content = np.zeros_like(self.drafted)
+        is_vague = np.zeros_like(self.drafted)
+        is_vague[self.drafted] = self.log.present(UNFITTED if self.log.templates else None)
+        for path, texts in self.log.ignore.items():
+            is_vague[self.drafted] |= self.log.table.column(path).matching(texts)
+        rows: Bool = has_content & self.drafted & ~is_vague
+        return rows
+
+    @property
+    def can_decide(self) -> bool:
+        """Whether the part has something to compare.
+
+        Bare messages, or writes without reads, have not.
+        """
+        if not self.tables.checkable or not self.understood.any():
+            return False
+        if self.subject.is_messages:
+            # Without its label, any number that grows would pass for a Lamport clock.
+            is_labelled = matching(self.log.table.texts, CLOCKS["lamport"]).any()
+            return "vclock" in self.columns or ("lamport" in self.columns and bool(is_labelled))
+        return not self.subject.is_calls or {"read", "write"} <= {*self.columns["f"].labels}
+
+    def paths(self, target: str | None = None) -> list[str]:
+        """Returns the columns of the log that a target comes from, or that any does."""
+        sources = self.mapping.sources if self.mapping else ()
+        return [
+            path for source in sources if target in (None, source.target) for path in source.paths
+        ]
+
+    def lines(self, *, is_asked: bool) -> list[str]:
+        """Returns the tables with their questions.
+
+        is_asked: whether the user has said what the log is about.
+        """
+        if self.mapping is None:
+            return self.tables.lines
+        lines = with_doubts(self.tables.lines, self.mapping, self.log, is_asked=is_asked)
+        if (
+            self.subject.topic == "locks"
+            and "lock.name" not in self.columns
+            and not self.drafted.all()
+        ):
+            reading = {
+                "if": "each process has its own lock",
+                "because": "the lines do not name the lock",
+            }
+            return with_questions(lines, [Doubt("unsure", "lock.name", [reading])])
+        return lines
+
+
+class Parts:
+    """The subjects of one log.
+
+    about: the families of checks that the user has asked for. Their subjects are tried first, and
+        exclude others.
+    """
+
+    def __init__(self, log: LogColumns, layout: Sequence[str], about: Collection[str]) -> None:
+        self.log = log
+        self.layout = layout
+        self.about = about
+        self.wanted = subjects_about(about)
+        subject, tables, view = Subjects(log).best(self.wanted)
+        self.main = Part(subject, tables, layout, view, ~log.present(None))
+        self.is_asked = bool(about) and subject in self.wanted
+
+    def coexisting(self) -> list[Part]:
+        """Drafts the rows that the main subject leaves, for each subject that may share its log."""
+        parts = [self.main]
+        left = ~self.main.understood
+        drafter = None
+        for subject in self.wanted:
+            is_new = subject.coexists and all(part.subject.topic != subject.topic for part in parts)
+            if not is_new or not left.any():
+                continue
+            drafter = drafter or Subjects(self.log.select(left))
+            part = self._draft(subject, drafter, left)
+            if part is not None and not any(_repeats(part, other) for other in parts):
+                parts.append(part)
+                left = left & ~part.understood
+                drafter = None
+        return parts[1:]
+
+    def rivals(self) -> Iterator[Part]:
+        """Yields the other subjects that can be read into most of the main subject's rows."""
+        topics = {self.main.subject.topic}
+        rows = self.main.understood
+        if self.main.subject not in self.wanted or not rows.any():
+            return
+        if "lock.mode" in self.main.columns:  # "read" and "write" are the modes of its locks
+            topics.add(CALLS)
+        drafter = Subjects(self.log.select(rows))
+        for subject in self.wanted[self.wanted.index(self.main.subject) :]:
+            part = None if subject.topic in topics else self._draft(subject, drafter, rows)
+            if (
+                part is not None
+                and not _repeats(part, self.main)
+                and part.understood.sum() * 2 > rows.sum()
+            ):
+                topics.add(subject.topic)
+                yield part
+
+    def _draft(self, subject: Subject, drafter: Subjects, rows: Bool) -> Part | None:
+        parts = (
+            Part(subject, tables, self.layout, view, rows)
+            for tables, view in drafter.readings(subject)
+        )
+        return next((part for part in parts if part.can_decide), None)
+
+    def rival_lines(self, rival: Part) -> list[str]:
+        """Writes the table [[otherwise]], which holds a mapping of its own."""
+        shared = count(int((rival.understood & self.main.understood).sum()), "line")
+        reading = f"the log is about {rival.subject.topic}"
+        evidence = f"{shared} can also be read in another way"
+        lines = [
+            "",
+            (
+                "# If these tables give another verdict, the result is UNKNOWN. "
+                "Delete them if they are wrong."
+            ),
+        ]
+        lines += ["[[otherwise]]", f"if = {inline(reading)}", f"because = {inline(evidence)}", ""]
+        for line in rival.lines(is_asked=True):
+            header = HEADER.fullmatch(line)
+            lines.append(
+                line.replace(header["name"], f"otherwise.{header['name']}", 1) if header else line
+            )
+        return lines
+
+    def conditions(self, parts: Sequence[Part]) -> list[Condition] | None:
+        """Finds for each part a condition that selects its rows, and none of the others'."""
+        table = self.log.table.take(np.arange(len(self.log.table)))
+        joint = parse_mapping(_joint_templates(parts, self.layout), UNSAVED)
+        for column, templates in joint.layout.templates.items():
+            add_templates(table, column, templates)
+        log = replace(self.log, table=table)
+        conditions = []
+        for part in parts:
+            others = np.any([other.understood for other in parts if other is not part], axis=0)
+            condition = next(_separating(log, part, others), None)
+            if condition is None:
+                return None
+            conditions.append(condition)
+        return conditions
+
+    def joint_lines(self, parts: Sequence[Part], conditions: Sequence[Condition]) -> list[str]:
+        """Writes the tables of several subjects, each for its own rows."""
+        sections = [list(_sections(part.lines(is_asked=True))) for part in parts]
+        lines = _merge(
+            [section for own in sections for section in own if section[0].startswith("templates")]
+        )
+        for own, condition in zip(sections, conditions, strict=True):
+            for name, body in own:
+                header = {"event": "[[event]]", "operation": "[operation]"}.get(name)
+                lines += [header, f"only = {inline(condition)}", *body, ""] if header else []
+        claims = [
+            claim for part in parts if part.mapping for claim in part.mapping.run.claims or ()
+        ]
+        facts = [line for own in sections for name, body in own if name == "run" for line in body]
+        facts = [line for line in facts if not line.startswith("claims")]
+        facts += [f"claims = {inline(list(dict.fromkeys([*claims, DEFAULTS])))}"]
+        return lines + _merge([("run", facts)])
+
+
+def _repeats(part: Part, other: Part) -> bool:
+    """Whether a part is only about clocks that another one reads already."""
+    return part.subject.is_messages and not {"lamport", "vclock"}.isdisjoint(other.columns)
+
+
+def _separating(log: LogColumns, part: Part, others: Bool) -> Iterator[Condition]:
+    """Tries the columns that say what happened, and then all others."""
+    for path in dict.fromkeys([MEANING, *part.paths("f"), *log.paths]):
+        if not log.present(path)[part.understood].all():
+            continue
+        own = log.labels(path, part.understood)
+        if path != MEANING and not log.present(path)[others].any():
+            yield {path: ["*"]}
+        elif log.words(path) and own.isdisjoint(log.labels(path, others)):
+            yield {path: sorted(own)}
+
+
+def _sections(lines: Sequence[str]) -> Iterator[tuple[str, list[str]]]:
+    """Splits a mapping into the names of its tables and their lines."""
+    starts = [number for number, line in enumerate(lines) if HEADER.fullmatch(line)]
+    for start, end in zip(starts, [*starts[1:], len(lines)], strict=True):
+        yield lines[start].strip("[]"), [line for line in lines[start + 1 : end] if line]
+
+
+def _merge(sections: Sequence[tuple[str, list[str]]]) -> list[str]:
+    """Writes each table once.
+
+    Of several lines with the same key, the first stays. Comments are dropped.
+    """
+    tables: dict[str, dict[str, str]] = {}
+    for name, body in sections:
+        for line in body:
+            key = line.rpartition(" = ")[0] if name != "run" else line.partition(" = ")[0]
+            if not line.startswith("#"):
+                tables.setdefault(name, {}).setdefault(key, line)
+    return [line for name, table in tables.items() for line in (f"[{name}]", *table.values(), "")]
+
+
+def _joint_templates(parts: Sequence[Part], layout: Sequence[str]) -> str:
+    """Returns a mapping that has only the templates of the parts."""
+    sections = [section for part in parts for section in _sections(part.tables.lines)]
+    templates = _merge([section for section in sections if section[0].startswith("templates")])
+    return "\n".join([*layout, *templates, "[event]", 'process = "x"', 'kind = "x"'])

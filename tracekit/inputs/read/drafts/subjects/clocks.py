@@ -1,0 +1,304 @@
+"""Finds a log's logical clocks.
+
+Names help, but a clock is what grows by one with each event of its process.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Collection, Mapping, Sequence
+from itertools import product
+from typing import NamedTuple
+
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.parse.vector_clocks import parse_clock
+from tracekit.inputs.read.drafts.guesses import has_word, is_named, words
+from tracekit.inputs.read.drafts.log_columns import Strings, inline
+from tracekit.inputs.read.drafts.subjects.parties import (
+    ACTS,
+    INTERNAL,
+    MOST,
+    RECEIVE,
+    SEND,
+    Parties,
+)
+from tracekit.inputs.read.language.message_templates import MEANING
+
+Stamps = Sequence[list[int] | dict[str, int] | None]
+"""By row, a vector, or a Lamport timestamp as a list of one number."""
+
+MAX_OPTIONS = 4
+MAX_SCORED = 2000
+
+
+class Step(NamedTuple):
+    """How much a clock grew at a row, and whether its process had an event before."""
+
+    row: int
+    size: int
+    is_later: bool
+
+
+class Clocks:
+    """The logical clocks of a log.
+
+    Attributes
+    ----------
+    own: by `vclock` and `lamport`, if the log has them, and then by act: the column with the
+        process's own clock.
+    stamps: all columns that could hold a clock, parsed.
+    groups: the columns that were put together from one column per process, with these.
+    """
+
+    def __init__(self, parties: Parties) -> None:
+        self.parties = parties
+        self.log = parties.log
+        self.own: dict[str, dict[str, str]] = {}
+        self.stamps: dict[str, Stamps] = {}
+        self.groups = self._join_components()
+        for target, find in (("vclock", self._vectors), ("lamport", self._counts)):
+            self.stamps |= (mended := find())
+            if own := self._choose(target, list(mended)):
+                self.own[target] = own
+                parts = (part for path in own.values() for part in self.groups.get(path, [path]))
+                self.log.used |= {
+                    *parts,
+                    *(p for p in self.log.paths if p.rpartition(".")[0] in own.values()),
+                }
+        self.vectors = parties.by_act(
+            {act: self.stamps[path] for act, path in self.own.get("vclock", {}).items()}
+        )
+
+    def _join_components(self) -> dict[str, list[str]]:
+        """Adds a column for each group of columns whose names end in numbers or process names."""
+        log = self.log
+        groups: dict[str, list[str]] = {}
+        ending = re.compile(
+            rf"(?i)(.*?)(?:{'|'.join(map(re.escape, self.parties.names[:99]))}|\d+)\W?"
+        )
+        for path in sorted({*log.free()} - log.slots, key=lambda path: (len(path), path)):
+            if match := ending.fullmatch(path):
+                groups.setdefault(f"{match[1]}*", []).append(path)
+        groups = {name: paths for name, paths in groups.items() if len(paths) > 1}
+        log.table.columns |= {
+            name: Values.listed([*map(log.table.column, paths)]) for name, paths in groups.items()
+        }
+        return groups
+
+    def _vectors(self) -> dict[str, Stamps]:
+        objects = (path.rpartition(".")[0] for path in self.log.free() if "." in path)
+        paths = dict.fromkeys([*self.log.free(), *objects, *self.groups])
+        return {path: stamps for path in paths if (stamps := self._parse(self.log.cells(path)))}
+
+    def _parse(self, cells: Strings) -> Stamps | None:
+        """Parses a column if it has lists with a number per process or objects keyed by process."""
+        parsed: dict[str | None, list[int] | dict[str, int]] = {}
+        names = self.parties.names
+        for number, cell in enumerate(dict.fromkeys(filter(None, cells)), 1):
+            try:
+                parsed[cell] = parse_clock(cell)
+            except (ValueError, TypeError):
+                if len(parsed) < MOST * number - 1:
+                    return None
+        if keys := {key for clock in parsed.values() if isinstance(clock, dict) for key in clock}:
+            fits = not keys.isdisjoint(names) or bool(self.parties.translation(keys))
+        else:
+            fits = any(
+                size >= max(len(names), 2)
+                for size, _ in Counter(map(len, parsed.values())).most_common(1)
+            )
+        return [parsed.get(cell) for cell in cells] if fits else None
+
+    def _counts(self) -> dict[str, Stamps]:
+        return {
+            path: [[int(float(text))] if text else None for text in self.log.cells(path)]
+            for path in self.log.free()
+            if all(
+                re.fullmatch(r"[0-9]{1,9}(?:\.0+)?", text) for text in self.log.cells(path) if text
+            )
+        }
+
+    def _choose(self, target: str, paths: list[str]) -> dict[str, str]:
+        """Finds the process's own clock among those before an event, after it, and in its message.
+
+        The less a column's name says, the more of its steps must be those of a clock.
+        """
+        named = [path for path in paths if self._is_named(path, target)]
+        timed = [path for path in paths if is_named(path, "time") and path not in named]
+        if not self.parties.kind:
+            return self._best(
+                named or [path for path in paths if target == "vclock" and self._grows(path)]
+            )
+        for some, least in ((named, 0), (named + timed, 0.7), (paths, MOST)):
+            own = self._best(some)
+            ticks, steps, jumps = self._ticks(own)
+            # of events, which also grows by one
+            is_counter = target == "lamport" and least == MOST and not jumps
+            if (
+                own
+                and not self._lacks_messages(own)
+                and (not least or ticks >= least * steps > 0)
+                and not is_counter
+            ):
+                return own
+        return self._best(named)
+
+    def _is_named(self, path: str, target: str) -> bool:
+        if target == "vclock" and path in self.log.slots:
+            return any(has_word(template.text, "@vclock @time") for template in self.log.templates)
+        if target == "lamport" and not self.parties.kind:  # a plain `clock` may be a processor's
+            return is_named(path, target) and words(path) != ["clock"]
+        return is_named(path, target)
+
+    def _best(self, paths: Sequence[str]) -> dict[str, str]:
+        """Returns the column for each act with which most steps are right.
+
+        A tie goes to the later clock.
+        """
+        options = {}
+        for act in ACTS:
+            rows = self.parties.rows[act]
+            stamped = {path: sum(self.stamps[path][k] is not None for k in rows) for path in paths}
+            most_stamped = max(stamped.values(), default=0)
+            candidates = [path for path in paths if stamped[path] * 2 > most_stamped]
+            if candidates:
+                options[act] = candidates[:MAX_OPTIONS]
+
+        def score(own: Mapping[str, str]) -> tuple[int, int]:
+            right_steps, _, _ = self._ticks(own)
+            growth = sum(step.size for step in self._steps(own))
+            return right_steps, growth
+
+        choices = (dict(zip(options, choice, strict=True)) for choice in product(*options.values()))
+        return max(choices, key=score)
+
+    def _steps(self, own: Mapping[str, str]) -> list[Step]:
+        who = self.parties.who
+        last: dict[object, int] = {}
+        steps = []
+        for k, act in enumerate(self.parties.acts[:MAX_SCORED]):
+            if act in own and (clock := self.stamps[own[act]][k]) is not None:
+                total = sum(clock.values() if isinstance(clock, dict) else clock)
+                steps.append(Step(k, total - last.get(who[k], 0), who[k] in last))
+                last[who[k]] = total
+        return steps
+
+    def _ticks(self, own: Mapping[str, str]) -> tuple[int, int, int]:
+        """Counts the steps that are right for a clock, all steps, and the receives that jump."""
+        acts = self.parties.acts  # not every recorder advances its clock at other events than sends
+        steps = [
+            step
+            for step in self._steps(own)
+            if step.is_later and (step.size or acts[step.row] == SEND)
+        ]
+        jumps = sum(step.size > 1 and acts[step.row] == RECEIVE for step in steps)
+        return jumps + sum(step.size == 1 for step in steps), len(steps), jumps
+
+    def _grows(self, path: str) -> bool:
+        sizes = [step.size for step in self._steps(dict.fromkeys(ACTS, path)) if step.is_later]
+        increases = sum(size > 0 for size in sizes)
+        return sizes.count(1) * 3 > len(sizes) and increases >= MOST * len(sizes)
+
+    def _lacks_messages(self, own: Mapping[str, str]) -> bool:
+        for act in (SEND, RECEIVE):
+            rows = self.parties.rows[act]
+            stamped = 0
+            if act in own:
+                stamped = sum(self.stamps[own[act]][k] is not None for k in rows)
+            if stamped * 2 < len(rows):
+                return True
+        return False
+
+    def order(self) -> list[str]:
+        """Returns the processes in the order of a list's components.
+
+        Each advances its own at every event.
+        """
+        parties = self.parties
+        grown = Counter[tuple[str, int]]()
+        last: dict[str, list[int]] = {}
+        size = max((len(clock) for clock in self.vectors if isinstance(clock, list)), default=0)
+        for who, clock in zip(parties.who, self.vectors, strict=True):
+            if who and isinstance(clock, list) and len(clock) == size:
+                grown.update(
+                    (who, k) for k, was in enumerate(last.get(who, [0] * size)) if clock[k] > was
+                )
+                last[who] = clock
+
+        usual = dict(enumerate(parties.names))
+        own = {
+            max(range(size), key=lambda k: (grown[who, k], k == n), default=0): who
+            for n, who in usual.items()
+        }
+        own = own if len(own) == len(usual) else usual
+        silent = iter(sorted({*filter(None, parties.peer)} - {*parties.names}))
+        return [own.get(k) or next(silent, f"component {k}") for k in range(max(size, len(own)))]
+
+    def lines(self, idle: Collection[str], *, matched: bool) -> list[str]:
+        """Writes the lines for the clocks, and asks about those that cannot be judged in full.
+
+        idle: words in the meanings of lines that may only print a clock. They do if it never grows
+            there.
+        matched: whether ids say which receive belongs to which send.
+        """
+        lines = []
+        meanings = self.log.cells(MEANING)
+        for target, own in self.own.items():
+            steps = self._steps(own)
+            sources = self.parties.sources(own)
+            still = {meanings[step.row] for step in steps} - {
+                meanings[step.row] for step in steps if step.size > 0
+            }
+            printing = sorted(word for word in still if word and {*words(word)} & {*idle})
+            for source in sources:
+                if printing:
+                    source.setdefault("unless", {}).setdefault(MEANING, []).extend(printing)
+                if source["column"] in self.groups:
+                    source["list"] = self.groups[source.pop("column")]
+            if question := self._question(own, steps, matched=matched):
+                lines.append(f"unread.{target} = {inline(question)}")
+            lines += self.log.lines(target, sources)
+        return lines
+
+    def name_lines(self) -> list[str]:
+        """Writes a line that names a table's start-up and shutdown lines.
+
+        The checks can then tell them apart.
+        """
+        log = self.log
+        acts = self.parties.acts
+        steps = [step for own in self.own.values() for step in self._steps(own)]
+        for path in (path for path in log.paths if steps and path != MEANING and log.words(path)):
+            cells = log.cells(path)
+            events = {
+                cells[step.row] for step in steps if step.size > 0 or acts[step.row] != INTERNAL
+            }
+            idle = {cells[step.row] for step in steps} - events
+            if printing := sorted(word for word in idle if word and has_word(word, "@reports")):
+                return log.line("name", path, when={path: printing})
+        return []
+
+    def _question(self, own: Mapping[str, str], steps: Sequence[Step], *, matched: bool) -> str:
+        parties = self.parties
+        needs_messages = "vclock" not in self.own or any(
+            map(self.log.named, ("message", "to", "from", "peer"))
+        )
+        if needs_messages and not parties.rows[RECEIVE]:
+            return (
+                "No receives were recognized, so no clock is compared with the sender's clock. "
+                "Map `kind`."
+            )
+        if self._lacks_messages(own):
+            return (
+                "Some sends or receives lack their own process's clock. "
+                "Is it in another column or on another line?"
+            )
+
+        is_blind = any(parties.acts[step.row] == RECEIVE and step.size <= 1 for step in steps)
+        if is_blind and not matched and RECEIVE not in parties.peers:
+            return (
+                "Some receives merge nothing into their clock, and no column names the sender. "
+                "Map `peer` or `message`."
+            )
+        return ""

@@ -1,0 +1,416 @@
+"""CSV with the schema's column names, as written by ``convert -o run.csv`` or by a spreadsheet.
+
+An empty cell without quotes is absent. Vector clocks, lists and transactions are JSON.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import orjson
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base import exact_json, spreadsheet
+from tracekit.base.arrays import Int64
+from tracekit.base.spelling import letters_of
+from tracekit.base.threads import parallel_map, parallel_stream
+from tracekit.errors import TracekitError
+from tracekit.inputs.open.pieces import Piece, Text
+from tracekit.inputs.open.text import (
+    DELIMITERS,
+    MAX_FIRST_LINE,
+    MAX_TITLE_LINES,
+    Clues,
+    as_utf8,
+    constant,
+    first_line,
+    first_lines,
+    open_binary,
+    read_block,
+    read_bytes,
+    with_line_feeds,
+    wrong_format,
+)
+from tracekit.inputs.parse.json import cells as json_cells
+from tracekit.inputs.parse.json.cells import Cells
+from tracekit.inputs.parse.json.columns import BYTES_PER_STEP, narrow
+from tracekit.inputs.parse.numbers import (
+    Notation,
+    are_rounded_together,
+    parse_integers,
+    without_separators,
+)
+from tracekit.inputs.parse.times.dates import NO_TIME
+from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.read.chunk_scope import ChunkScope
+from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.formats.native.json_clocks import Clocks, build_columns
+from tracekit.inputs.read.formats.native.json_values import (
+    TRANSACTION,
+    Batch,
+    Objects,
+    Values,
+    quote,
+)
+from tracekit.inputs.read.formats.native.log_metadata import Metadata, NativeLog
+from tracekit.inputs.read.tables.cells import plain_integers
+from tracekit.inputs.read.tables.csv_rows import (
+    Header,
+    OddLines,
+    account_for,
+    between_rows,
+    cells_of,
+    has_final_delimiter,
+    split_rows,
+)
+from tracekit.trace.arrow_types import schema_spelling
+from tracekit.trace.assemble import assemble, validate_columns
+from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, matching, numbers_of
+from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
+from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, VALUE_SPELLING, Trace
+from tracekit.trace.vectors import VECTORS
+from tracekit.vocabulary import domain_fields, find_field
+
+NAME = "tracekit-csv"
+EXAMPLE = "process,kind,message,lamport\nn1,send,7,1"
+MAX_HEADER = 1 << 20
+INTEGER = r"^-?(0|[1-9][0-9]{0,18})$"
+NUMBER = r"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$|^-?inf$|^nan$"
+
+Field = Values | Objects | Clocks
+Bad = Callable[[int, Any], object]
+
+
+def can_read(path: Path, head: bytes) -> bool:
+    """Whether a header has the required columns, and the first row, if any, has a known kind."""
+    head = with_line_feeds(head)
+    header = find_header(head)
+    if header is None:
+        return False
+    rest = head.decode("utf-8", "replace").split("\n", header.line + 1)[header.line :]
+    cells = cells_of(rest[0], header.delimiter) if rest else []
+    place = header.names.index("kind")
+    return len(rest) < 2 or len(cells) <= place or cells[place].strip().lower() in ("", "-", *KINDS)
+
+
+def find_header(data: bytes, limit: int = MAX_HEADER) -> Header | None:
+    """Returns the first row that has the required columns.
+
+    It may be below a title. limit: the bytes to look at.
+    """
+    lines = first_lines(data[:limit], 2 * MAX_TITLE_LINES)
+    texts = [line.decode("utf-8", "replace").removeprefix("\ufeff") for line in lines]
+    for number, text in enumerate(texts[:MAX_TITLE_LINES], 1):
+        for delimiter in DELIMITERS if "process" in text.lower() else ():
+            cells = cells_of(text, delimiter)
+            if not set(REQUIRED) <= set(map(letters_of, cells)):
+                continue
+            names = schema_spelling(
+                [cell.strip() for cell in cells], [*FIELD, *domain_fields(), CSV_ESCAPED]
+            )
+            if CSV_ESCAPED in names:
+                names = spreadsheet.unescape(pa.array(names)).to_pylist()
+            if set(REQUIRED) <= set(names):
+                rows = texts[number:]
+                padded = _is_padded(text, rows, delimiter, names)
+                return Header(
+                    number,
+                    delimiter,
+                    names,
+                    padded,
+                    has_final_delimiter(rows, delimiter, len(names)),
+                )
+    return None
+
+
+def _is_padded(header: str, rows: list[str], delimiter: str, names: list[str]) -> bool:
+    """Whether a table has spaces where they cannot be data.
+
+    Most writers do not quote a value that ends in one.
+    """
+    cells = cells_of(header, delimiter, keep_padding=True)
+    for row in rows:
+        by_name = zip(names, cells_of(row, delimiter, keep_padding=True), strict=False)
+        cells += [
+            cell for name, cell in by_name if name in ("kind", "f") and cell.strip(' "').isalpha()
+        ]
+    return any(cell != cell.strip() for cell in cells)
+
+
+def read(path: Path) -> list[Trace]:
+    """Reads the file's execution. O(bytes).
+
+    If neither the schema nor a domain gives a column's type, it is inferred from all cells:
+    numbers, booleans, JSON lists, or else strings.
+
+    Raises
+    ------
+    TracekitError: TK201 if the file is not such a table, TK106 if nothing names the components of
+        list clocks.
+    """
+    return [read_chunk(path, ChunkScope()).whole()]
+
+
+def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
+    """Reads a file that holds the header and some rows of a table.
+
+    Raises TracekitError like `read`.
+    """
+    header, text = _open(path)
+    scope.keep.append(header.line)
+    rejects = Ledger(path.name, NAME, text, scope=scope)
+    problems = {name: list[tuple[int, str]]() for name in _column_names(header)}
+    fields = {name: _collector(name, partial(_note, found)) for name, found in problems.items()}
+    lines = _read_rows(text, header, fields, rejects)
+    metadata = Metadata(str(path), rejects)
+    clocks = {
+        name: field for name in VECTORS if isinstance(field := fields.pop(name, None), Clocks)
+    }
+    build = partial(_column, fields, text.size)
+    names = list(fields)
+    built = (parallel_map if text.size >= json_cells.BULK_FROM else map)(build, names)
+    columns = dict(zip(names, built, strict=True))
+    columns.pop(CSV_ESCAPED, None)
+    notes = columns.pop(CSV_METADATA, None)
+    if isinstance(notes, Column):
+        _read_metadata(notes, lines, metadata)
+    _skip_values(problems, lines, rejects)
+    processes, vectors = build_columns(clocks, metadata.processes, columns["process"], str(path))
+    columns |= vectors
+    _skip_values(problems, lines, rejects)
+    text.release()
+    has_own_lines = bool({"source", "line"} & columns.keys())
+    if not has_own_lines:
+        columns |= {"source": constant(path.name, len(lines)), "line": Column(lines)}
+    trace = assemble(
+        columns, at=str(path), path=str(path), processes=processes, run=metadata.run, complete=False
+    )
+    trace = rejects.close(trace, Clues(by_words=True), rows=lines)
+    return NativeLog(trace, metadata, lines, has_own_lines, is_closed=False)
+
+
+def _open(path: Path) -> tuple[Header, Text]:
+    """Returns the header and the text.
+
+    Raises TracekitError TK201 if there is no header, or it repeats a name.
+    """
+    with open_binary(path) as stream:
+        start = read_block(stream, MAX_HEADER, path)
+        head = as_utf8(
+            start + stream.readline(MAX_FIRST_LINE) if len(start) == MAX_HEADER else start
+        )
+    header = find_header(with_line_feeds(head), len(head))
+    if header is None:
+        raise wrong_format(path, NAME, first_line(head), f"a table such as\n{EXAMPLE}")
+    validate_columns(_column_names(header), f"{path}, line {header.line}", "TK201")
+    has_only_returns = b"\n" not in head and b"\r" in head
+    return header, Text(path, with_line_feeds(read_bytes(path)) if has_only_returns else None)
+
+
+def _column_names(header: Header) -> list[str]:
+    return [name or f"column {place}" for place, name in enumerate(header.names, 1)]
+
+
+def _read_rows(text: Text, header: Header, fields: dict[str, Field], rejects: Ledger) -> Int64:
+    """Adds all rows to the fields, and returns their lines."""
+
+    def split(piece: Piece) -> tuple[list[tuple[pa.Array, Any]], Int64, OddLines]:
+        table, lines, odd = split_rows(piece, header, rejects.source)
+        columns = [
+            cells.chunk(0) if cells.num_chunks == 1 else cells.combine_chunks()
+            for cells in table.columns
+        ]
+        if CSV_ESCAPED in header.names:
+            columns = [spreadsheet.unescape(cells) for cells in columns]
+        pairs = zip(fields.values(), columns, strict=True)
+        return [(cells, _convert(field, cells, text.size)) for field, cells in pairs], lines, odd
+
+    numbers = []
+    others = []
+    for columns, lines, odd in parallel_stream(split, text.pieces(between_rows(header))):
+        numbers.append(narrow(lines))
+        others.append(odd)
+        for field, (cells, batch) in zip(fields.values(), columns, strict=True):
+            if batch is None and isinstance(field, Values) and field.want in (Type.INT, Type.FLOAT):
+                _add_numbers(field, cells, header.notation)
+            else:
+                _add(field, cells, batch)
+    account_for(others, header, rejects)
+    return np.concatenate(numbers, dtype=np.int64)
+
+
+def _note(problems: list[tuple[int, str]], row: int, value: Any) -> None:
+    problems.append((row, quote(value)))
+
+
+def _skip_values(problems: dict[str, list[tuple[int, str]]], lines: Int64, rejects: Ledger) -> None:
+    """Moves the values that could not be read to the ledger, column by column."""
+    for name, found in problems.items():
+        for row, text in found:
+            rejects.add(int(lines[row]), f"{name} has a value of the wrong type", text, name)
+        found.clear()
+
+
+def _read_metadata(cells: Column, lines: Int64, metadata: Metadata) -> None:
+    """Reads what ``convert`` notes in a column of its own if the verdict depends on it."""
+    for row in np.flatnonzero(cells.present).tolist():
+        try:
+            metadata.begin(dict(orjson.loads(str(cells.at(row)))), int(lines[row]))
+        except (ValueError, TypeError):
+            raise TracekitError(
+                "TK107",
+                f"the column {CSV_METADATA} is damaged",
+                at=f"{metadata.at}, line {lines[row]}",
+                want="a JSON object",
+                help="convert the original log again",
+            ) from None
+
+
+def _type(name: str) -> Type | None:
+    field = find_field(name)
+    if name in (CSV_METADATA, VALUE_SPELLING):
+        return Type.TEXT
+    if field is None:
+        return None
+    return field.type
+
+
+def _collector(name: str, bad: Bad) -> Field:
+    """Returns what collects a column.
+
+    One of unknown type is collected as integers or strings, and then inferred.
+    """
+    if name in VECTORS:
+        return Clocks(bad)
+    if name == "txn":
+        return Objects(TRANSACTION, bad)
+    return Values((_type(name) or Type.TEXT_OR_INT).value, bad, is_time=name.endswith("_ns"))
+
+
+def _convert(field: Field, cells: pa.Array, size: int) -> Any:
+    """Converts cells in bulk for `_add`, or returns None.
+
+    size: that of the file.
+    """
+    want = field.want if isinstance(field, Values) else None
+    if want in (Type.INT, Type.TEXT_OR_INT) and (numbers := plain_integers(cells)) is not None:
+        return Batch(_narrowed(numbers))
+    if want == Type.INT:
+        return None
+    if want in (Type.TEXT, Type.TEXT_OR_INT):
+        encoded = cells.dictionary_encode()
+        return Batch(
+            pa.DictionaryArray.from_arrays(
+                _narrowed(encoded.indices), encoded.dictionary, safe=False
+            )
+        )
+    values = (
+        Cells.in_strings(cells, size // BYTES_PER_STEP) if size >= json_cells.BULK_FROM else None
+    )
+    return None if values is None else field.convert(values)
+
+
+def _add(field: Field, cells: pa.Array, batch: Any) -> None:
+    """Adds what `_convert` has returned, or else parses the cells one by one."""
+    if batch is not None:
+        field.extend(batch)
+    else:
+        field.add(_parse_cells(cells, lambda row, text: field.bad(field.count + row, text)))
+
+
+def _add_numbers(field: Values, cells: pa.Array, notation: Notation | None) -> None:
+    """Adds numbers that are not plainly written."""
+    is_absent = pc.match_substring_regex(cells, f"^$|{NO_TIME}" if field.is_time else "^$|^null$")
+    cells = pc.if_else(is_absent, None, cells)
+    cells = without_separators(cells, notation)
+    if are_rounded_together(cells.drop_null().unique(), len(cells) - cells.null_count):
+        field.is_time = False  # Then numbers that lack digits are skipped.
+    if field.want == Type.FLOAT or (numbers := parse_integers(cells)) is None:
+        field.add(cells.to_pylist())
+    else:
+        field.extend(Batch(numbers))
+
+
+def _narrowed(numbers: pa.Array) -> pa.Array:
+    values = narrow(numbers_of(numbers))
+    return pa.Array.from_buffers(
+        pa.from_numpy_dtype(values.dtype), len(values), [numbers.buffers()[0], pa.py_buffer(values)]
+    )
+
+
+def _column(fields: dict[str, Field], size: int, name: str) -> AnyColumn:
+    """Builds the column of a field, and lets go of its batches."""
+    field = fields.pop(name)
+    assert not isinstance(field, Clocks), "clocks need their components"
+    column = field.column()
+    kind = _type(name)
+    if kind not in (None, Type.TEXT_OR_INT) or not isinstance(column, Column) or not column.texts:
+        return column
+    if column.valid is None:
+        texts = column.texts
+    else:
+        texts = pa.concat_arrays([column.texts, pa.nulls(1, pa.string())])
+    inferred = _infer_column(texts, only_integers=kind is not None, size=size)
+    if inferred is None:
+        return column
+    return inferred.take(np.where(column.present, column.values, len(texts) - 1))
+
+
+def _infer_column(cells: pa.Array, only_integers: bool, size: int) -> AnyColumn | None:
+    """Tries integers, then floats, booleans and lists unless `only_integers`.
+
+    Returns None if the cells are strings.
+    """
+    kinds = [(INTEGER, pa.int64())]
+    if not only_integers:
+        kinds += [(NUMBER, pa.float64()), ("^(true|false)$", pa.bool_())]
+    for expression, kind in kinds:
+        if _all_match(cells, expression):
+            try:
+                return from_arrow(cells.cast(kind))
+            except pa.ArrowException:
+                continue  # a number does not fit in 64 bits
+    if not only_integers and _all_match(cells, r"^\[.*\]$"):
+        wrong: list[int] = []
+        values = Values(None, lambda row, value: wrong.append(row))
+        _add(values, cells, _convert(values, cells, size))
+        if not wrong and isinstance(column := values.column(), ListColumn):
+            return column
+    return None
+
+
+def _all_match(cells: pa.Array, expression: str) -> bool:
+    return all(
+        pc.all(pc.match_substring_regex(some, expression)).as_py() for some in (cells[:1], cells)
+    )
+
+
+def _parse_cells(cells: pa.Array, bad: Bad) -> list[Any]:
+    """Parses cells as JSON. Empty cells give None."""
+    parsed: list[Any] = []
+    needs_care = matching(cells, json_cells.NOT_FOR_ORJSON).tolist()
+    for row, text in enumerate(cells.to_pylist()):
+        try:
+            value = orjson.loads(_WORDS.get(text, text) or "null")
+            parsed.append(exact_json.loads(text) if needs_care[row] and text else value)
+        except (ValueError, RecursionError):
+            parsed.append(None)
+            bad(row, text)
+    return parsed
+
+
+_WORDS = {"TRUE": "true", "True": "true", "FALSE": "false", "False": "false"}
+
+
+FORMAT = Format(
+    name=NAME,
+    summary="CSV with tracekit's columns (process, kind, ...); other CSV files need a mapping",
+    can_read=can_read,
+    read=read,
+    example=EXAMPLE,
+)

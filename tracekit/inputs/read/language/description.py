@@ -1,0 +1,219 @@
+"""All the lines of a mapping together.
+
+They say which fields each verb gets, where those go, and which checks they require.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator
+from functools import cached_property
+
+from tracekit.base.immutable import immutable
+from tracekit.base.spelling import near_miss
+from tracekit.errors import nearest
+from tracekit.inputs.read.language.line import Clause, Line, invalid_line
+from tracekit.inputs.read.language.verbs import HEADER, all_evidence
+from tracekit.trace.run import DEFAULTS
+from tracekit.trace.schema import FIELD
+from tracekit.vocabulary import find_field, find_vocabulary
+
+OF_EVERY_VERB = ("process", "lamport", "vclock")
+ONLY_IF_SET = ("kind", "name", "seq")
+"""Columns of a trace that a setting can fill. A placeholder with such a name is more likely a
+coincidence."""
+TIME_FIELD = re.compile(r"(?P<role>time|start|took)(?:_(?P<unit>ns|us|ms|s))?")
+TIME_COLUMNS = {"time": "time_ns", "start": "start", "took": "duration"}
+TAKEN = (
+    *FIELD,
+    "old",
+    "answer",
+    "argument",
+    "outcome",
+    "start",
+    "end",
+    "duration",
+    "transaction",
+    "entry_term",
+)
+"""The names that a column of the user's own must not have, because it would get their meaning."""
+INSTANCES = ("raft.group", "smr.machine", "lock.name", "commit.txn", "key")
+"""The columns that say which thing an event is about. Events without one would be about yet another
+thing."""
+RESPONSES = ("ok", "fail", "info")
+
+
+@immutable
+class Description:
+    """What the lines of a log mean."""
+
+    lines: tuple[Line, ...]
+
+    @cached_property
+    def templates(self) -> list[Line]:
+        """The lines that have a verb, in order."""
+        return [line for line in self.lines if not line.has("")]
+
+    @cached_property
+    def defaults(self) -> dict[str, str]:
+        """The settings for every line."""
+        return {
+            name: value
+            for line in self.lines
+            if line.has("")
+            for name, value in line.clauses[0].settings.items()
+        }
+
+    @cached_property
+    def of_headers(self) -> set[str]:
+        """The fields that headers set."""
+        headers = (
+            (line, clause)
+            for line in self.lines
+            for clause in line.clauses
+            if clause.name == HEADER
+        )
+        return {name for line, clause in headers for name in (*line.placeholders, *clause.settings)}
+
+    @cached_property
+    def events(self) -> list[tuple[Line, Clause]]:
+        """The clauses that make events, with their lines."""
+        return [(line, clause) for line in self.lines for clause in line.clauses if clause.is_event]
+
+    @cached_property
+    def names_files(self) -> bool:
+        """Whether the file is the process of some events."""
+        return any("process" not in self.fields_of(line, clause) for line, clause in self.events)
+
+    def has(self, verb: str) -> bool:
+        """Whether some line has this verb."""
+        return any(line.has(verb) for line in self.lines)
+
+    def fields_of(self, line: Line, clause: Clause) -> set[str]:
+        """Returns the names that have a value in the lines of a clause."""
+        return {*line.placeholders, *clause.settings, *self.defaults, *self.of_headers}
+
+    def column_of(self, line: Line, clause: Clause, field: str) -> str | None:
+        """Returns the column that a field goes to, or None if the verb has no such field."""
+        if time := TIME_FIELD.fullmatch(field):
+            is_request = "f" in clause.verb.constants and not clause.is_instant
+            is_call = is_request or clause.name in RESPONSES
+            return TIME_COLUMNS[time["role"]] if is_call or time["role"] == "time" else None
+        column = clause.verb.fields.get(field)
+        is_set = field in ONLY_IF_SET and field in clause.settings and column is None
+        if field in OF_EVERY_VERB or "." in field or is_set:
+            return field
+        if column == "carried.lamport" and self._carries_vectors(line, clause):
+            return "carried.vclock"
+        if column == "op" and not self._pairs_by_request:
+            return None
+        if (
+            column == "snapshot.value"
+            and clause.name in ("send", "receive")
+            and not self.has("record")
+        ):
+            return None
+        return column
+
+    @cached_property
+    def _pairs_by_request(self) -> bool:
+        """An id that only the calls or only the responses have pairs nothing."""
+        verbs = {
+            clause.name for line, clause in self.events if "request" in self.fields_of(line, clause)
+        }
+        return "call" in verbs and not verbs.isdisjoint(RESPONSES)
+
+    def _carries_vectors(self, line: Line, clause: Clause) -> bool:
+        if "lamport" in self.fields_of(line, clause):
+            return False
+        return any("vclock" in self.fields_of(*event) for event in self.events)
+
+    def evidence_of(self, line: Line, clause: Clause) -> set[str]:
+        """Returns what a clause provides, in the terms of `Evidence`."""
+        fields = self.fields_of(line, clause)
+        columns = filter(None, (self.column_of(line, clause, field) for field in fields))
+        return {
+            clause.name,
+            *clause.verb.constants,
+            *columns,
+            *(f"{clause.name} {field}" for field in fields),
+        }
+
+    def claims(self, seen: Collection[str]) -> tuple[str, ...]:
+        """Returns the required checks, given the `evidence_of` the clauses that occur in a log."""
+        described = {term for event in self.events for term in self.evidence_of(*event)}
+        checks = [
+            check
+            for check, needs in all_evidence().items()
+            if _is_met(needs[0], seen) and all(_is_met(need, described) for need in needs)
+        ]
+        has_sums = "in-flight" in described and "in-flight peer" not in described
+        if (
+            "snapshot.chandy-lamport" in checks
+            and "record vclock" not in described
+            and not has_sums
+        ):
+            checks.remove("snapshot.consistent")  # The rules for markers include it.
+
+        names = (
+            name
+            for line, clause in self.events
+            for name in (clause.name, *self.fields_of(line, clause))
+        )
+        has_full_names = any("." in name for name in names)
+        return (*checks, DEFAULTS) if has_full_names else tuple(checks)
+
+    def validate(self) -> None:
+        """Finds the mistakes that show without a log. Raises TracekitError TK211."""
+        if not self.events:
+            raise invalid_line("no line has a verb that makes an event", self.lines[-1].at)
+        for line, clause in self.events:
+            self._refuse_misspellings(line, clause)
+            for need in (*clause.verb.needs, *self._needs_of_others(clause)):
+                if not _is_met(need, self.fields_of(line, clause)):
+                    summary = f"`{clause.name}` needs the field `{need.replace('|', '` or `')}`"
+                    raise invalid_line(summary, line.at, help=how_to_give(need.partition("|")[0]))
+
+    def _needs_of_others(self, clause: Clause) -> Iterator[str]:
+        """Yields the `INSTANCES` that other lines give. A response takes its key from its call."""
+        for field, column in clause.verb.fields.items():
+            if column not in INSTANCES or clause.name in RESPONSES:
+                continue
+            if any(column in self.evidence_of(*event) for event in self.events):
+                yield "|".join(dict.fromkeys([field, column]))
+
+    def _refuse_misspellings(self, line: Line, clause: Clause) -> None:
+        """A misspelled field would be kept as a column, and no check would read it."""
+        given = self.fields_of(line, clause)
+        unused = [field for field in (*OF_EVERY_VERB, *clause.verb.fields) if field not in given]
+        referred = {
+            name for other in self.lines for one in other.clauses for name in one.references
+        }
+        for name in sorted(given):
+            domain = find_vocabulary(name.partition(".")[0]) if "." in name else None
+            if domain and not find_field(name):
+                near = nearest(name, [field.name for field in domain.fields])
+                raise invalid_line(f"unknown field `{name}`", line.at, want=", ".join(near))
+            is_used = name in referred or any(self.column_of(*event, name) for event in self.events)
+            if not is_used and (meant := near_miss(name, unused)):
+                advice = f"write `{meant}`, or choose a less similar name"
+                raise invalid_line(f"`{clause.name}` has no field `{name}`", line.at, help=advice)
+
+
+def own_column(name: str) -> str:
+    """Returns the column for a placeholder that is not a field of its verb."""
+    return f"logged_{name}" if name in TAKEN else name
+
+
+def how_to_give(field: str) -> str:
+    """Says how to supply a field."""
+    counted = f"; {field}={{#}} counts the matches" if field in ("index", "txn") else ""
+    return (
+        f"mark it as {{{field}}} in the template, or add {field}=VALUE or {field}={{COLUMN}} after "
+        f"the verb{counted}\n"
+        f"if an earlier line has it, describe that line too: '... {{{field}}} ... => header'"
+    )
+
+
+def _is_met(need: str, given: Collection[str]) -> bool:
+    return any(choice in given for choice in need.split("|"))

@@ -1,0 +1,219 @@
+"""Builds the trace of a mapped log from its events."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+from numpy.typing import NDArray
+
+from tracekit.base import exact_json
+from tracekit.history.canonical import json_text, value_columns
+from tracekit.inputs.open.text import coded, constant
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.parse.vector_clocks import Clocks, order_by_clocks
+from tracekit.inputs.read.language.message_templates import UNFITTED
+from tracekit.inputs.read.mappings.events.column_reader import ColumnReader, type_of
+from tracekit.inputs.read.mappings.events.from_rows import Events
+from tracekit.inputs.read.mappings.guessing import Guesses
+from tracekit.inputs.read.tables.cells import are_decimals, as_appended_values, as_names, as_values
+from tracekit.trace.assemble import assemble
+from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, matching
+from tracekit.trace.join import index_from_line_order
+from tracekit.trace.nil import spell_out_nil
+from tracekit.trace.schema import FIELD, Type
+from tracekit.trace.trace import Trace
+from tracekit.trace.vectors import VECTORS
+from tracekit.vocabulary import domain_fields
+
+OP_NAME = "tracekit.op"
+"""In the trace of a chunk, the strings that `op` numbers. The numbers are valid only in that
+chunk."""
+
+
+def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Events) -> Trace:
+    mapping = guesses.mapping
+    inferred = [*guesses.made, *reader.assumed, *events.assumed]
+    if UNFITTED in reader.table.columns and reader.table.columns[UNFITTED].present.any():
+        inferred.append(
+            "messages that fit no template of the mapping matter only if they look like events "
+            "(assumed)"
+        )
+    columns = _scalar_columns(path, guesses, reader, events)
+
+    processes = mapping.processes
+    for target in VECTORS:
+        if target not in events.columns:
+            continue
+        processes, columns[target], conventions = _clocks(
+            target, events.columns, processes, reader, events.rows
+        )
+        if target == "vclock":
+            inferred += conventions
+
+    has_times = "time_ns" in columns or "true_time_ns" in columns
+    if "index" not in columns and (mapping.one_recorder or not has_times):
+        columns["index"] = Column(np.arange(len(events.rows)))
+        why = "the mapping sets one_recorder" if mapping.one_recorder else ""
+        inferred.append(index_from_line_order(why))
+
+    run = mapping.run
+    if events.error_ns:
+        skew_ns = run.bounds.get("skew_ns", 0) + events.error_ns
+        run = replace(run, bounds={**run.bounds, "skew_ns": skew_ns})
+
+    at = str(path)
+    trace = assemble(
+        columns, at=at, path=at, processes=processes, run=run, inferred=tuple(inferred)
+    )
+    # The values may all be `null`.
+    has_values = "value" in events.columns and events.columns["value"].present.any()
+    return spell_out_nil(trace) if reader.states_nil or has_values else trace
+
+
+def _scalar_columns(
+    path: Path, guesses: Guesses, reader: ColumnReader, events: Events
+) -> dict[str, AnyColumn]:
+    """Returns the location of each event, and all mapped columns except vector clocks."""
+    table = reader.table
+    rows = events.rows
+    columns: dict[str, AnyColumn] = {
+        "source": constant(path.name, len(rows)),
+        "line": Column(reader.rejects.line_of(table.lines[rows])),
+    }
+    if guesses.mapping.layout.kind == "spans":
+        files = table.column("span.source").take(rows)
+        columns["source"] = _column("source", files, typed=True, appends=False)
+
+    appends = "f" in events.columns and "append" in events.columns["f"].labels
+    for target, values in events.columns.items():
+        if target not in VECTORS:
+            columns[target] = _column(target, values, typed=table.typed, appends=appends)
+    if "value" in columns:
+        columns |= value_columns(columns["value"], as_integers=not table.typed)
+    if "op" in events.columns and guesses.scope.is_chunked:
+        columns |= _op_names(events.columns["op"], typed=table.typed)
+    return columns
+
+
+_ARROW = {
+    Type.TEXT: pa.string(),
+    Type.INT: pa.int64(),
+    Type.FLOAT: pa.float64(),
+    Type.BOOL: pa.bool_(),
+    Type.VECTOR: pa.list_(pa.int64()),
+    Type.TEXTS: pa.list_(pa.string()),
+}
+
+
+def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyColumn:
+    """Builds a column of the trace.
+
+    Without a fixed type it holds numbers if possible, and otherwise strings.
+
+    The strings are JSON for `value`, and for keys of mixed types.
+    """
+    wanted = type_of(target)
+    if wanted is not None:
+        return _expand(values, values.distinct, _ARROW[wanted])
+    if not typed and target == "value" and are_decimals(values):
+        return _expand(values, values.distinct, pa.string())
+    if not typed:  # CSV and text have only strings
+        of_values = as_appended_values if appends else as_values
+        values = of_values(values) if target == "value" else as_names(values)
+    items = values.distinct
+    if isinstance(items, pa.Array) and pa.types.is_integer(items.type):
+        return _expand(values, items, pa.int64())
+    if target == "op":
+        labels = values.distinct if values.is_text else pa.array(values.labels, pa.string())
+        return _expand(values, labels.dictionary_encode().indices.cast(pa.int64()), pa.int64())
+
+    kinds = {str} if values.is_text and len(items) else set(map(type, values.items))
+    if (
+        target not in FIELD
+        and target not in domain_fields()
+        and kinds in ({bool}, {float}, {int, float})
+    ):
+        return _expand(values, values.items, pa.bool_() if kinds == {bool} else pa.float64())
+
+    as_json = target == "value" or (target == "key" and kinds != {str})
+    if as_json and values.is_text and not matching(items, r'["\\\x00-\x1f]').any():
+        return _expand(values, pc.binary_join_element_wise('"', items, '"', ""), pa.string())
+    if as_json or not values.is_text:
+        write = exact_json.dumps if target == "value" else json_text
+        return _expand(
+            values, list(map(write, values.items)) if as_json else values.labels, pa.string()
+        )
+    return _expand(values, values.distinct, pa.string())
+
+
+def _op_names(values: Values, *, typed: bool) -> dict[str, AnyColumn]:
+    """Returns the column `OP_NAME`, unless the log numbers its operations itself."""
+    items = (values if typed else as_names(values)).distinct
+    if not len(items) or (isinstance(items, pa.Array) and pa.types.is_integer(items.type)):
+        return {}
+    return {OP_NAME: from_arrow(values.texts())}
+
+
+def _expand(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -> AnyColumn:
+    """Builds a column by looking up each row's code in `distinct`."""
+    present = values.present
+    if distinct is values.distinct and isinstance(distinct, pa.Int64Array) and kind == pa.int64():
+        return Column(
+            np.require(values.integers(), requirements="W"), None if present.all() else present
+        )
+    if values.unique and distinct is values.distinct:
+        return Column(values.codes, None if present.all() else present, distinct)
+    if isinstance(distinct, list) or not len(distinct):
+        column = from_values([*distinct, None] if isinstance(distinct, list) else [None], kind)
+    else:
+        column = from_arrow(pa.concat_arrays([distinct, pa.nulls(1, distinct.type)]))
+    spread = column.take(np.where(present, values.codes, len(column) - 1))
+    return replace(spread, valid=None if present.all() else present)
+
+
+def _clocks(
+    target: str,
+    columns: Mapping[str, Values],
+    declared: Sequence[str],
+    reader: ColumnReader,
+    rows: NDArray[np.int64],
+) -> tuple[tuple[str, ...], AnyColumn, tuple[str, ...]]:
+    """Returns the processes in component order, the clocks, and what was inferred.
+
+    Clocks may be lists or objects.
+    """
+    hosts = columns["process"]
+    recorded = columns[target]
+    values = [None if code < 0 else recorded.items[code] for code in recorded.codes.tolist()]
+    if not any(isinstance(value, dict) for value in values):
+        return tuple(declared), from_values(values, pa.list_(pa.int64())), ()
+
+    for row, value in enumerate(values):
+        if isinstance(value, list):
+            line = int(reader.table.lines[rows[row]])
+            reader.rejects.add(
+                line, "this clock is a list, but the others are objects", str(value), target
+            )
+
+    clocks = [value if isinstance(value, dict) else {} for value in values]
+    names = list(dict.fromkeys(name for clock in clocks for name in clock))
+    code_of = {name: k for k, name in enumerate(names)}
+
+    # Rows without a process get the empty name.
+    processes = coded([*hosts.labels, ""], np.where(hosts.present, hosts.codes, len(hosts.labels)))
+
+    # The components of all clocks, one after the other.
+    row_of_entry = np.repeat(np.arange(len(clocks)), [len(clock) for clock in clocks])
+    name_of_entry = np.array([code_of[name] for clock in clocks for name in clock], np.int64)
+    counters = np.array([number for clock in clocks for number in clock.values()], np.int64)
+    lacks_clock = np.array([not isinstance(value, dict) for value in values])
+    entries = Clocks(names, row_of_entry, name_of_entry, counters, lacks_clock)
+
+    ordered = order_by_clocks(processes, entries, declared)
+    return ordered.processes, ordered.vclock, ordered.inferred[1:]

@@ -1,0 +1,245 @@
+"""Collects what is guessed while a mapping is applied.
+
+Each other reading is the same log under a changed mapping.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from tracekit.base.statements import Assumed
+from tracekit.inputs.read.chunk_scope import ChunkScope
+from tracekit.inputs.read.language.mapping_parser import MappingFile, OtherReading, Source
+from tracekit.trace.guesses import (
+    ANY_FIELD,
+    PASS,
+    RIVALS,
+    VIOLATION,
+    Alternative,
+    Guess,
+    guesses_among,
+)
+from tracekit.trace.subjects import CORE_SUBJECTS
+from tracekit.trace.trace import Trace
+
+CONFIRM = "delete the line `drafted = true`"
+
+
+class Guesses:
+    """The guesses about one log.
+
+    read: reads the log with another mapping.
+    scope: the lines of the log that are being read.
+    """
+
+    def __init__(
+        self,
+        mapping: MappingFile,
+        read: Callable[[MappingFile], Trace],
+        scope: ChunkScope | None = None,
+    ) -> None:
+        self.mapping = mapping
+        self.read = read
+        self.scope = scope or ChunkScope()
+        self.made: list[Guess] = []
+
+    def add(
+        self, chosen: str, evidence: str, line: str, *others: Alternative, **facts: Any
+    ) -> None:
+        """Records a guess, with the line of a mapping that declares it.
+
+        The wording must not depend on the log, so that the logs of a run share one guess.
+        """
+        declare = self._advice(f"write {line}")
+        self.made.append(
+            Guess(
+                Assumed.READER,
+                chosen,
+                evidence,
+                declare,
+                others,
+                mapping=self.mapping.title,
+                **facts,
+            )
+        )
+
+    def other(self, reading: str, evidence: str, line: str, **changes: Any) -> Alternative:
+        """Returns the reading in which some of the mapping's fields are changed as `line` says."""
+        reread = partial(self.read, replace(self.mapping, **changes))
+        return Alternative(reading, evidence, self._advice(f"write {line}"), reread)
+
+    def with_options(self, target: str, /, **options: Any) -> dict[str, Any]:
+        """Returns the changes for `other` that give all sources of a target some options."""
+        return self._with_sources(
+            lambda source: [replace(source, **options) if source.target == target else source]
+        )
+
+    def add_choices_of_draft(self) -> None:
+        """Records each line of a draft, and each line for which the mapping has another reading."""
+        mapping = self.mapping
+        written: dict[str, str] = {}
+        for source in mapping.sources:
+            written.setdefault(source.target, _describe(source))
+
+        # `doubt_choices` tests these two against the whole run.
+        if mapping.drafted and mapping.lines:
+            written["kind"] = "given by the verbs"
+            if any(
+                "lock.name" in clause.verb.fields.values()
+                for line in mapping.lines
+                for clause in line.clauses
+            ):
+                written["lock.name"] = "given by the templates"
+
+        for target in dict.fromkeys(
+            [*written, *(other.target for other in mapping.other_readings)]
+        ):
+            others = [
+                other
+                for other in mapping.other_readings
+                if other.target == target and not _is_omission(other)
+            ]
+            if others or (mapping.drafted and target in written):
+                confirm = f"delete the line `{others[0].key}`" if others else CONFIRM
+                chosen = f"{target} is {written.get(target, 'not mapped')}"
+                alternatives = [self._alternative(other) for other in others]
+                facts = {
+                    "drafted": target,
+                    "unconfirmed": mapping.drafted,
+                    "mapping": mapping.title,
+                }
+                self.made.append(
+                    Guess(
+                        Assumed.READER,
+                        chosen,
+                        "drafted",
+                        self._advice(confirm),
+                        alternatives,
+                        **facts,
+                    )
+                )
+        self._add_omissions()
+        self._add_rivals()
+
+    def _add_omissions(self) -> None:
+        """Gives both readings the same advice.
+
+        Nothing can confirm this guess but a meaning for the lines.
+        """
+        for other in filter(_is_omission, self.mapping.other_readings):
+            alternative = self._alternative(other)
+            advice = self._advice(
+                f"map `{other.target}` in such lines, and then delete the line `{other.key}`"
+            )
+            chosen = f"the mapping reads every {other.target} that the log records"
+            others = [replace(alternative, declare=advice)]
+            self.made.append(
+                Guess(Assumed.READER, chosen, "drafted", advice, others, mapping=self.mapping.title)
+            )
+
+    def _add_rivals(self) -> None:
+        advice = "say what the log is about with --check or --model"
+        others = [
+            Alternative(rival.reading, rival.evidence, advice, partial(self.read, rival.mapping))
+            for rival in self.mapping.rivals
+        ]
+        if others:
+            facts = {"mapping": self.mapping.title, RIVALS: True}
+            self.made.append(
+                Guess(
+                    Assumed.READER,
+                    "the log's subject is the drafted one",
+                    "drafted",
+                    advice,
+                    others,
+                    **facts,
+                )
+            )
+
+    def _alternative(self, other: OtherReading) -> Alternative:
+        delete = f"delete the line `{other.key}`"
+        if not other.sources:
+            verdict = PASS if other.sort == "unread" else VIOLATION
+            field = other.target
+            advice = self._advice(f"correct `{other.target}`, and {delete}")
+            fields = (field if "." in field or field in CORE_SUBJECTS else ANY_FIELD,)
+            return Alternative(
+                other.reading, other.evidence, advice, reverses=(verdict,), fields=fields
+            )
+
+        own = [
+            source
+            for source in self.mapping.sources
+            if (source.target, source.only) == (other.target, other.only)
+        ]
+
+        def substitute(source: Source) -> list[Source]:
+            """Puts the other reading's sources where the first of the target's own was."""
+            if source not in own:
+                return [source]
+            return list(other.sources) if source == own[0] else []
+
+        changes = self._with_sources(substitute)
+        advice = self._advice(f"set `{other.target}` to the value of `then`, and {delete}")
+        reverses = (VIOLATION,) if other.only_violations else (PASS, VIOLATION)
+        return replace(
+            self.other(other.reading, other.evidence, "", **changes),
+            declare=advice,
+            reverses=reverses,
+        )
+
+    def _with_sources(self, change: Callable[[Source], list[Source]]) -> dict[str, Any]:
+        def changed(table: tuple[Source, ...]) -> tuple[Source, ...]:
+            return tuple(new for source in table for new in change(source))
+
+        return {
+            "events": tuple(map(changed, self.mapping.events)),
+            "operation": changed(self.mapping.operation),
+        }
+
+    def _advice(self, step: str) -> str:
+        return f"in {self.mapping.title}, {step}"
+
+
+def _is_omission(other: OtherReading) -> bool:
+    """Whether a reading says that lines which the mapping leaves out may record its target."""
+    return other.sort == "unread" and not other.sources
+
+
+def with_open_questions(trace: Trace) -> tuple[Trace, list[str]]:
+    """Turns the other readings of a mapping into questions, and returns these too.
+
+    A converted file stores questions. It cannot store readings, because trying one needs the
+    original log.
+    """
+    questions = {
+        _as_question(guess, other): other
+        for guess in guesses_among(trace.inferred)
+        if "mapping" in guess.facts
+        for other in guess.alternatives
+    }
+    unsure, unread = (
+        [text for text, other in questions.items() if v in other.reverses]
+        for v in (VIOLATION, PASS)
+    )
+    run = replace(
+        trace.run, unsure=(*trace.run.unsure, *unsure), unread=(*trace.run.unread, *unread)
+    )
+    return replace(trace, run=run) if questions else trace, list(questions)
+
+
+def _as_question(guess: Guess, other: Alternative) -> str:
+    """A guess with one step for both readings cannot simply be confirmed."""
+    condition = "To settle that" if guess.declare == other.declare else "If that is right"
+    return f"{guess.chosen}, but {other.evidence}. {condition}, {guess.declare} and convert again."
+
+
+def _describe(source: Source) -> str:
+    """Says in a few words where a column of the trace comes from."""
+    if source.constant is not None:
+        return f'"{source.constant}"'
+    columns = " and ".join(f"`{column}`" for column in (*source.columns, *source.members))
+    return columns + (f" in {source.unit}" if source.unit in ("ns", "us", "ms", "s") else "")

@@ -1,0 +1,173 @@
+"""A table that already has columns: Parquet or a data frame.
+
+Only nested columns, and rows to quote, become JSON.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from functools import cache
+from typing import Any
+
+import numpy as np
+import orjson
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Int64
+from tracekit.base.exact_json import EXACT
+from tracekit.errors import TracekitError
+from tracekit.inputs.parse.values import Values, spell_instants
+from tracekit.inputs.read.tables.cells import build_columns
+from tracekit.inputs.read.tables.json_table import columns_in
+from tracekit.inputs.read.tables.table import LogTable, Needs, first_names
+from tracekit.trace.arrow_types import plain
+from tracekit.trace.assemble import validate_columns
+from tracekit.trace.columns import is_text, matching
+
+SAMPLE = 10_000
+"""This many rows show whether a dictionary of a column's numbers would pay."""
+
+
+class ArrowTable(LogTable):
+    """Each row means what it would mean as a JSON object.
+
+    at: the location to name in errors.
+    """
+
+    typed = True
+    has_lines = False
+
+    def __init__(self, table: pa.Table, at: str, needs: Needs) -> None:
+        require_rows(table, at)
+        super().__init__(np.arange(1, len(table) + 1), table, {}, needs)
+        self._at = at
+        self._names = sorted(table.column_names)
+        self._load(needs.paths)
+
+    @property
+    def texts(self) -> pa.Array:
+        """Each row as JSON."""
+        return json_objects(self._records, self._at)
+
+    def texts_at(self, rows: Int64) -> pa.Array:
+        """Returns some rows as JSON."""
+        return json_objects(self._records.take(rows), self._at)
+
+    def column(self, path: str) -> Values:
+        """Returns each row's value at a path."""
+        self._load([path])
+        return self.columns[path]
+
+    def _load(self, paths: Iterable[str]) -> None:
+        missing = [path for path in dict.fromkeys(paths) if path not in self.columns]
+        self.columns |= build_columns(self._build, missing, len(self))
+
+    def _build(self, path: str) -> Values:
+        table = self._records
+        names = sorted(first_names([path]).intersection(self._names))
+        if not names:
+            return Values.absent(len(self))
+        if names == [path] and (values := self._hand_over(path)) is not None:
+            return values
+        # Floats have no spelling here, so only JSON inside a string is taken verbatim.
+        has_spelling = all(is_text(table[name].type) for name in names)
+        needs = Needs([path], self.needs.bulk, self.needs.verbatim if has_spelling else ())
+        return columns_in(json_objects(table.select(names), self._at), needs)[path]
+
+    def _hand_over(self, name: str) -> Values | None:
+        """Returns a column of strings, numbers or times without a detour through JSON."""
+        cells = self._records[name]
+        is_bulk = name in self.needs.bulk
+        if is_bulk and pa.types.is_timestamp(cells.type):
+            return Values.of_numbers(_in_one_chunk(cells), bulk=True)
+        cells = cells if is_text(cells.type) else _simplify(cells)
+        if is_text(cells.type):
+            return Values.of_texts(cells).without_unused()
+        if cells.type == pa.int64() or (cells.type == pa.float64() and _are_small(cells)):
+            is_varied_data = (
+                name in self.needs.verbatim and len(cells[:SAMPLE].unique()) > SAMPLE // 10
+            )
+            return Values.of_numbers(cells, bulk=is_bulk or is_varied_data)
+        return None
+
+
+def _in_one_chunk(cells: pa.ChunkedArray) -> pa.Array:
+    return cells.chunk(0) if cells.num_chunks == 1 else cells.combine_chunks()
+
+
+def _are_small(numbers: pa.Array) -> bool:
+    return bool((pc.max(pc.abs(numbers)).as_py() or 0) < EXACT)
+
+
+def require_rows(table: pa.Table, at: str) -> None:
+    """Raises TracekitError TK201 if a table is empty, and like `validate_columns`."""
+    if not table.num_rows or not table.num_columns:
+        raise TracekitError(
+            "TK201", "the table is empty", at=at, want="a row for each event or operation"
+        )
+    validate_columns(table.column_names, at)
+
+
+def _simplify(column: pa.ChunkedArray) -> pa.Array:
+    """Spells times with all their digits, widens numbers, and removes those JSON cannot hold."""
+    array = plain(_in_one_chunk(column))
+    kind = array.type
+    if pa.types.is_timestamp(kind):
+        return spell_instants(array)
+    if pa.types.is_duration(kind):
+        return pc.binary_join_element_wise(array.cast(pa.int64()).cast(pa.string()), kind.unit, "")
+    if pa.types.is_floating(kind):
+        array = array.cast(pa.float64())
+        array = pc.if_else(pc.is_finite(array), array, None)
+    elif not pa.types.is_integer(kind):
+        return array
+    try:
+        return array.cast(pa.int64())  # pandas turns integers with gaps into floats
+    except pa.ArrowInvalid:
+        return array
+
+
+def json_objects(table: pa.Table, at: str) -> pa.Array:
+    """Returns each row as a JSON object. Raises TracekitError TK104 if a type has no such form."""
+    parts: list[pa.Array | pa.Scalar] = []
+    for name, column in zip(table.column_names, table.columns, strict=True):
+        opening = "," if parts else "{"
+        parts.append(_large(f"{opening}{orjson.dumps(name).decode()}:"))
+        parts.append(_json_values(_simplify(column), at).cast(pa.large_string()).fill_null("null"))
+    return pc.binary_join_element_wise(*parts, _large("}"), _large(""))
+
+
+def _large(text: str) -> pa.Scalar:
+    return pa.scalar(text, pa.large_string())
+
+
+def _json_values(array: pa.Array, at: str) -> pa.Array:
+    kind = array.type
+    if pa.types.is_integer(kind) or pa.types.is_floating(kind) or pa.types.is_boolean(kind):
+        return array.cast(pa.large_string())
+    if is_text(kind):
+        array = array.cast(pa.large_string())
+        if not matching(array.drop_null(), r'["\\\x00-\x1f]').any():
+            return pc.binary_join_element_wise(_large('"'), array, _large('"'), _large(""))
+    import duckdb
+
+    with _database().cursor() as session:
+        try:
+            session.register("log", pa.table({"cell": array}))
+            return session.sql("SELECT to_json(cell) FROM log").to_arrow_table()[0].combine_chunks()
+        except duckdb.Error as error:
+            raise TracekitError(
+                "TK104", "a column has a type that cannot be read", at=at, found=str(error)
+            ) from None
+
+
+@cache
+def _database() -> Any:
+    """Returns one in-memory database for all tables.
+
+    Opening it takes longer than reading a small table.
+    """
+    import duckdb
+
+    return duckdb.connect()

@@ -1,0 +1,175 @@
+"""The rows of a log as a mapping sees them, and the paths that lead into their values."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from copy import copy
+from typing import Any, NamedTuple, Self
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.inputs.parse.numbers import Notation
+from tracekit.inputs.parse.values import Values, parse
+
+_STEP = re.compile(r"(?:^|\.)([^.\[\]]+)|\[(\d{0,9}|#)\]")
+EACH = ""
+COUNT = "#"
+
+
+class Step(NamedTuple):
+    """One step of a path: to the member `name` of an object, or to a `place` in a list.
+
+    A place is an index, EACH or COUNT.
+    """
+
+    name: str
+    place: str | None = None
+
+
+class Needs(NamedTuple):
+    """What the reader of a table will ask for.
+
+    Attributes
+    ----------
+    paths: the columns that it needs. Loading others later is slower.
+    bulk: those whose codes are never compared; see `Values.of_bulk`.
+    verbatim: those that hold recorded data, which keeps the spelling of its numbers and the spaces
+        inside its quotes.
+    """
+
+    paths: Sequence[str] = ()
+    bulk: Collection[str] = ()
+    verbatim: Collection[str] = ()
+
+
+NO_NEEDS = Needs()
+
+
+class LogTable:
+    """The rows of a log, stored by column.
+
+    A path leads into nested values: ``term``, ``msg.term``, ``ents[0].i``, ``ents[].t`` (all of
+    them, as a list) and ``ents[#]`` (their number). A column whose name is the whole path takes
+    precedence.
+
+    Attributes
+    ----------
+    lines: int64, shape (n,): the line on which each row starts.
+    columns: the columns loaded so far, by path.
+    comparisons: the values that a mapping has looked for, each with its option and the column.
+    """
+
+    typed = False
+    """Whether the log distinguishes numbers from strings."""
+    has_lines = True
+    """Whether the rows were written as text, which may be damaged."""
+    notation: Notation | None = None
+    """How its numbers are usually written, if its delimiter shows that."""
+
+    def __init__(
+        self, lines: Int64, texts: pa.Array, columns: dict[str, Values], needs: Needs = NO_NEEDS
+    ) -> None:
+        self.lines = lines
+        self.columns = columns
+        self.needs = needs
+        self.comparisons: list[tuple[str, Collection[str], Values]] = []
+        self._records = texts
+        self._names = sorted(columns)
+
+    def __len__(self) -> int:
+        return len(self.lines)
+
+    @property
+    def texts(self) -> pa.Array:
+        """The source text of each row."""
+        return self._records
+
+    def texts_at(self, rows: Int64) -> pa.Array:
+        """Returns the source text of some rows."""
+        return self._records.take(rows)
+
+    def text(self, row: int) -> str:
+        """Returns the source text of one row."""
+        return str(self.texts_at(np.array([row]))[0].as_py()).rstrip("\n")
+
+    def names(self) -> list[str]:
+        """Returns the names of the log's columns."""
+        return self._names
+
+    def column(self, path: str) -> Values:
+        """Returns each row's value at a path."""
+        if path not in self.columns:
+            steps = steps_of(path)
+            whole = self.columns.get(steps[0].name if steps else "", Values.absent(len(self)))
+            exact = path in self.needs.verbatim
+            self.columns[path] = whole.map(
+                lambda value: follow(_parse_embedded(value, exact), steps[1:])
+            )
+        return self.columns[path]
+
+    def take(self, rows: Int64) -> Self:
+        """Returns a table of the given rows."""
+        table = copy(self)
+        table.lines = self.lines[rows]
+        table._records = self._records.take(rows)
+        table.columns = {path: values.take(rows) for path, values in self.columns.items()}
+        return table
+
+    def select(self, rows: Bool) -> Self:
+        """Like `take`, but for a mask, and forgets the values that only the other rows have."""
+        places = np.flatnonzero(rows)
+        table = self.take(places)
+        table.columns = {
+            path: values.only(rows).take(places) for path, values in self.columns.items()
+        }
+        return table
+
+    def matching(self, condition: Mapping[str, Collection[str]]) -> Bool:
+        """Returns the rows that have one of the given values in each column.
+
+        ``*`` matches any value.
+        """
+        rows = np.ones(len(self), np.bool_)
+        for name, wanted in condition.items():
+            rows &= self.column(name).matching(wanted)
+        return rows
+
+
+def steps_of(path: str) -> tuple[Step, ...]:
+    """Splits a path such as ``a.b[0]`` into names and indexes."""
+    return tuple(Step(step[1] or "", step[2]) for step in _STEP.finditer(path))
+
+
+def first_names(paths: Iterable[str]) -> set[str]:
+    """Returns the names that a row must have for the paths to lead anywhere."""
+    return {name for path in paths for name in (path, *(step.name for step in steps_of(path)[:1]))}
+
+
+def follow(value: Any, steps: Sequence[Step]) -> Any:
+    """Returns the value at the end of a path, or None. ``a.0`` is the same as ``a[0]``."""
+    for position, (name, place) in enumerate(steps):
+        if place is None and isinstance(value, dict):
+            value = value.get(name)
+        elif not isinstance(value, list):
+            return None
+        elif place == EACH:
+            return [follow(member, steps[position + 1 :]) for member in value]
+        elif place == COUNT:
+            value = len(value)
+        else:
+            index = place or name
+            value = value[int(index)] if index.isdecimal() and int(index) < len(value) else None
+    return value
+
+
+def _parse_embedded(value: Any, exact: bool) -> Any:
+    """Parses a string that holds a JSON object or array, and returns anything else unchanged."""
+    try:
+        if isinstance(value, str) and value[:1] in ("{", "["):
+            return parse(value, exact=exact)
+        return value
+    except (ValueError, RecursionError):
+        return value

@@ -1,0 +1,171 @@
+"""Recognizes the format of a file by its content."""
+
+from __future__ import annotations
+
+import sys
+from pathlib import Path
+
+import pyarrow as pa
+
+from tracekit.errors import ErrorKind, TracekitError, nearest
+from tracekit.inputs.find.archives import refuse_known_binary
+from tracekit.inputs.open.text import (
+    HEAD,
+    MAX_FIRST_LINE,
+    first_line,
+    head_of,
+    is_binary,
+    open_stream,
+    size_of,
+)
+from tracekit.inputs.read.format import Format
+from tracekit.registry import find_format, formats, formats_for
+from tracekit.trace.columns import matching
+
+NATIVE = "parquet"
+INFER = "infer"
+GENERIC = ("tracekit-csv", "tracekit-jsonl")
+"""Formats that anyone's log may fit by accident."""
+MAX_SET_UP = 1 << 26
+"""In a program's own log, the first event is looked for in this many bytes."""
+BATCH = 64
+"""Pieces that are searched for phrases at once."""
+
+
+def format_named(name: str) -> Format:
+    """Returns a format. Raises TracekitError TK202 if there is none with this name."""
+    format = find_format(name)
+    if format is None:
+        known = formats()
+        near = nearest(name, [*known, NATIVE, INFER])
+        raise TracekitError(
+            "TK202",
+            f"unknown format {name}",
+            at="--from",
+            want=", ".join([*known, NATIVE]),
+            near=near,
+            help="tracekit list formats shows all formats",
+        )
+    return format
+
+
+def recognise(path: Path, head: bytes) -> Format | None:
+    """Returns the format of a file, given its start. Raises TracekitError TK201 if several fit.
+
+    Raises TK117 if none fits a first line that was cut off. Such a file may be a recording, so it
+    is never skipped.
+    """
+    # A file may be a single line of many megabytes. Look at all of it only if its beginning is not
+    # enough.
+    fitting = _formats_that_read(path, head[:HEAD])
+    if len(head) > HEAD and (
+        len(fitting) != 1 or any(f.refines == fitting[0].name for f in formats().values())
+    ):
+        fitting = _formats_that_read(path, head)
+    if not fitting and len(head) >= HEAD and not is_binary(head):
+        fitting = _scattered_in(path)
+        if not fitting and len(head) > MAX_FIRST_LINE and not head.endswith(b"\n"):
+            raise TracekitError(
+                "TK117",
+                "the first line is too long to detect the format",
+                at=f"{path}, line 1",
+                want=f"at most {MAX_FIRST_LINE >> 20} MiB",
+                help="name the format or a mapping with --from",
+            )
+
+    fitting = [f for f in fitting if not any(other.refines == f.name for other in fitting)]
+    fitting = [f for f in fitting if not f.fallback] or fitting
+    if b"tracekit." in head:  # the metadata of a converted file quotes lines of its source
+        fitting = [f for f in fitting if f.name.startswith("tracekit-")] or fitting
+    if len(fitting) > 1:
+        raise TracekitError(
+            "TK201",
+            "the file matches several formats",
+            at=str(path),
+            found=", ".join(f.name for f in fitting),
+            help=f"choose one, as in --from {fitting[0].name}",
+        )
+    return fitting[0] if fitting else None
+
+
+def _formats_that_read(path: Path, head: bytes) -> list[Format]:
+    return [format for format in formats_for(head) if format.can_read(path, head)]
+
+
+def late_start(path: Path) -> TracekitError | None:
+    """Returns error TK117 if a file of no known format is a server's log whose events begin late.
+
+    O(bytes).
+    """
+    try:
+        size, is_compressed = size_of(path)
+        if (
+            (size <= MAX_SET_UP and not is_compressed)
+            or is_binary(head := head_of(path))
+            or len(head) < HEAD
+        ):
+            return None
+        fitting = _scattered_in(path, sys.maxsize)
+        if not fitting:
+            return None
+    except TracekitError as error:
+        return error if error.code == "TK117" else None
+    return TracekitError(
+        "TK117",
+        f"the first event of the log comes after more than {MAX_SET_UP >> 20} MiB of other output",
+        at=str(path),
+        help=f"name its format: --from {fitting[0].name}",
+    )
+
+
+def _scattered_in(path: Path, limit: int = MAX_SET_UP) -> list[Format]:
+    """Returns the scattered formats that recognize the first piece that any of them does."""
+    scattered = [f for f in formats().values() if f.scattered]
+    phrases = "|".join(
+        "".join(rf"\x{byte:02x}" for byte in p.encode()) for f in scattered for p in f.phrases
+    )
+    with open_stream(path) as stream:
+        for _ in range(limit // HEAD // BATCH):
+            pieces = [
+                piece for _ in range(BATCH) if (piece := stream.read(HEAD) + stream.readline(HEAD))
+            ]
+            if not pieces:
+                break
+            for piece, has_phrase in zip(
+                pieces, matching(pa.array(pieces, pa.binary()), phrases), strict=True
+            ):
+                fitting = [
+                    f
+                    for f in scattered
+                    if (has_phrase or not f.phrases) and f.can_read(path, piece)
+                ]
+                if fitting:
+                    return fitting
+    return []
+
+
+def own_reader(path: Path, head: bytes) -> Format | None:
+    """Like `recognise`, but not for plain tables and JSON Lines, which a draft may read better."""
+    known = recognise(path, head)
+    if known is None or known.fallback or known.name in GENERIC:
+        return None
+    return None if known.name == "jepsen-edn" and b'"process"' in head[:HEAD] else known
+
+
+def unknown_format(path: Path, head: bytes) -> TracekitError:
+    """Returns error TK201 for a file that no format recognizes."""
+    if not head:
+        return TracekitError(
+            "TK201", "the file is empty", at=str(path), want="a trace", kind=ErrorKind.EMPTY_FILE
+        )
+    refuse_known_binary(path, head)
+    return TracekitError(
+        "TK201",
+        "unknown file format",
+        at=f"{path}, line 1:  {first_line(head)}",
+        kind=ErrorKind.UNKNOWN_FORMAT,
+        help=(
+            "tracekit list formats shows the known formats, and tracekit explain lines shows how "
+            "to read others"
+        ),
+    )

@@ -1,0 +1,89 @@
+"""Decides whether a draft is to read a file that was not, or only partly, understood.
+
+Anyone's table may have columns named `process` and `kind`. Read as a trace, its ``recv`` rows would
+be skipped and its ``vector_clock`` would go unchecked. A trace with a damaged row, however, must
+stay a trace, so that the damage shows.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+
+from tracekit.base.arrays import unique
+from tracekit.base.spelling import is_near_miss
+from tracekit.errors import ErrorKind, TracekitError
+from tracekit.inputs.open.text import head_of
+from tracekit.inputs.recognize.detection import GENERIC, NATIVE
+from tracekit.trace.accounts import UNREAD
+from tracekit.trace.assemble import UNKNOWN_KIND
+from tracekit.trace.parquet import MAGIC, open_parquet
+from tracekit.trace.schema import FIELD, Kind
+from tracekit.trace.trace import Trace
+from tracekit.vocabulary import domain_fields
+
+Outcome = list[Trace] | TracekitError
+ORDERING = {"vclock", "lamport", "message", "time_ns"}
+
+
+def needs_draft(outcome: Outcome) -> bool:
+    """Whether a file has no known format, or only resembles a trace."""
+    if isinstance(outcome, TracekitError):
+        return outcome.kind is ErrorKind.UNKNOWN_FORMAT or outcome.code in ("TK104", "TK106")
+    return any(UNREAD in readers_of(log) or _has_words_of_its_own(log) for log in outcome)
+
+
+def readers_of(log: Trace) -> frozenset[str]:
+    """Returns the formats and mappings that have read a log."""
+    return frozenset(account.reader for account in log.accounts)
+
+
+def _has_words_of_its_own(log: Trace) -> bool:
+    if not readers_of(log) & {NATIVE, "a table", *GENERIC}:
+        return False
+    if words := {entry.text for entry in log.set_aside.first if entry.reason == UNKNOWN_KIND}:
+        used = [Kind(code).label for code in unique(log.kind)]
+        is_slip = any(is_near_miss(kind, word) for kind in used for word in words)
+        return not is_slip and all(re.fullmatch(r"[A-Za-z][\w .:-]+", word) for word in words)
+    others = log.columns.keys() - FIELD.keys()
+    return (
+        bool(others)
+        and not log.columns.keys() & {"value", "txn"}
+        and not others & domain_fields().keys()
+    )
+
+
+def is_better(drafted: Outcome, known: Outcome, file: Path | None = None) -> bool:
+    """Whether a draft gives the checks more events or more fields, and loses none."""
+    if isinstance(drafted, TracekitError):
+        return drafted.kind is ErrorKind.ALL_IGNORED and isinstance(known, TracekitError)
+    events, fields = _evidence(drafted)
+    if isinstance(known, TracekitError):
+        return known.kind is ErrorKind.UNKNOWN_FORMAT or fields >= ORDERING & _column_names(file)
+    old_events, old_fields = _evidence(known)
+    gains = (
+        events >= old_events
+        and fields >= old_fields
+        and (events, fields) != (old_events, old_fields)
+    )
+    return gains or any(UNREAD in readers_of(log) for log in known)
+
+
+def _evidence(logs: Sequence[Trace]) -> tuple[int, set[str]]:
+    """Returns the number of events, and the fields that checks read."""
+    names = {name for log in logs for name, column in log.columns.items() if column.present.any()}
+    return sum(map(len, logs)), (names & {*FIELD, *domain_fields()}) - {
+        "source",
+        "line",
+        "index",
+        "name",
+        "peer",
+    }
+
+
+def _column_names(file: Path | None) -> set[str]:
+    if file is None or not file.is_file() or not head_of(file).startswith(MAGIC):
+        return set()
+    with open_parquet(file) as table:
+        return set(table.schema_arrow.names)

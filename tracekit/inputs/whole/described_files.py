@@ -1,0 +1,68 @@
+"""Reads all the files that one description is for.
+
+A template that is wrong for one of them is wrong for all.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from pathlib import Path
+
+from tracekit.errors import TracekitError
+from tracekit.inputs.assemble.described_runs import name_files, rename_by_content
+from tracekit.inputs.read.descriptions.unused_templates import require_matches
+from tracekit.inputs.whole.many_files import Logs, Origins
+from tracekit.inputs.whole.one_log import has_lines, mapping_in, with_file_names
+from tracekit.trace.trace import Trace
+
+Outcome = tuple[Origins, dict[str, TracekitError]]
+
+
+def read_described_logs(reader: Logs, files: Mapping[str, Path]) -> Outcome:
+    """Does what `Logs.read_all` does. Raises TracekitError TK212 or TK213."""
+    names = name_files(files.values(), join=bool(reader.join))
+    logs, errors = _read_as(reader, files, names)
+    renamed = rename_by_content(
+        names, [files[path] for log, paths in logs.items() if len(log) for path in paths]
+    )
+    if renamed != names:
+        logs, errors = _read_as(reader, files, renamed)
+    share_names = len({file.name for file in files.values()}) < len(files)
+    for path, error in errors.items():
+        if error.code == "TK213":
+            error.found = _in_folder(error.found or "", files[path]) if share_names else error.found
+            raise error
+
+    if share_names:
+        logs = {_with_folder(log, files[paths[0]]): paths for log, paths in logs.items()}
+    for format in filter(has_lines, reader.formats if logs else ()):
+        require_matches(
+            mapping_in(format).lines, (account for log in logs for account in log.accounts)
+        )
+    return logs, errors
+
+
+def _read_as(reader: Logs, files: Mapping[str, Path], names: Mapping[str, str]) -> Outcome:
+    formats = [
+        with_file_names(format, names) if has_lines(format) else format for format in reader.formats
+    ]
+    return replace(reader, formats=formats).read_all(files)
+
+
+def _in_folder(place: str, file: Path) -> str:
+    if file.parent.name and place.startswith(f"{file.name}:"):
+        return f"{file.parent.name}/{place}"
+    return place
+
+
+def _with_folder(log: Trace, file: Path) -> Trace:
+    """Makes the places in READ say which of the files with one name they are in."""
+    accounts = []
+    for account in log.accounts:
+        shapes = tuple(
+            replace(shape, place=_in_folder(shape.place, file)) for shape in account.shapes
+        )
+        uses = tuple(replace(use, place=_in_folder(use.place, file)) for use in account.templates)
+        accounts.append(replace(account, shapes=shapes, templates=uses))
+    return replace(log, accounts=tuple(accounts))

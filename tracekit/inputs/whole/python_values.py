@@ -1,0 +1,248 @@
+"""One run from whatever a Python program has: paths, traces, tables or operations."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Protocol
+
+import pyarrow as pa
+
+from tracekit.base import exact_json
+from tracekit.base.ci_commands import defuse
+from tracekit.base.words import clean
+from tracekit.errors import TracekitError
+from tracekit.history.canonical import plain
+from tracekit.history.intervals import REQUIRED, Operation, Values, columns_of, trace_of_operations
+from tracekit.inputs.assemble.thread_order import in_vector_order
+from tracekit.inputs.open.memory_files import MemoryPath
+from tracekit.inputs.recognize.detection import INFER, NATIVE
+from tracekit.inputs.recognize.drafting import how_to_save
+from tracekit.inputs.recognize.near_traces import is_better, needs_draft
+from tracekit.inputs.settings import Settings
+from tracekit.inputs.whole.many_files import Logs
+from tracekit.inputs.whole.one_file import read_traces
+from tracekit.inputs.whole.runs import Inputs, read_run, read_runs
+from tracekit.trace.arrow_types import as_column, schema_spelling
+from tracekit.trace.assemble import validate_columns
+from tracekit.trace.parquet import account_of_rows, from_table
+from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.schema import FIELD, Kind, Type
+from tracekit.trace.steps import micro_operation
+from tracekit.trace.trace import Trace
+from tracekit.vocabulary import domain_fields, find_field
+
+
+class DataFrameLike(Protocol):
+    """A table of pandas, Arrow, or another library that has Arrow's interface for streams."""
+
+    def __arrow_c_stream__(self, requested_schema: Any = None) -> Any: ...
+
+
+PathLike = str | os.PathLike[str]
+Source = (
+    Trace
+    | PathLike
+    | DataFrameLike
+    | Iterable[PathLike | Trace]
+    | Iterable[Sequence[Any] | Mapping[str, Any]]
+)
+
+
+def trace_of(
+    source: Source, settings: Settings, gather: Callable[..., Inputs] = read_runs
+) -> Trace:
+    """The run in a source, with what the settings declare about it.
+
+    Several paths or traces are the logs of one run.
+
+    Raises
+    ------
+    TracekitError: as `read_run`; TK320 for a value that is not a source; TK321 for an operation
+        that cannot be read.
+    """
+    return read_run(_logs_of(source, settings), settings, _warn, gather=gather)
+
+
+def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:
+    if isinstance(source, Trace):
+        return [source]
+    if isinstance(source, str | os.PathLike):
+        return [os.fspath(source)]
+    if hasattr(source, "__arrow_c_stream__"):
+        return [in_vector_order(without_repetitions(_read_table(source, settings.from_)))]
+    if not isinstance(source, Iterable) or isinstance(source, Mapping | bytes):
+        raise not_a_run(source)
+    members: list[Any] = list(source)
+    if members and all(isinstance(member, str | os.PathLike | Trace) for member in members):
+        return [log for member in members for log in _logs_of(member, settings)]
+    return [trace_of_operations(columns_of(members))]
+
+
+def not_a_run(value: object) -> TracekitError:
+    """The error for a value that is not a `Source`."""
+    want = "a path, several paths, a Trace, a pandas or Arrow table, or a list of operations"
+    return TracekitError(
+        "TK320", "this is not a recorded run", found=type(value).__name__, want=want
+    )
+
+
+def _warn(note: str) -> None:
+    import logging
+
+    logging.getLogger("tracekit").warning("%s", defuse(clean(note)))
+
+
+def _read_table(source: Any, formats: Sequence[str]) -> Trace:
+    if hasattr(source, "iloc"):
+        validate_columns([str(name) for name in source.columns], "table")
+        columns = {str(name): _from_pandas(series) for name, series in source.items()}
+        metadata = {
+            name: text for name, text in source.attrs.items() if str(name).startswith("tracekit.")
+        }
+    else:
+        table = pa.table(source)
+        validate_columns(table.column_names, "table")
+        columns = {name: table[name].combine_chunks() for name in table.column_names}
+        metadata = table.schema.metadata
+    if (
+        set(formats) <= {NATIVE, INFER}
+        and columns.keys() >= set(REQUIRED)
+        and not columns.keys() >= {"process", "kind"}
+    ):
+        return _read_operations(columns)
+    events = dict(
+        zip(
+            schema_spelling(list(columns), [*FIELD, *domain_fields()]),
+            columns.values(),
+            strict=True,
+        )
+    )
+    if set(formats) <= {NATIVE} and events.keys() >= {"process", "kind"}:
+        trace = from_table(
+            pa.table({name: _as_field(name, v) for name, v in events.items()}, metadata=metadata)
+        )
+        if metadata or not needs_draft([trace]):
+            return trace
+        with suppress(TracekitError):
+            drafted = _read_own_columns(columns, (INFER,))
+            return drafted if is_better([drafted], [trace]) else trace
+        return trace
+    return _read_own_columns(columns, formats)
+
+
+def _read_operations(columns: Mapping[str, Values]) -> Trace:
+    """Further columns, such as the replica that served a call, go to both of its events.
+
+    Those named like a column of the schema get the prefix ``call.``, since they do not describe one
+    event.
+    """
+    trace = trace_of_operations(columns)
+    account = account_of_rows(
+        trace, len(columns[REQUIRED[0]]), int(trace.is_kind(Kind.INVOKE).sum()), "operations"
+    )
+    further = {
+        f"call.{n}" if n in FIELD else n: values
+        for n, values in columns.items()
+        if n not in Operation._fields
+    }
+    if further and (op := trace.get("op")) is not None:
+        kept = {
+            name: as_column(_as_array(values)).take(op.values) for name, values in further.items()
+        }
+        trace = replace(trace, columns={**trace.columns, **kept})
+    return replace(trace, accounts=(account,))
+
+
+def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> Trace:
+    """Reads a table as if from a Parquet file: with a mapping, or else with a draft."""
+    import pyarrow.parquet as pq
+
+    table = pa.table({name: _as_array(values) for name, values in columns.items()})
+    buffer = pa.BufferOutputStream()
+    pq.write_table(table, buffer, compression="none")
+    file = MemoryPath.of_file(Path("table"), buffer.getvalue().to_pybytes())
+    logs, errors = Logs(read_traces, formats, join=None, named={"table"}).read_all({"table": file})
+    if logs:
+        trace = next(iter(logs))
+        notes = {
+            how_to_save(
+                ["table"]
+            ): f"{how_to_save(['table.parquet'])}, after saving the table as that file"
+        }
+        accounts = (
+            replace(one, notes=tuple(notes.get(note, note) for note in one.notes))
+            for one in trace.accounts
+        )
+        return replace(trace, accounts=tuple(accounts))
+    if formats:
+        raise errors["table"]
+
+    raise TracekitError(
+        "TK320",
+        "the table has neither events nor operations",
+        found=f"columns {', '.join(table.column_names) or '(none)'}",
+        want="events: process, kind, ... (tracekit explain trace-format)\n"
+        "operations: client, f, key, value, start, end",
+        help='rename its columns, or give a mapping: format="table.toml"',
+    )
+
+
+def _as_array(values: Values) -> pa.Array:
+    """Converts Python objects to Arrow.
+
+    If they have no common type, those that are not strings become JSON.
+    """
+    if not isinstance(values, list):
+        return values
+    if not any(isinstance(value, Mapping) for value in values):
+        with suppress(pa.ArrowException, TypeError, OverflowError):
+            return pa.array(values)
+    return pa.array(
+        [
+            v if isinstance(v, str | None) else json.dumps(v, default=str, skipkeys=True)
+            for v in values
+        ]
+    )
+
+
+def _from_pandas(series: Any) -> Values:
+    if series.dtype == object:
+        return [
+            None if absent else value for value, absent in zip(series, series.isna(), strict=True)
+        ]
+    return pa.Table.from_pandas(series.to_frame("values"), preserve_index=False)[0].combine_chunks()
+
+
+def _as_field(name: str, values: Values) -> pa.Array:
+    """A column of events in the type that the schema gives it.
+
+    This is needed because pandas turns integers with gaps into floats.
+    """
+    field = find_field(name)
+    wanted = field.type if field else None
+    try:
+        if isinstance(values, list):
+            if name == "value" and not all(isinstance(value, str | None) for value in values):
+                values = [
+                    None if value is None else exact_json.dumps(plain(value)) for value in values
+                ]
+            elif name == "txn" and not all(isinstance(steps, str | None) for steps in values):
+                values = [
+                    None if steps is None else [*map(micro_operation, steps)] for steps in values
+                ]
+            values = pa.array(values)
+        if wanted in (Type.INT, Type.TEXT_OR_INT) and pa.types.is_floating(values.type):
+            return values.cast(pa.int64())
+        if wanted is Type.TEXT and pa.types.is_integer(values.type):
+            return values.cast(pa.string())
+        return values
+    except (pa.ArrowException, TypeError, OverflowError) as error:
+        want = str(wanted or "values of one type")
+        raise TracekitError(
+            "TK104", f"column {name} has the wrong type", found=str(error), want=want
+        ) from None

@@ -1,0 +1,420 @@
+"""From files to runs. Every command and every Python function gets its runs from `read_runs`.
+
+Each file is read with its settings, stray files are skipped, the logs of one run are joined, and
+what the user declares about the run is applied.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from functools import partial
+from pathlib import Path
+
+from tracekit.base.statements import facts_of
+from tracekit.errors import ErrorKind, TracekitError
+from tracekit.inputs.config import Config
+from tracekit.inputs.find.paths import Files, find_files
+from tracekit.inputs.recognize.detection import late_start
+from tracekit.inputs.settings import Settings
+from tracekit.inputs.whole.many_files import Logs, Origins
+from tracekit.inputs.whole.one_file import Reader, existing, read_traces
+from tracekit.inputs.whole.one_log import MISFITS, has_lines, is_function
+from tracekit.trace.fingerprints import take_fingerprint
+from tracekit.trace.output import same_file
+from tracekit.trace.run import EXCERPT, UNLINKED
+from tracekit.trace.trace import Trace
+
+ALWAYS_RECORDINGS = {".edn", ".jsonl", ".ndjson", ".parquet", ".pb"}
+"""Such a file is never skipped: if it cannot be read, a test may have crashed while recording
+it."""
+
+
+@dataclass
+class Inputs:
+    """What became of the files.
+
+    Attributes
+    ----------
+    runs: one trace for each run, ready to be checked.
+    errors: by path. Each one fails the command.
+    skipped: by path, why a file is not a recording.
+    """
+
+    runs: Origins = field(default_factory=dict)
+    errors: dict[str, TracekitError] = field(default_factory=dict)
+    skipped: dict[str, str] = field(default_factory=dict)
+
+    @property
+    def notes(self) -> list[str]:
+        """One line for each skipped file."""
+        return [f"note: skipped {path}: {why}" for path, why in self.skipped.items()]
+
+
+def read_runs(
+    files: Files,
+    config: Config,
+    read: Reader = read_traces,
+    *,
+    loaded: Sequence[Trace] = (),
+    merge_spans: bool = False,
+    in_parallel: bool = False,
+) -> Inputs:
+    """The runs in some files.
+
+    A file that cannot be read becomes an error, and costs only its own run.
+
+    Parameters
+    ----------
+    loaded: more logs, which are already in memory.
+    merge_spans: treat files of spans as one run, even if they share no request.
+    in_parallel: see `Logs`.
+
+    Raises
+    ------
+    TracekitError: TK3xx for a wrong setting, which would be wrong for every file.
+    """
+    inputs = Inputs(errors=dict(files.errors))
+    if inputs.errors and config.given.get("join"):
+        return inputs
+
+    # Only files that fall under the same `join` setting can be one run.
+    sections = defaultdict(list)
+    for path in files.paths:
+        sections[config.join_section(path)].append(path)
+
+    unread: dict[str, TracekitError] = {}
+    for paths in sections.values() or [[]]:
+        join = config.settings(*paths[:1]).join
+        logs, failed = _read_logs(paths, files, config, read, join, in_parallel)
+        logs = dict.fromkeys(loaded, ()) | logs
+        inputs.skipped |= _skip_strays(failed, files, logs, join)
+        unread |= failed
+        if join and any(path not in inputs.skipped for path in failed):
+            continue  # a part of a run may show false violations
+
+        runs = _group(logs, join, merge_spans)
+        guesses: list[tuple[str, ...]] = [()] * len(runs)
+        if join is None and len(logs) > 1:
+            guesses = _guess_runs(runs, config)
+        for run_logs, guessed in zip(runs, guesses, strict=True):
+            _add_run(inputs, run_logs, config, guessed)
+
+    for paths in files.folders:  # a folder without any recording must not pass
+        if all(path in inputs.skipped for path in paths):
+            inputs.skipped = {
+                path: why for path, why in inputs.skipped.items() if path not in paths
+            }
+
+    inputs.errors |= {path: error for path, error in unread.items() if path not in inputs.skipped}
+    _suggest_lines(inputs.errors, files)
+    inputs.runs = {
+        _with_files(run, own, inputs.skipped, files): own for run, own in inputs.runs.items()
+    }
+    return inputs
+
+
+def _skip_strays(
+    failed: dict[str, TracekitError], files: Files, logs: Origins, join: bool | None
+) -> dict[str, str]:
+    """Returns the unreadable files that are not recordings, with the reason to skip each.
+
+    A recording that only starts late in its file is not skipped. Its error in `failed` says so.
+    """
+    skipped = {}
+    for path, error in failed.items():
+        if not _may_skip(path, error, files, join, beside_others=bool(logs)):
+            continue
+        if error.kind is ErrorKind.UNKNOWN_FORMAT and (late := late_start(files.paths[path])):
+            failed[path] = late
+        else:
+            skipped[path] = error.summary
+
+    if failed and logs and join is not False:
+        skipped |= _server_logs(failed, files, logs)
+    return skipped
+
+
+def _with_files(run: Trace, own: Sequence[str], skipped: Mapping[str, str], files: Files) -> Trace:
+    """Tells a run its files, and each skipped file in or below their folders.
+
+    Such a skipped file may belong to the run.
+    """
+    if not own:
+        return run
+    folders = {Path(file).parent for file in own}
+    beside = [path for path in skipped if not folders.isdisjoint(Path(path).parents)]
+    notes = tuple(f"skipped {path}: {skipped[path]}" for path in beside)
+    paths = tuple(files.paths[path] for path in (*own, *beside) if path in files.paths)
+    fingerprints = tuple(filter(None, map(take_fingerprint, paths)))
+    return replace(run, notes=notes or run.notes, files=paths, fingerprints=fingerprints)
+
+
+def read_run(
+    sources: Sequence[str | Trace],
+    settings: Settings,
+    note: Callable[[str], None],
+    read: Reader = read_traces,
+    output: str | None = None,
+    gather: Callable[..., Inputs] = read_runs,
+) -> Trace:
+    """`read_runs` for callers that take exactly one run.
+
+    Several sources are the logs of one run. The files of a single folder or glob must show that
+    they are.
+
+    note: receives each of `Inputs.notes`.
+    output: a file that the caller is going to write.
+    gather: takes the place of `read_runs`.
+
+    Raises
+    ------
+    TracekitError: the error of a file; TK206 if there are several runs; TK305 if the output is an
+        input.
+    """
+    arguments = [source for source in sources if isinstance(source, str)]
+    loaded = [source for source in sources if isinstance(source, Trace)]
+    files = find_files(arguments)
+    if output and any(same_file(source, output) for source in (*files.on_disk, *settings.files)):
+        raise TracekitError(
+            "TK305",
+            "the output would overwrite an input file",
+            at=output,
+            help="write to another file",
+        )
+
+    config = Config(given=vars(settings) | {"join": True if len(sources) > 1 else None})
+    inputs = gather(files, config, read, loaded=loaded, merge_spans=True)
+    for line in inputs.notes:
+        note(line)
+    if inputs.errors:
+        raise max(inputs.errors.values(), key=lambda error: error.help is not None)
+    if len(inputs.runs) == 1:
+        return next(iter(inputs.runs))
+    if len(files.paths) == 1:
+        raise TracekitError(
+            "TK206",
+            "the file holds several runs",
+            at=arguments[0],
+            found=f"{len(inputs.runs)} runs",
+            help=(
+                "tracekit analyze checks each of them; in Python, tracekit.read_traces returns "
+                "them all"
+            ),
+        )
+
+    raise TracekitError(
+        "TK206",
+        "the files seem to be several runs",
+        at=arguments[0],
+        found=f"{len(inputs.runs)} runs",
+        help="give one run at a time; if these files are the logs of one run, name each of them",
+    )
+
+
+def unjoined_logs(runs: Origins, config: Config) -> list[str]:
+    """Files that each record a different single process and were not joined.
+
+    They may well be one run.
+    """
+    processes = {
+        files[0]: trace.processes[0]
+        for trace, files in runs.items()
+        if len(trace.processes) == 1
+        and EXCERPT not in trace.run.other
+        and config.settings(files[0]).join is None
+    }
+    are_distinct = len(set(processes.values())) == len(processes)
+    return list(processes) if are_distinct and len(processes) > 1 else []
+
+
+def _read_logs(
+    paths: list[str],
+    files: Files,
+    config: Config,
+    read: Reader,
+    join: bool | None,
+    in_parallel: bool,
+) -> tuple[Origins, dict[str, TracekitError]]:
+    by_format: dict[Sequence[str], dict[str, Path]] = defaultdict(dict)
+    for path in paths:
+        by_format[config.settings(path).from_][path] = files.paths[path]
+    logs: Origins = {}
+    failed: dict[str, TracekitError] = {}
+    for formats, alike in by_format.items():
+        if any(map(is_function, formats)):
+            logs |= _read_with_function(formats, alike, bool(join))
+            continue
+        about = {subject for path in alike for subject in config.settings(path).subjects}
+        reader = Logs(read, formats, join, files.named, about, in_parallel, join_aligned)
+        if any(map(has_lines, formats)):
+            from tracekit.inputs.whole.described_files import read_described_logs
+
+            some, errors = read_described_logs(reader, alike)
+        else:
+            some, errors = reader.read_all(alike)
+        logs |= some
+        failed |= errors
+
+    # Settings may declare only some logs of a run complete.
+    declared = {
+        log.declaring(config.settings(*own).complete, None): own for log, own in logs.items()
+    }
+    return declared, failed
+
+
+def _read_with_function(formats: Sequence[str], files: Mapping[str, Path], join: bool) -> Origins:
+    from tracekit.inputs.whole.user_function import read_with_function
+
+    by_file = read_with_function(formats, list(map(existing, files.values())), join=join)
+    return {log: (path,) for path, logs in zip(files, by_file, strict=True) for log in logs}
+
+
+def _server_logs(
+    failed: Mapping[str, TracekitError], files: Files, logs: Origins
+) -> dict[str, str]:
+    """The unreadable files that are the logs of a history's servers, with the reason to skip."""
+    from tracekit.inputs.recognize.server_logs import SKIPPED, is_server_log
+
+    misfits = [
+        path
+        for path, error in failed.items()
+        if error.code in MISFITS or error.kind in (ErrorKind.UNKNOWN_FORMAT, ErrorKind.ALL_IGNORED)
+    ]
+    return {path: SKIPPED for path in misfits if is_server_log(files.paths[path], logs)}
+
+
+def _may_skip(
+    path: str, error: TracekitError, files: Files, join: bool | None, beside_others: bool
+) -> bool:
+    if error.kind is ErrorKind.ALL_IGNORED:
+        return beside_others
+    if join or path in files.named:  # the user said that it belongs to the run
+        return False
+    if ALWAYS_RECORDINGS.intersection(Path(path).suffixes):
+        return False
+    return error.kind in (ErrorKind.UNKNOWN_FORMAT, ErrorKind.FOREIGN_BINARY, ErrorKind.EMPTY_FILE)
+
+
+def _group(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]:
+    """The logs of each run."""
+    if join is not False and any(UNLINKED in log.run.other for log in logs):
+        from tracekit.inputs.assemble.described_runs import group_described
+
+        return group_described(
+            logs, partial(_group_by_content, join=join, merge_spans=merge_spans), join=bool(join)
+        )
+    return _group_by_content(logs, join, merge_spans)
+
+
+def _group_by_content(logs: Origins, join: bool | None, merge_spans: bool) -> list[Origins]:
+    if join is False or len(logs) < 2:
+        return [{log: files} for log, files in logs.items()]
+    excerpts = {log: files for log, files in logs.items() if EXCERPT in log.run.other}
+    if excerpts and not join:
+        others = {log: files for log, files in logs.items() if log not in excerpts}
+        return _group(others, join, merge_spans) + _group(excerpts, False, merge_spans)
+
+    from tracekit.inputs.assemble.grouping import group_by_period, is_mapped, split_by_folder
+    from tracekit.inputs.read.formats.tracing.span_files import merge_traced
+
+    merged = merge_traced(list(logs), always=bool(join) or merge_spans)
+    consumed = tuple(file for log in logs if log not in merged for file in logs[log])
+    logs = {log: logs.get(log, consumed) for log in merged}
+    if join:
+        return [logs]
+
+    groups = []
+    for part in split_by_folder({log: files[0] for log, files in logs.items()}):
+        groups += group_by_period(part, mapped=any(map(is_mapped, part)))
+    return [{log: logs[log] for log in group} for group in groups]
+
+
+def _guess_runs(runs: list[Origins], config: Config) -> list[tuple[str, ...]]:
+    """For each run, what is guessed about the logs that belong to it."""
+    from tracekit.inputs.assemble.grouping import guess_joined, guess_separate, seem_one_run
+
+    guesses: list[tuple[str, ...]] = [
+        (guess_joined(list(logs)),) if len(logs) > 1 else () for logs in runs
+    ]
+    by_folder = defaultdict(list)
+    for number, logs in enumerate(runs):
+        if len(logs) != 1:
+            continue
+        (log,) = logs
+        files = _files_of(logs)
+        if len(files) == 1 and EXCERPT not in log.run.other:
+            by_folder[Path(files[0]).absolute().parent].append(number)
+
+    everywhere = [number for numbers in by_folder.values() for number in numbers]
+    for numbers in (everywhere, *by_folder.values()):
+        logs = {log: files for number in numbers for log, files in runs[number].items()}
+        if len(_files_of(logs)) == len(logs) and seem_one_run(list(logs)):
+            with suppress(TracekitError):  # logs that cannot be joined are not one run
+                joined = as_run(logs, config)
+                for number in numbers:
+                    if not guesses[number]:
+                        guesses[number] = (guess_separate(len(logs), partial(replace, joined)),)
+    return guesses
+
+
+def _add_run(inputs: Inputs, logs: Origins, config: Config, guesses: tuple[str, ...]) -> None:
+    files = _files_of(logs)
+    try:
+        run = as_run(logs, config, is_asked=bool(config.settings(*files).join))
+    except TracekitError as error:
+        inputs.errors[files[0] if files else ""] = error
+    else:
+        inputs.runs[replace(run, inferred=(*run.inferred, *guesses)) if guesses else run] = files
+
+
+def _files_of(logs: Origins) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(file for some in logs.values() for file in some))
+
+
+def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
+    """Joins the logs of one run, and applies what the user declares about it.
+
+    is_asked: see `join_as_asked`.
+    """
+    files = _files_of(logs)
+    settings = config.settings(*files)
+    # Joining looks again for absent processes and late starts, so this must be declared after it.
+    complete = settings.complete and all(config.settings(file).complete for file in files)
+    run = join_aligned(list(logs), is_asked=is_asked)
+    if UNLINKED in run.run.other:
+        from tracekit.inputs.read.descriptions.unused_templates import finish_run
+
+        run = finish_run(run)
+    if any(facts_of(phrase).get("unconfirmed") for phrase in run.inferred):
+        from tracekit.inputs.read.drafts.choices import doubt_choices
+
+        run = doubt_choices(run)
+    return settings.declare(run, complete)
+
+
+def join_aligned(logs: list[Trace], *, is_asked: bool = False) -> Trace:
+    """Joins the logs of one run on one time axis."""
+    if len(logs) == 1:
+        return logs[0]
+    from tracekit.inputs.assemble.aligning import (
+        align,  # a single file does not pay for these imports
+    )
+    from tracekit.trace.join import join, join_as_asked
+
+    if is_asked:
+        return join_as_asked(align(logs))
+    return join(align(logs))
+
+
+def _suggest_lines(errors: Mapping[str, TracekitError], files: Files) -> None:
+    """Shows how to read the files of unknown formats. Skipped files do not pay for this."""
+    unknown = {
+        path: error for path, error in errors.items() if error.kind is ErrorKind.UNKNOWN_FORMAT
+    }
+    if unknown:
+        from tracekit.inputs.recognize.suggestions import suggest_lines
+
+        suggest_lines(unknown, files.paths, undrafted=unknown.keys() - files.named)

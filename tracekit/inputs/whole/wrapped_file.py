@@ -1,0 +1,368 @@
+"""Reads a file whose lines have a wrapper.
+
+Each container or host in it is a log of its own, and they are one run.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import cache, partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import inverse_permutation, order_by
+from tracekit.base.statements import Assumed, Statement
+from tracekit.errors import ErrorKind, TracekitError
+from tracekit.inputs.assemble.aligning import align, time_range
+from tracekit.inputs.open.memory_files import MemoryPath, with_origin
+from tracekit.inputs.open.text import HEAD, Clues, head_of
+from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
+from tracekit.inputs.parse.times import rollovers
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.read.formats.jepsen import line_times
+from tracekit.inputs.read.formats.tracing.span_files import merge_traced
+from tracekit.inputs.recognize.detection import INFER, format_named, own_reader, recognise
+from tracekit.inputs.recognize.drafting import Drafted, draft_by_kind, unknown_sources
+from tracekit.inputs.whole.one_log import (
+    MISFITS,
+    is_mapping,
+    mapping_in,
+    read_known,
+    read_log,
+    read_mapped,
+    skipped_rows,
+    try_each,
+)
+from tracekit.trace.accounts import UNREAD, Account
+from tracekit.trace.columns import Column, numbers_of
+from tracekit.trace.guesses import in_every_reading
+from tracekit.trace.join import has_line_order, index_from_line_order, join, without_line_order
+from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.trace import Trace
+
+if TYPE_CHECKING:
+    from tracekit.inputs.read.language.mapping_parser import MappingFile
+
+
+Read = Callable[[Path], list[Trace]]
+
+
+def read_wrapped(path: Path, format: str | None) -> list[Trace]:
+    """Returns one trace for each format among the sources.
+
+    If the wrapper was none, the file is read as it is.
+    """
+    if format and is_mapping(format):
+        return _with_mapping(path, mapping_in(format))
+    if traces := _by_content(Unwrapped(path), format):
+        return traces
+    return list(
+        map(without_repetitions, read_log(path, INFER if isinstance(format, Drafted) else format))
+    )
+
+
+def _by_content(unwrapped: Unwrapped, format: str | None) -> list[Trace]:
+    by_format = defaultdict(list)
+    for source in unwrapped.sources:
+        by_format[_format_of(unwrapped, source, format)].append(source)
+    unknown = by_format.pop("", [])
+    traces = []
+    for name, sources in by_format.items():
+        siblings = [source for source in unknown if _service(source) in map(_service, sources)]
+        unknown = [source for source in unknown if source not in siblings]
+        read = partial(read_known, format=format_named(name))
+        forms = (False, True) if unwrapped.adds_times else (False,)
+        traces += _best(
+            [
+                partial(_each, unwrapped, [*sources, *siblings], read, with_times)
+                for with_times in forms
+            ]
+        )
+
+    if format == INFER and unknown:
+        if isinstance(format, Drafted):
+            drafted = format
+        else:
+            drafted = draft_by_kind(unknown_sources(unwrapped))
+        by_draft = defaultdict(list)
+        for source in unknown:
+            by_draft[drafted.drafts.get(unwrapped.path_of([source]))].append(source)
+        for draft, sources in by_draft.items():
+            if draft is not None and (draft.checkable or not traces):
+                traces += _mapped(unwrapped, sources, draft.mapping, with_times=True)
+                unknown = [source for source in unknown if source not in sources]
+    if traces and unknown:
+        traces[0] = _with_unread(traces[0], unwrapped, unknown, Clues(by_likeness=False))
+    return traces
+
+
+def _format_of(unwrapped: Unwrapped, source: str, format: str | None) -> str:
+    if format and format != INFER:
+        return format
+    for with_times in (False, True) if unwrapped.adds_times else (False,):
+        log = unwrapped.log([source], with_times=with_times)
+        if known := (own_reader if format else recognise)(log, head_of(log)):
+            return known.name
+    return ""
+
+
+def _service(source: str) -> str:
+    return re.sub(r"[\d_-]+", "", source)
+
+
+def _with_mapping(path: Path, mapping: MappingFile) -> list[Trace]:
+    """Reads the lines in the form that the mapping fits best.
+
+    It may well be written for the wrapper.
+    """
+    if mapping.unwrap is False or mapping.layout.keep_colours:
+        return _as_it_is(path, mapping)
+    if mapping.lines:
+        return _with_lines(path, mapping)
+    unwrap = cache(partial(Unwrapped, encoding=mapping.layout.encoding))
+    in_utf8 = replace(mapping, layout=replace(mapping.layout, encoding=""))
+
+    def without_wrapper(file: Path, with_times: bool) -> list[Trace]:
+        return _mapped(unwrap(file), unwrap(file).sources, in_utf8, with_times)
+
+    forms: list[Read] = [
+        partial(without_wrapper, with_times=times)
+        for times in (mapping.drafted, not mapping.drafted)
+    ]
+    if not mapping.unwrap:
+        needs_sources = _names_files(mapping) and len(unwrap(path).sources) > 1
+        forms.insert(len(forms) if needs_sources else 0, partial(_as_it_is, mapping=mapping))
+    head = head_of(path)
+    if len(head) >= HEAD:
+        start = MemoryPath.of_file(Path(path, "start"), head[: head.rfind(b"\n") + 1])
+        scores = [_score(outcome) for outcome in try_each([partial(form, start) for form in forms])]
+        forms = [forms[scores.index(max(scores))]] if max(scores)[0] else forms
+    return _best([partial(form, path) for form in forms])
+
+
+def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
+    """Each container or host is the process of its lines.
+
+    A template may also have been copied with its wrapper.
+    """
+    from tracekit.inputs.read.descriptions.reader import read_described
+    from tracekit.inputs.read.mappings.rows.table import without_extensions
+
+    unwrapped = Unwrapped(path, encoding=mapping.layout.encoding)
+    sources = unwrapped.sources
+    writers = Values.of(unwrapped.source_codes.astype(np.int32), list(sources))
+    if len(sources) == 1:
+        writers = Values.constant(
+            mapping.layout.file_names.get(str(path), without_extensions(path)), len(writers)
+        )
+
+    in_utf8 = replace(mapping, layout=replace(mapping.layout, encoding=""))
+    read = partial(read_described, mapping=in_utf8, writers=writers)
+    traces = _together(unwrapped, sources, read, with_times=False)
+    if unwrapped.adds_times and not any("time_ns" in trace for trace in traces):
+        traces = _together(unwrapped, sources, read, with_times=True)
+    if mapping.unwrap or all(use.count for use in traces[0].accounts[0].templates):
+        return traces
+
+    wrapped = _as_it_is(path, mapping)
+    return max(
+        traces,
+        wrapped,
+        key=lambda some: sum(bool(use.count) for use in some[0].accounts[0].templates),
+    )
+
+
+def _as_it_is(path: Path, mapping: MappingFile) -> list[Trace]:
+    return list(map(without_repetitions, read_mapped(path, mapping)))
+
+
+def _score(outcome: list[Trace] | TracekitError) -> tuple[int, int]:
+    if isinstance(outcome, TracekitError):
+        return (0, 0)
+    return (sum(map(len, outcome)), -skipped_rows(outcome))
+
+
+def _best(readings: Sequence[Callable[[], list[Trace]]]) -> list[Trace]:
+    """Returns the first of the readings with the most events and the fewest skipped rows.
+
+    If that reading failed, it raises its error.
+    """
+    best = max(try_each(readings), key=_score)
+    if isinstance(best, TracekitError):
+        raise best
+    return best
+
+
+def _names_files(mapping: MappingFile) -> bool:
+    return any(path in ("@file", "@path") for source in mapping.sources for path in source.paths)
+
+
+def _mapped(
+    unwrapped: Unwrapped, sources: Sequence[str], mapping: MappingFile, with_times: bool
+) -> list[Trace]:
+    read = partial(read_mapped, mapping=mapping)
+    if _names_files(mapping):
+        return _each(
+            unwrapped, sources, read, with_times, Clues(by_words=True, dismissed=mapping.harmless)
+        )
+    return _together(unwrapped, sources, read, with_times)
+
+
+def _together(
+    unwrapped: Unwrapped, sources: Sequence[str], read: Read, with_times: bool
+) -> list[Trace]:
+    log = unwrapped.log(sources, with_times=with_times)
+    add_times = partial(_with_line_times, unwrapped=unwrapped, sources=sources)
+    traces = [
+        without_repetitions(with_origin(in_every_reading(add_times, trace), log))
+        for trace in read(log)
+    ]
+    return [_with_losses(trace, unwrapped, sources) for trace in traces]
+
+
+def _with_line_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> Trace:
+    """Gives a Jepsen history the wrapper's times, which order it among other files."""
+    if not any(account.reader in line_times.READERS for account in trace.accounts):
+        return trace
+    return line_times.with_line_times(trace, _written_times(trace, unwrapped, sources))
+
+
+def _written_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> pa.Array:
+    """Returns the wrapper's time for each event of some sources' log.
+
+    A line without one has that of the line above.
+    """
+    line = trace.get("line")
+    if line is None:
+        return pa.nulls(len(trace))
+    written = pc.fill_null_backward(
+        pc.fill_null_forward(unwrapped.lines.times.take(unwrapped.rows_of(sources)))
+    )
+    return written.take(np.clip(line.values - 1, 0, len(written) - 1))
+
+
+def _with_losses(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> Trace:
+    """Adds the lines of some sources that the wrapper has lost."""
+    lost = unwrapped.losses_of(sources)
+    if not lost.count:
+        return trace
+    return in_every_reading(
+        lambda reading: replace(reading, set_aside=lost + reading.set_aside), trace
+    )
+
+
+def _each(
+    unwrapped: Unwrapped,
+    sources: Sequence[str],
+    read: Read,
+    with_times: bool,
+    clues: Clues | None = None,
+) -> list[Trace]:
+    """Reads the log of each source, and joins them.
+
+    clues: how to judge the lines of a source that cannot be read.
+    """
+    if len(sources) == 1:
+        return _together(unwrapped, sources, read, with_times)
+    logs = {source: unwrapped.log([source], with_times=with_times) for source in sources}
+    outcomes = dict(
+        zip(sources, try_each([partial(read, log) for log in logs.values()]), strict=True)
+    )
+    errors = {
+        source: error for source, error in outcomes.items() if isinstance(error, TracekitError)
+    }
+    for error in errors.values():
+        if error.code not in MISFITS or len(errors) == len(sources):
+            raise error
+
+    parts = [
+        in_every_reading(
+            partial(_with_added_times, unwrapped=unwrapped, source=source),
+            without_repetitions(trace),
+        )
+        for source, traces in outcomes.items()
+        if isinstance(traces, list)
+        for trace in traces
+    ]
+    with suppress(TracekitError):
+        run = _with_losses(_join(parts, unwrapped, logs), unwrapped, sources)
+        idle = [source for source, error in errors.items() if error.kind is ErrorKind.ALL_IGNORED]
+        run = _with_unread(
+            run, unwrapped, [s for s in errors if s not in idle], clues or Clues(by_words=True)
+        )
+        return [_with_unread(run, unwrapped, idle, Clues(dismissed=("...",)))]
+    # the lines name their processes, and some move about
+    return _together(unwrapped, sources, read, with_times)
+
+
+def _join(parts: list[Trace], unwrapped: Unwrapped, logs: Mapping[str, Path]) -> Trace:
+    """Joins the sources' traces.
+
+    Lines without times are in the order of their events only if the sources alternate.
+    """
+    by_lines = all(has_line_order(part) and "time_ns" not in part for part in parts)
+    alternate = np.count_nonzero(np.diff(unwrapped.source_codes)) >= len(unwrapped.sources)
+    if len(parts) > 1:
+        parts = [in_every_reading(without_line_order, part) for part in parts]
+    run = join(align(merge_traced(parts)))
+    for log in logs.values():
+        run = with_origin(run, log)
+    if by_lines and alternate and "index" not in run:
+        run = in_every_reading(_in_line_order, run)
+    return replace(run, path=str(unwrapped.path))
+
+
+def _in_line_order(trace: Trace) -> Trace:
+    line = trace.get("line")
+    if line is None:
+        return trace
+    columns = {
+        **trace.columns,
+        "index": Column(inverse_permutation(order_by(line.values)).astype(np.int64)),
+    }
+    return replace(trace, columns=columns, inferred=(*trace.inferred, index_from_line_order()))
+
+
+def _with_added_times(trace: Trace, unwrapped: Unwrapped, source: str) -> Trace:
+    """Gives events without times those of the wrapper, so that sources can be compared."""
+    trace = _with_line_times(trace, unwrapped, [source])
+    if time_range(trace) or not len(trace):
+        return trace
+    written = _written_times(trace, unwrapped, [source])
+    if written.null_count:
+        return trace
+    times, period = line_times.parse_times(written)
+    if times.null_count:
+        return trace
+    numbers = numbers_of(times)
+    if period == rollovers.YEAR:
+        numbers = numbers + rollovers.unwrap_years(numbers, np.zeros(len(numbers), np.int32))
+    columns = {**trace.columns, "time_ns": Column(numbers)}
+    note = Statement(
+        Assumed.READER, "the time of each event is when its line was collected (assumed)"
+    )
+    return replace(trace, columns=columns, inferred=(*trace.inferred, note))
+
+
+def _with_unread(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str], clues: Clues) -> Trace:
+    """Accounts for the lines of sources that gave no event."""
+    for source in sources:
+        log = unwrapped.log([source])
+        account, _ = Ledger(log.name, UNREAD, log.read_bytes()).settle(clues, trace)
+        only_account = replace(trace, columns={}, inferred=(), accounts=(account,))
+        unread = with_origin(only_account, log).accounts
+        trace = in_every_reading(partial(_add_accounts, accounts=unread), trace)
+    return trace
+
+
+def _add_accounts(trace: Trace, accounts: Sequence[Account]) -> Trace:
+    return replace(trace, accounts=(*trace.accounts, *accounts))
