@@ -10,8 +10,8 @@ from pathlib import Path
 from random import Random
 
 from tests.inputs.read.formats.sessions import FILES, Session, Step, write
+from tracekit.inputs.recognize.catalog import formats
 from tracekit.inputs.whole.one_file import read_trace
-from tracekit.registry import formats
 
 OPERATIONS = 1_000_000
 SESSIONS = 10

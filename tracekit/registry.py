@@ -1,4 +1,4 @@
-"""Finds checks and exports by scanning their packages, and formats in the table of signatures.
+"""Finds checks and exports by scanning their packages.
 
 Other packages add checks and formats through entry points (docs/guides/plugins.md).
 """
@@ -9,8 +9,7 @@ import importlib
 import pkgutil
 import re
 from collections.abc import Iterable, Mapping, Set
-from functools import cache, partial
-from pathlib import Path
+from functools import cache
 from types import ModuleType
 
 from tracekit.base.pages import page_names
@@ -21,7 +20,7 @@ from tracekit.execution import Options
 from tracekit.exports.export import Export
 from tracekit.history.models.choice import MODELS, models
 from tracekit.inputs.read.format import Format
-from tracekit.inputs.recognize.signatures import SIGNATURES
+from tracekit.inputs.recognize.catalog import formats, plugged_formats
 from tracekit.trace.run import names_check
 
 __all__ = [
@@ -136,74 +135,9 @@ def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
     return matches
 
 
-@cache
-def formats() -> Mapping[str, Format]:
-    """Every foreign format by name, in order of name.
-
-    This imports all readers: see `find_format` and `formats_for`.
-    """
-    return {format.name: format for format in _with_other_formats(SIGNATURES)}
-
-
-def find_format(name: str) -> Format | None:
-    """The format with this name, or None. No other reader is imported."""
-    candidates = _with_other_formats(SIGNATURES.keys() & {name})
-    return next((format for format in candidates if format.name == name), None)
-
-
-def formats_for(head: bytes) -> list[Format]:
-    """The formats that may recognize a file with this start, in order of name.
-
-    No other reader is imported.
-    """
-    return _with_other_formats(
-        name for name, signature in SIGNATURES.items() if signature.fits(head)
-    )
-
-
-def format_of_folder(folder: Path) -> Format | None:
-    """The first format that reads this folder as a whole, or None."""
-    names = [
-        name
-        for name, known in SIGNATURES.items()
-        if any(any(folder.glob(glob)) for glob in known.in_folder)
-    ]
-    return next(
-        (format for format in _with_other_formats(names) if format.can_read_folder(folder)), None
-    )
-
-
-def is_built_in(format: Format) -> bool:
-    """Whether a format does not come from a plugin."""
-    return format.name not in _plugged_formats()
-
-
 def has_plugins() -> bool:
     """Whether an installed package offers checks, formats or models."""
-    return bool(_plugged_checks() or _plugged_formats()) or len(models()) > len(MODELS)
-
-
-def _with_other_formats(names: Iterable[str]) -> list[Format]:
-    """Some formats of `SIGNATURES`, and all that are not in it, in order of name."""
-    from tracekit.inputs.read.mappings.shipped import FORMATS
-
-    chosen = [*map(_import_format, names), *FORMATS, *_plugged_formats().values()]
-    return sorted(chosen, key=lambda format: format.name)
-
-
-@cache
-def _import_format(name: str) -> Format:
-    module = importlib.import_module(f"tracekit.inputs.read.formats.{SIGNATURES[name].module}")
-    defined: Iterable[Format] = getattr(module, "FORMATS", None) or [module.FORMAT]
-    return next(format for format in defined if format.name == name)
-
-
-@cache
-def _plugged_formats() -> dict[str, Format]:
-    from tracekit.inputs.read.mappings.shipped import FORMATS
-
-    taken = {"parquet", *SIGNATURES, *(format.name for format in FORMATS)}
-    return installed("tracekit.formats", partial(named, kind=Format), taken)
+    return bool(_plugged_checks() or plugged_formats()) or len(models()) > len(MODELS)
 
 
 @cache

@@ -3,7 +3,7 @@
 import re
 
 from tests.manual import ROOT
-from tracekit.registry import formats
+from tracekit.inputs.recognize.catalog import formats
 
 FOLDER = ROOT / "docs/reference/formats"
 INDEX = (FOLDER / "README.md").read_text("utf-8")

@@ -11,7 +11,8 @@ import pytest
 
 from tests.docs.mapping_examples import EXAMPLES, PAGE, TEXT
 from tracekit.inputs.parse.times.dates import UNITS
-from tracekit.inputs.read.language.mapping_parser import OPERATION, OPTIONS, TOP, parse_mapping
+from tracekit.inputs.read.language.mapping_parser import OPERATION, TOP, parse_mapping
+from tracekit.inputs.read.language.source_parser import OPTIONS
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import describe

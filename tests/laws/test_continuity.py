@@ -18,7 +18,7 @@ from tests.case_manifests import CASES
 from tracekit.cli.main import main
 from tracekit.history.operations import Outcome, operations_of
 from tracekit.inputs.chunked import read_in_chunks
-from tracekit.inputs.open.text import DAMAGED
+from tracekit.inputs.read.accounts.rejects import DAMAGED
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.trace import MAY_BE_TORN
 

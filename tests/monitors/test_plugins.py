@@ -11,15 +11,9 @@ import pytest
 from tests.monitors.runs import DOCS, command, run_page
 from tracekit.base.plugins import installed
 from tracekit.history.models.choice import models
+from tracekit.inputs.recognize.catalog import formats, plugged_formats
 from tracekit.protocols import protocols
-from tracekit.registry import (
-    Check,
-    Format,
-    _checks_outside,
-    _plugged_checks,
-    _plugged_formats,
-    formats,
-)
+from tracekit.registry import Check, Format, _checks_outside, _plugged_checks
 
 EXAMPLE = DOCS / "examples/plugin"
 FAILING_CHECK = Check("", lambda execution, options: 1 / 0, lambda execution: True)
@@ -32,7 +26,7 @@ def install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
         for found in (
             _checks_outside,
             _plugged_checks,
-            _plugged_formats,
+            plugged_formats,
             formats,
             models,
             protocols,

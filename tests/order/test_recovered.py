@@ -18,10 +18,10 @@ from tests.oracle import clocks
 from tests.oracle import order as oracle
 from tests.strategies import PROCESSES, examples, executions, with_seq
 from tracekit.execution import Execution
+from tracekit.inputs.recognize.catalog import formats
 from tracekit.kernels import engine
 from tracekit.order.happens_before import CAUSAL, HappensBefore
 from tracekit.order.matching import Origin
-from tracekit.registry import formats
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run
 

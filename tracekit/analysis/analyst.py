@@ -28,6 +28,7 @@ from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.one_file import Reader, read_traces
 from tracekit.inputs.whole.runs import Inputs, read_runs
 from tracekit.inputs.whole.workers import share
+from tracekit.registry import has_plugins
 from tracekit.trace.memory import BASE, MINIMUM, allowed
 from tracekit.trace.trace import Trace
 
@@ -142,7 +143,8 @@ class Analyst:
         peak = sum(one.loaded for one in estimates) + largest_extra
         if more.get("loaded") or (is_local and peak <= self._room):
             with suppress(MemoryError):
-                inputs = read_runs(files, config, read, in_parallel=True, **more)
+                # A plugin may keep state, or print.
+                inputs = read_runs(files, config, read, in_parallel=not has_plugins(), **more)
                 if more.get("loaded") or not any(
                     error.code == "TK114" for error in inputs.errors.values()
                 ):
@@ -261,6 +263,7 @@ class Analyst:
         """
         if (
             self.for_report
+            or has_plugins()
             or "_large" in vars(self)
             or any(len(trace) >= MIN_SPLIT for trace in traces)
         ):

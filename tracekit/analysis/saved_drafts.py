@@ -17,7 +17,7 @@ from tracekit.inputs.find.paths import Files
 from tracekit.inputs.read.drafts.infer import Draft
 from tracekit.inputs.read.drafts.log_columns import inline
 from tracekit.inputs.read.language.line import parse_line
-from tracekit.inputs.recognize.detection import INFER
+from tracekit.inputs.recognize.catalog import INFER
 from tracekit.inputs.recognize.suggestions import LogShapes
 from tracekit.inputs.whole.guessed_lines import have_same_events, read_if_small
 from tracekit.inputs.whole.many_files import draft_for

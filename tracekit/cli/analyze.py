@@ -441,7 +441,8 @@ def command(
 
 
 def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Config:
-    from tracekit.inputs.config import Config, find_config, read_config
+    from tracekit.analysis.config_file import find_config, read_config, validate_settings
+    from tracekit.inputs.config import Config
     from tracekit.inputs.settings import Settings, with_lines
 
     source = click.get_current_context().get_parameter_source
@@ -462,7 +463,8 @@ def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Co
     monitors = dict.fromkeys(
         name for section in config.sections for name in section.values.get("monitor", ())
     )
-    Settings(**{"monitor": tuple(monitors) if "check" in given else (), **given}).validate()
+    settings_given = Settings(**{"monitor": tuple(monitors) if "check" in given else (), **given})
+    validate_settings(settings_given)
     return replace(config, given=given)
 
 

@@ -34,7 +34,7 @@ def checks() -> Iterable[str]:
 def formats() -> Iterable[str]:
     """The names of all formats that can be read."""
     from tracekit import registry
-    from tracekit.inputs.recognize.detection import INFER, NATIVE
+    from tracekit.inputs.recognize.catalog import INFER, NATIVE
 
     return [NATIVE, INFER, *registry.formats()]
 

@@ -118,8 +118,9 @@ def _formatted(markdown: str, indent: str = "") -> str:
 def _entry(name: str) -> str | None:
     """Explains a name that tracekit defines. None if it defines no such name."""
     from tracekit.history.models.choice import models
+    from tracekit.inputs.recognize.catalog import formats
     from tracekit.protocols import protocols
-    from tracekit.registry import checks, formats
+    from tracekit.registry import checks
 
     short = [check for check in checks() if check.partition(".")[2] == name]
     if name in checks():

@@ -91,7 +91,7 @@ def _checks() -> list[dict[str, Any]]:
 
 
 def _formats() -> list[dict[str, Any]]:
-    from tracekit.registry import formats
+    from tracekit.inputs.recognize.catalog import formats
 
     return [
         dict(NATIVE),

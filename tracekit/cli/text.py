@@ -357,9 +357,9 @@ def read_one(
 
     Raises as `read_run`.
     """
+    from tracekit.inputs.find.paths import stored_history
     from tracekit.inputs.recognize.drafting import how_to_save
     from tracekit.inputs.settings import Settings
-    from tracekit.inputs.whole.one_file import stored_history
     from tracekit.inputs.whole.runs import read_run
     from tracekit.trace.accounts import DRAFTED
 

@@ -13,12 +13,9 @@ from typing import TYPE_CHECKING, Any
 from tracekit.base.immutable import immutable_value
 from tracekit.base.line_options import format_of_lines, lines_of_format
 from tracekit.base.usercode import names_file, split_name
-from tracekit.checks.consistency.ladder import expected
 from tracekit.errors import TracekitError
 from tracekit.execution import Options
-from tracekit.history.models.choice import parse_model
 from tracekit.inputs.whole.one_log import is_mapping, mapping_in
-from tracekit.registry import check_names, monitor_checks, select_checks
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import declare_repeats
 from tracekit.trace.run import Run
@@ -86,21 +83,6 @@ class Settings:
             return set()
         name = self.model.partition(":")[0] if isinstance(self.model, str) else ""
         return {"queue"} if name in QUEUE_MODELS else {"calls", "isolation"}
-
-    def validate(self) -> None:
-        """Finds mistakes before any recording is read. Raises TracekitError TK3xx."""
-        monitors = monitor_checks(self.options)
-        for pattern in self.check:
-            select_checks(pattern, monitors)
-        if self.expect:
-            expected(self.expect, check_names())
-        if self.model and isinstance(self.model, str):
-            parse_model(self.model)
-        if expressions := (*self.never, *self.inevitable):
-            from tracekit.order.expressions import parse
-
-            for expression in expressions:
-                parse(expression)
 
     def declare(self, trace: Trace, complete: bool) -> Trace:
         """The trace of a run, with what the user declares about it.

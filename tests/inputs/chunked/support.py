@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.inputs.chunked import LogReader
-from tracekit.inputs.open.text import read_binary
+from tracekit.inputs.open.files import read_binary
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.trace import Trace
 

@@ -23,10 +23,10 @@ from tracekit.analysis.parts.estimate import file_bytes
 from tracekit.cli.follow import log_names
 from tracekit.errors import TracekitError
 from tracekit.inputs.chunked.reader import bytes_in_chunks, read_in_chunks
-from tracekit.inputs.find.paths import expand_glob, find_files
+from tracekit.inputs.find.paths import existing, expand_glob, find_files
 from tracekit.inputs.open import compression
-from tracekit.inputs.open.text import HEAD, head_of, open_stream, read_binary
-from tracekit.inputs.whole.one_file import existing
+from tracekit.inputs.open.files import read_binary
+from tracekit.inputs.open.text import HEAD, head_of, open_stream
 from tracekit.trace import s3
 from tracekit.trace.storage import as_path
 

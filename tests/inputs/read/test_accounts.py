@@ -25,8 +25,9 @@ from tests.inputs.read.formats.zookeeper_files import TXNLOG, transactions, txnl
 from tests.inputs.read.logs import LOGS, Log
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.recognize.catalog import formats
 from tracekit.inputs.whole.one_file import read_trace, read_traces
-from tracekit.registry import exports, formats
+from tracekit.registry import exports
 from tracekit.trace.accounts import Account
 
 BINARY = {"cobra", "dbcop-bincode", "dbcop-json", "etcd-wal", "otlp-protobuf", "zookeeper-txnlog"}

@@ -19,8 +19,9 @@ from tests.inputs.read.formats import sessions
 from tests.inputs.read.formats.etcd.files import FAULTS
 from tests.inputs.read.formats.zookeeper_files import TXNLOG, transactions, txnlog
 from tests.inputs.read.logs import LOGS
+from tracekit.inputs.recognize.catalog import find_format, format_of_folder, formats, formats_for
 from tracekit.inputs.recognize.signatures import SIGNATURES
-from tracekit.registry import _import_all, find_format, format_of_folder, formats, formats_for
+from tracekit.registry import _import_all
 
 SESSIONS: list[sessions.Session] = [[(True, [("w", 1, 1), ("r", 1, 1)])], [(True, [("r", 1, 1)])]]
 UNUSUAL = (

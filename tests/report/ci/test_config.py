@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.report.ci.conftest import BAD, GOOD, SAFETY, analyze, leader, log, write
-from tracekit.inputs.config import find_config
+from tracekit.analysis.config_file import find_config
 from tracekit.inputs.find.paths import matches
 
 

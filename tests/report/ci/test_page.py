@@ -12,7 +12,7 @@ import pytest
 
 from tests.manual import blocks, commands
 from tests.report.ci.conftest import ROOT, analyze, write
-from tracekit.inputs.config import KEYS, find_config
+from tracekit.analysis.config_file import KEYS, find_config
 
 PAGE = (ROOT / "docs/guides/ci.md").read_text()
 

@@ -17,8 +17,10 @@ from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.history.operations import client_rows
+from tracekit.inputs.open.escape_codes import strip_colours
 from tracekit.inputs.open.pieces import Text
-from tracekit.inputs.open.text import head_of, is_binary, split_lines, strip_colours
+from tracekit.inputs.open.text import head_of, is_binary
+from tracekit.inputs.parse.lines import split_lines
 from tracekit.trace.accounts import DRAFTED, Account
 from tracekit.trace.columns import matching
 from tracekit.trace.parquet import MAGIC

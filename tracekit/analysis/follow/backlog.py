@@ -37,9 +37,9 @@ from tracekit.execution import Execution, Options
 from tracekit.history.operations import client_rows
 from tracekit.inputs.chunked.adapter import doubt
 from tracekit.inputs.config import Config
+from tracekit.inputs.recognize.catalog import formats
 from tracekit.order.matching import Messages
 from tracekit.order.real_time import compare_clocks
-from tracekit.registry import formats
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.join import in_folder
 from tracekit.trace.schema import Kind

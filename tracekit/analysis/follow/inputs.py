@@ -19,7 +19,8 @@ from tracekit.analysis.parts.stats import ChunkSummary
 from tracekit.base.immutable import immutable
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.chunked import LogReader
-from tracekit.inputs.open.text import UTF_16_MARKS, head_of, is_binary
+from tracekit.inputs.open.encodings import UTF_16_MARKS
+from tracekit.inputs.open.text import head_of, is_binary
 from tracekit.inputs.recognize.detection import recognise
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import Trace

@@ -13,7 +13,7 @@ from typing import Any
 from tracekit.errors import TracekitError
 from tracekit.inputs.chunked.kept_lines import KeptLines
 from tracekit.inputs.chunked.reader import is_too_early
-from tracekit.inputs.open.text import as_utf8
+from tracekit.inputs.open.encodings import as_utf8
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.read.chunk_scope import not_in_chunks
 from tracekit.trace.trace import Trace

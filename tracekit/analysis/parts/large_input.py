@@ -37,13 +37,14 @@ from tracekit.execution import Execution, Options
 from tracekit.inputs.chunked.choice import formats_by_file
 from tracekit.inputs.chunked.kept_lines import read_sifted
 from tracekit.inputs.config import Config
-from tracekit.inputs.find.paths import Files
+from tracekit.inputs.find.paths import Files, existing
 from tracekit.inputs.find.rotation import JoinedPath
-from tracekit.inputs.find.table_parts import is_trace, with_missing_parts
+from tracekit.inputs.find.table_parts import with_missing_parts
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.detection import INFER, NATIVE
+from tracekit.inputs.recognize.catalog import INFER, NATIVE
+from tracekit.inputs.recognize.detection import is_trace
 from tracekit.inputs.settings import Settings
-from tracekit.inputs.whole.one_file import Reader, existing
+from tracekit.inputs.whole.one_file import Reader
 from tracekit.inputs.whole.one_log import file_names_of, is_mapping, with_file_names
 from tracekit.inputs.whole.runs import Inputs, read_runs
 from tracekit.trace.columns import Column

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from tracekit.analysis.analyst import HORIZON, Resources
+from tracekit.analysis.config_file import find_config
 from tracekit.analysis.follow.checker import Checker, Progress
 from tracekit.analysis.follow.follower import Follower, Status
 from tracekit.analysis.follow.inputs import Input
@@ -17,7 +18,6 @@ from tracekit.analysis.follow.sources import Feed
 from tracekit.base.threads import Task
 from tracekit.cli.follow import Terminal
 from tracekit.errors import TracekitError
-from tracekit.inputs.config import find_config
 from tracekit.record.history import History
 from tracekit.results import Violation
 from tracekit.trace.memory import BASE

@@ -17,6 +17,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.analysis.causes.stored import to_stored
+from tracekit.analysis.config_file import BOUNDS, CHANNELS
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
@@ -27,7 +28,6 @@ from tracekit.history.canonical import json_text
 from tracekit.history.models import MODELS, parse_model
 from tracekit.history.models.choice import Chosen
 from tracekit.history.models.jepsen import workload_named
-from tracekit.inputs.config import BOUNDS, CHANNELS
 from tracekit.order.expressions import fields_of, parse
 from tracekit.results import Cause, Violation
 from tracekit.trace.columns import AnyColumn, Column, ListColumn

@@ -1,10 +1,10 @@
-"""Which process each described file is, and which files are one run."""
+"""Decides which described logs are one run."""
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -12,6 +12,7 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import count
 from tracekit.inputs.assemble.aligning import time_range
 from tracekit.inputs.assemble.series import follow_each_other
+from tracekit.inputs.find.process_names import DATE, stems_of
 from tracekit.inputs.read.descriptions.linking.names import pattern_of
 from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.rows.table import without_extensions
@@ -21,63 +22,10 @@ from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
 
 Origins = dict[Trace, tuple[str, ...]]
-DATE = r"[._-]?(?:\d{10,}|\d{4}-?\d\d-?\d\d(?:[T_-]?[\d-]{6,8})?)"
 RUN_NAME = re.compile(r"(?i)run|test|seed|trial")
 SERVER_NAME = re.compile(
     r"(?i)[a-z]|(?:[a-z]|node|server|replica|peer|host|proc|process)[-_]?(?:\d+|(?<=..)[a-z])"
 )
-
-
-def name_files(files: Collection[Path], *, join: bool = False) -> dict[str, str]:
-    """Returns, by path, the last part of it that tells the files apart.
-
-    If no single part does, the last one that differs is the process, and the others name runs,
-    unless `join` is set.
-    """
-    stems = _stems(files)
-    parts = {file: (stems[file], *reversed(file.absolute().parent.parts)) for file in files}
-    different = set(parts.values())
-    levels = [
-        {own[level] for own in different} for level in range(min(map(len, different), default=0))
-    ]
-    varying = [level for level, names in enumerate(levels) if len(names) > 1]
-    telling = [level for level in varying if len(levels[level]) == len(different)]
-    chosen = telling[:1] or (varying if join else varying[:1]) or [0]
-    return {
-        str(file): "/".join(own[level] for level in reversed(chosen)) for file, own in parts.items()
-    }
-
-
-def _stems(files: Collection[Path]) -> dict[Path, str]:
-    """The files of a rotated log share a stem.
-
-    If all would, and none is the live one, they are processes.
-    """
-    stems = {
-        file: re.sub(DATE, "", without_extensions(file)) or without_extensions(file)
-        for file in files
-    }
-    if len({(file.parent, stem) for file, stem in stems.items()}) > 1:
-        return stems
-    if len(files) > 1 and all(file.suffix[1:].isdecimal() for file in files):
-        return {file: file.name for file in files}
-    return {file: without_extensions(file) for file in files}
-
-
-def rename_by_content(names: Mapping[str, str], with_events: Collection[Path]) -> dict[str, str]:
-    """Names files by their folders if only one kind of file has events.
-
-    An example is ``n1/dump.txt`` next to ``n1/meta.txt``.
-    """
-    files = list(map(Path, names))
-    kinds = {pattern_of(without_extensions(file)) for file in with_events}
-    logs = [file for file in files if pattern_of(without_extensions(file)) in kinds]
-    if (
-        len({file.parent for file in logs}) < 2
-        or len({without_extensions(file) for file in logs}) > 1
-    ):
-        return dict(names)
-    return {**names, **name_files(logs)}
 
 
 def group_described(
@@ -172,7 +120,7 @@ def _may_be_folders_of_servers(files: Collection[Path], processes: set[str]) -> 
 
     In that case, ``run1/n2.log`` and ``n1/part2.log`` differ in nothing but their words.
     """
-    if not processes <= set(_stems(files).values()):
+    if not processes <= set(stems_of(files).values()):
         return False
     folders = {file.parent.name for file in files}
     if all(map(RUN_NAME.match, folders)):

@@ -11,7 +11,7 @@ from typing import NamedTuple
 from tracekit.base.arrays import Int64
 from tracekit.base.statements import Assumed
 from tracekit.inputs.chunked.raw import RawChunk
-from tracekit.inputs.open.pieces import after_last_line
+from tracekit.inputs.parse.lines import after_last_line
 from tracekit.inputs.read.chunk_scope import READ_WHOLE, ChunkScope
 from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace

@@ -11,13 +11,14 @@ from tracekit.inputs.chunked.adapter import Adapter
 from tracekit.inputs.chunked.jepsen import Lines, Maps
 from tracekit.inputs.chunked.native import Csv, JsonLines
 from tracekit.inputs.config import Config
-from tracekit.inputs.find.archives import TAR, ZIP
 from tracekit.inputs.open.compression import compression_of
+from tracekit.inputs.open.encodings import UTF_16_MARKS
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.open.text import UTF_16_MARKS, head_of
+from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
 from tracekit.inputs.read.chunk_scope import not_in_chunks
-from tracekit.inputs.recognize.detection import NATIVE
+from tracekit.inputs.recognize.binaries import TAR, ZIP
+from tracekit.inputs.recognize.catalog import NATIVE
 from tracekit.inputs.whole.one_file import read_with_best_format, validate_format
 from tracekit.inputs.whole.one_log import (
     choose_reader,
@@ -30,7 +31,7 @@ from tracekit.inputs.whole.one_log import (
 from tracekit.trace.parquet import MAGIC
 
 if TYPE_CHECKING:
-    from tracekit.inputs.read.language.mapping_parser import MappingFile
+    from tracekit.inputs.read.language.mapping import MappingFile
 
 
 def formats_by_file(
@@ -44,7 +45,7 @@ def formats_by_file(
     for shared in set(formats.values()):
         if not any(map(has_lines, shared)):
             continue
-        from tracekit.inputs.assemble.described_runs import name_files
+        from tracekit.inputs.find.process_names import name_files
 
         alike = {name: file for name, file in files.items() if formats[name] == shared}
         names = name_files(alike.values(), join=join or bool(config.settings(*alike).join))
@@ -107,7 +108,7 @@ def _require_plain_text(path: Path, formats: Sequence[str], start: bytes) -> Non
 def _refuse_wrapper(path: Path, head: bytes, format: str | None) -> None:
     mapping = mapping_in(format) if format and is_mapping(format) else None
     if is_wrapped(head) and not (
-        mapping and (mapping.unwrap is False or mapping.layout.keep_colours)
+        mapping and (mapping.unwrap is False or mapping.layout.keeps_escapes)
     ):
         step = (
             "if a mapping reads the lines as they are, add unwrap = false to it; "
@@ -133,7 +134,8 @@ def adapter_for(path: Path, choice: Mapping[str, str]) -> Adapter:
         return own[name]
 
     from tracekit.inputs.chunked.mapped import Mapped
-    from tracekit.inputs.read.language.mapping_parser import UNSAVED, parse_mapping
+    from tracekit.inputs.read.language.mapping import UNSAVED
+    from tracekit.inputs.read.language.mapping_parser import parse_mapping
 
     if "process" in choice:
         name = with_file_names(name, {str(path): choice["process"]})
@@ -149,7 +151,7 @@ def adapter_for(path: Path, choice: Mapping[str, str]) -> Adapter:
 
 def mapping_of(name: str) -> MappingFile | None:
     """Loads the user's mapping or the shipped one with this name, if there is one."""
-    from tracekit.inputs.read.language.mapping_parser import LIBRARY
+    from tracekit.inputs.read.language.mapping import LIBRARY
 
     file = name if is_mapping(name) else str(LIBRARY / f"{name}.toml")
     return mapping_in(file) if is_mapping(name) or Path(file).is_file() else None

@@ -16,19 +16,17 @@ from tracekit.base.statements import facts_of
 from tracekit.inputs.chunked.adapter import Reading, event_lines
 from tracekit.inputs.chunked.mapped import Mapped
 from tracekit.inputs.chunked.raw import RawChunk
-from tracekit.inputs.open.text import (
-    MAX_TITLE_LINES,
-    head_of,
-    split_lines,
-    strip_colours,
-    valid_utf8,
-)
+from tracekit.inputs.open.encodings import valid_utf8
+from tracekit.inputs.open.escape_codes import strip_colours
+from tracekit.inputs.open.text import head_of
+from tracekit.inputs.parse.lines import split_lines
 from tracekit.inputs.read.chunk_scope import ChunkScope, not_in_chunks
 from tracekit.inputs.read.descriptions.reader import read_described
 from tracekit.inputs.read.descriptions.times import SAMPLE, SPELLINGS, at_start
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.events.building import OP_NAME
+from tracekit.inputs.read.tables.dialect import MAX_TITLE_LINES
 from tracekit.inputs.recognize.detection import recognise
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.join import without_line_order

@@ -18,8 +18,8 @@ from tracekit.inputs.chunked.adapter import Adapter, Reading, event_lines
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.chunked.totals import statement_from, statement_to_json
 from tracekit.inputs.open.memory_files import MemoryPath, Tree
-from tracekit.inputs.open.pieces import after_last_line
 from tracekit.inputs.open.text import head_of
+from tracekit.inputs.parse.lines import after_last_line
 from tracekit.inputs.read.chunk_scope import ChunkScope, not_in_chunks
 from tracekit.inputs.read.formats.jepsen import history, log, scan
 from tracekit.inputs.read.formats.jepsen.store import log_beside

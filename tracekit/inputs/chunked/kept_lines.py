@@ -23,14 +23,15 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.chunked.choice import choose_format, mapping_of
 from tracekit.inputs.chunked.reader import SAMPLE, bytes_in_chunks
 from tracekit.inputs.find.rotation import JoinedPath
+from tracekit.inputs.open.encodings import valid_utf8
+from tracekit.inputs.open.escape_codes import strip_colours
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
-from tracekit.inputs.open.pieces import after_last_line
-from tracekit.inputs.open.text import all_lines, split_lines, strip_colours, valid_utf8
 from tracekit.inputs.open.wrappers.losses import LOSS
+from tracekit.inputs.parse.lines import after_last_line, all_lines, split_lines
 from tracekit.inputs.parse.regex.captures import bytes_of
 from tracekit.inputs.parse.times.stamps import find_stamps
 from tracekit.inputs.read import authors
-from tracekit.inputs.read.language.mapping_parser import MappingFile
+from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.whole.one_file import read_traces
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import in_every_reading

@@ -15,16 +15,17 @@ from tracekit.inputs.chunked.adapter import Adapter, Reading, doubt, event_lines
 from tracekit.inputs.chunked.context import first_and_last
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.chunked.totals import SO_FAR
-from tracekit.inputs.open.pieces import after_last_line
-from tracekit.inputs.open.text import DELIMITERS, HEAD, slices
+from tracekit.inputs.open.text import HEAD
+from tracekit.inputs.parse.lines import after_last_line, slices
 from tracekit.inputs.read.accounts.ledger import sample
 from tracekit.inputs.read.accounts.leftovers import MAX_MODELS, mask
 from tracekit.inputs.read.chunk_scope import ChunkScope, not_in_chunks
-from tracekit.inputs.read.language.mapping_parser import MappingFile
+from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.events.building import OP_NAME
 from tracekit.inputs.read.mappings.events.channels import SENDER
 from tracekit.inputs.read.mappings.reader import read_with
 from tracekit.inputs.read.tables.csv_rows import Header, between_rows
+from tracekit.inputs.read.tables.dialect import DELIMITERS
 from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.guesses import PASS, Alternative, Guess
 from tracekit.trace.schema import Kind

@@ -9,14 +9,15 @@ import numpy as np
 
 from tracekit.inputs.chunked.adapter import Adapter, Reading
 from tracekit.inputs.chunked.raw import RawChunk
-from tracekit.inputs.open.pieces import after_last_line
-from tracekit.inputs.open.text import MAX_TITLE_LINES, as_utf8
+from tracekit.inputs.open.encodings import as_utf8
 from tracekit.inputs.parse.json.records import parse_object
+from tracekit.inputs.parse.lines import after_last_line
 from tracekit.inputs.read.chunk_scope import ChunkScope, not_in_chunks
 from tracekit.inputs.read.formats.native import recording, recording_csv
 from tracekit.inputs.read.formats.native.log_metadata import NativeLog
 from tracekit.inputs.read.formats.native.recording_csv import MAX_HEADER, find_header
 from tracekit.inputs.read.tables.csv_rows import between_rows
+from tracekit.inputs.read.tables.dialect import MAX_TITLE_LINES
 from tracekit.trace.join import first_seqs, mentioned_processes, with_coverage
 from tracekit.trace.trace import Trace
 

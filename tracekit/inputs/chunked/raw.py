@@ -9,7 +9,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from tracekit.inputs.open.text import constant, offsets_of
+from tracekit.inputs.parse.columns import constant
+from tracekit.inputs.parse.lines import offsets_of
 from tracekit.trace.accounts import Account
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import with_evidence

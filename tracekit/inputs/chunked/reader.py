@@ -18,20 +18,14 @@ from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.chunked.stream import Stream
 from tracekit.inputs.find.rotation import JoinedPath
 from tracekit.inputs.open.compression import decompressed
-from tracekit.inputs.open.pieces import after_last_line
-from tracekit.inputs.open.text import (
-    HEAD,
-    MAX_FIRST_LINE,
-    MAX_TITLE_LINES,
-    as_utf8,
-    is_binary,
-    open_binary,
-    read_block,
-    size_of,
-)
+from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.files import open_binary, read_block, size_of
+from tracekit.inputs.open.text import HEAD, MAX_FIRST_LINE, is_binary
 from tracekit.inputs.parse.json.records import parse_object
+from tracekit.inputs.parse.lines import after_last_line
 from tracekit.inputs.read.chunk_scope import not_in_chunks
-from tracekit.inputs.recognize.detection import INFER
+from tracekit.inputs.read.tables.dialect import MAX_TITLE_LINES
+from tracekit.inputs.recognize.catalog import INFER
 from tracekit.inputs.recognize.drafting import Drafted
 from tracekit.inputs.whole.one_log import MISFITS
 from tracekit.trace.join import in_sequence

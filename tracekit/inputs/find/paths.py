@@ -11,12 +11,12 @@ from functools import cache
 from pathlib import Path
 
 from tracekit.base.globs import find_matches, has_wildcard
-from tracekit.errors import TracekitError
+from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.find.archives import opened
+from tracekit.inputs.find.samples import find_sample
 from tracekit.inputs.find.table_parts import NEVER_RECORDINGS, parts_of
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.whole.one_file import STORED
-from tracekit.registry import format_of_folder
+from tracekit.inputs.recognize.catalog import format_of_folder
 from tracekit.trace.storage import VirtualPath, as_path, identify, is_remote
 
 OWN_OUTPUT = re.compile(
@@ -25,6 +25,15 @@ OWN_OUTPUT = re.compile(
 KEPT_LOGS = ".tracekit-server-logs"
 """A file that marks where ``tracekit record`` keeps its servers' output. That is no run of the
 folder around it."""
+STORED = (
+    "history.edn",
+    "history.edn.gz",
+    "history.txt",
+    "history.txt.gz",
+    "jepsen.log",
+    "jepsen.log.gz",
+)
+"""Where Jepsen keeps a test's history, in the order of preference."""
 
 
 @dataclass
@@ -236,3 +245,49 @@ def _begins_with(parts: Sequence[str], pattern: Sequence[str]) -> bool:
     return (
         bool(parts) and fnmatchcase(parts[0], pattern[0]) and _begins_with(parts[1:], pattern[1:])
     )
+
+
+def existing(path: str | os.PathLike[str]) -> Path:
+    """Returns a file, a folder or a sample, `opened`.
+
+    Raises TracekitError TK101 if there is none with this name.
+    """
+    file = opened(as_path(path))
+    if file.exists():
+        return file
+    if sample := find_sample(str(file)):
+        return sample
+    raise TracekitError("TK101", "the file does not exist", at=str(file), help=_suggest_files(file))
+
+
+def stored_history(folder: Path) -> Path | None:
+    """The history in a folder where Jepsen stored a test."""
+    return next((folder / name for name in STORED if (folder / name).is_file()), None)
+
+
+def only_recording(folder: Path) -> Path:
+    """Returns Jepsen's history in a folder, or the only thing in an archive."""
+    inside = list(folder.iterdir()) if isinstance(folder, MemoryPath) else []
+    recording = stored_history(folder) or (inside[0] if len(inside) == 1 else None)
+    if recording is None:
+        raise TracekitError(
+            "TK101",
+            "this folder contains no history",
+            at=str(folder),
+            want=", ".join(STORED),
+            help="name the files: tracekit analyze FILE...",
+        )
+    return recording
+
+
+def _suggest_files(path: Path) -> str | None:
+    folder = path.parent
+    if not folder.is_dir():
+        return None
+    near = nearest(path.name, (p.name for p in folder.iterdir() if p.is_file()), 2)
+    if near:
+        return (
+            "similar files: "
+            f"{', '.join(str(folder / name) if str(folder) != '.' else name for name in near)}"
+        )
+    return None

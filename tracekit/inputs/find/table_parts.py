@@ -1,9 +1,4 @@
-"""Tables as other programs store them.
-
-These are Parquet in many files, and Parquet or data frames with columns of their own.
-
-The files of a folder become one table. `own_columns` reads a table that is not a trace.
-"""
+"""Finds the Parquet files that are the parts of one table, and presents them as one file."""
 
 from __future__ import annotations
 
@@ -20,13 +15,14 @@ from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
-from tracekit.inputs.open.text import head_of, joined_lines
+from tracekit.inputs.open.text import head_of
+from tracekit.inputs.recognize.detection import is_declared
 from tracekit.trace.accounts import Account, Shape
-from tracekit.trace.arrow_types import plain, schema_spelling
+from tracekit.trace.arrow_types import plain
 from tracekit.trace.guesses import ANY_FIELD, Alternative, Guess, in_every_reading
 from tracekit.trace.join import without_line_order
-from tracekit.trace.parquet import MAGIC, open_parquet, read_table
-from tracekit.trace.schema import FIELD, REQUIRED
+from tracekit.trace.parquet import MAGIC, read_table
+from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import Trace
 
 NEVER_RECORDINGS = {
@@ -50,35 +46,10 @@ PART = re.compile(
 )
 """Matches the names that programs give to the parts of a table."""
 PARTITION = re.compile(r"([^=]+)=(.*)")
-SAMPLE = 10_000
-MAX_SAMPLE = 250_000
-FEW_WORDS = 50
-"""A column with more distinct values holds data, and not words such as the names of operations."""
 NO_VALUE = ("__HIVE_DEFAULT_PARTITION__", "NULL")
 SHARED_ORDER = ("index", "time_ns", "time", "timestamp", "ts")
 OWN_ORDER = ("seq", "sequence", "seq_no", "lamport")
 """Columns that order the rows of all processes, and those of each process."""
-
-
-def is_trace(path: Path) -> bool:
-    """Whether a Parquet file says that it is a trace, or has the required columns."""
-    with open_parquet(path) as file:
-        schema = file.schema_arrow
-    if b"tracekit.version" in (schema.metadata or {}):
-        return True
-    return set(REQUIRED) <= set(schema_spelling(schema.names))
-
-
-def is_declared(path: Path) -> bool:
-    """Whether a file of any kind says that it is a trace."""
-    head = head_of(path)
-    if not head.startswith(MAGIC):
-        return b"tracekit." in head
-    with open_parquet(path) as file:
-        return b"tracekit.version" in (file.schema_arrow.metadata or {})
-
-
-# Many files
 
 
 def parts_of(folder: Path) -> list[Path]:
@@ -262,40 +233,3 @@ def without_false_order(trace: Trace, file: Path) -> Trace:
         )
         trace = replace(trace, inferred=(*trace.inferred, guess))
     return in_every_reading(without_line_order, trace)
-
-
-# Columns of their own
-
-
-def first_rows(table: pa.Table) -> pa.Table:
-    """Returns enough rows for a draft.
-
-    They go on well past the first value of each column, and each new word.
-    """
-    if len(table) <= SAMPLE:
-        return table
-    import pyarrow.compute as pc
-
-    last_news = 0
-    for cells in table.slice(0, MAX_SAMPLE).columns:
-        last_news = max(last_news, pc.index(cells.is_valid(), True).as_py())
-        if pa.types.is_nested(cells.type):
-            return table.slice(0, MAX_SAMPLE)
-        words = plain(cells.combine_chunks())
-        if (
-            len(words[:SAMPLE].unique()) <= FEW_WORDS
-            and len(distinct := words.unique().drop_null()) <= FEW_WORDS
-        ):
-            for newest in distinct[-1:]:
-                last_news = max(last_news, pc.index(pc.equal(words, newest), True).as_py())
-    return table.slice(0, last_news + SAMPLE)
-
-
-def as_json_lines(path: Path, table: pa.Table) -> MemoryPath:
-    """Returns a table as a file with one object for each row."""
-    from tracekit.inputs.read.tables.arrow_table import json_objects, require_rows
-
-    require_rows(table, str(path))
-    lines = np.arange(1, len(table) + 1)
-    origin = Origin(path.name, [path.name], np.zeros(len(table), np.int64), lines, unit="row")
-    return MemoryPath.of_file(path, joined_lines(json_objects(table, str(path))), origin)

@@ -21,7 +21,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
-from tracekit.inputs.open.text import coded
+from tracekit.inputs.parse.columns import coded
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import in_every_reading, with_evidence
 from tracekit.trace.storage import VirtualPath

@@ -23,18 +23,10 @@ from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.threads import processors
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.compression import limit_in_memory
-from tracekit.inputs.open.text import (
-    LATIN_1,
-    MAX_FIRST_LINE,
-    limit_lines,
-    offsets_of,
-    open_binary,
-    open_stream,
-    read_block,
-    size_of,
-    slices,
-    valid_utf8,
-)
+from tracekit.inputs.open.encodings import LATIN_1, valid_utf8
+from tracekit.inputs.open.files import open_binary, read_block, size_of
+from tracekit.inputs.open.text import MAX_FIRST_LINE, limit_lines, open_stream
+from tracekit.inputs.parse.lines import after_last_line, offsets_of, slices
 from tracekit.trace.memory import release_freed
 
 PIECE = 1 << 22
@@ -71,11 +63,6 @@ class Piece(NamedTuple):
         if data is self.data:
             return self
         return self._replace(data=data, feeds=offsets_of(b"\n", data))
-
-
-def after_last_line(data: bytes) -> int:
-    """Returns the offset after the last line feed, or 0."""
-    return data.rfind(b"\n") + 1
 
 
 class Text:

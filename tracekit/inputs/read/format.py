@@ -7,6 +7,7 @@ from dataclasses import field
 from pathlib import Path
 
 from tracekit.base.immutable import public_value
+from tracekit.errors import TracekitError
 from tracekit.trace.trace import Trace
 
 
@@ -43,3 +44,15 @@ class Format:
     fallback: bool = False
     scattered: bool = field(default=False, kw_only=True)
     phrases: tuple[str, ...] = field(default=(), kw_only=True)
+
+
+def wrong_format(path: Path, name: str, found: str, want: str) -> TracekitError:
+    """Returns error TK201: the file as a whole is not in this format."""
+    return TracekitError(
+        "TK201",
+        f"the file is not in the {name} format",
+        at=str(path),
+        found=found,
+        want=want,
+        help="omit --from to detect the format from the content, or see tracekit list formats",
+    )

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pyarrow as pa
 
-from tracekit.errors import ErrorKind, TracekitError, nearest
-from tracekit.inputs.find.archives import refuse_known_binary
+from tracekit.errors import ErrorKind, TracekitError
+from tracekit.inputs.open.files import size_of
 from tracekit.inputs.open.text import (
     HEAD,
     MAX_FIRST_LINE,
@@ -16,37 +16,21 @@ from tracekit.inputs.open.text import (
     head_of,
     is_binary,
     open_stream,
-    size_of,
 )
 from tracekit.inputs.read.format import Format
-from tracekit.registry import find_format, formats, formats_for
+from tracekit.inputs.recognize.binaries import refuse_known_binary
+from tracekit.inputs.recognize.catalog import formats, formats_for
+from tracekit.trace.arrow_types import schema_spelling
 from tracekit.trace.columns import matching
+from tracekit.trace.parquet import MAGIC, open_parquet
+from tracekit.trace.schema import REQUIRED
 
-NATIVE = "parquet"
-INFER = "infer"
 GENERIC = ("tracekit-csv", "tracekit-jsonl")
 """Formats that anyone's log may fit by accident."""
 MAX_SET_UP = 1 << 26
 """In a program's own log, the first event is looked for in this many bytes."""
 BATCH = 64
 """Pieces that are searched for phrases at once."""
-
-
-def format_named(name: str) -> Format:
-    """Returns a format. Raises TracekitError TK202 if there is none with this name."""
-    format = find_format(name)
-    if format is None:
-        known = formats()
-        near = nearest(name, [*known, NATIVE, INFER])
-        raise TracekitError(
-            "TK202",
-            f"unknown format {name}",
-            at="--from",
-            want=", ".join([*known, NATIVE]),
-            near=near,
-            help="tracekit list formats shows all formats",
-        )
-    return format
 
 
 def recognise(path: Path, head: bytes) -> Format | None:
@@ -169,3 +153,21 @@ def unknown_format(path: Path, head: bytes) -> TracekitError:
             "to read others"
         ),
     )
+
+
+def is_trace(path: Path) -> bool:
+    """Whether a Parquet file says that it is a trace, or has the required columns."""
+    with open_parquet(path) as file:
+        schema = file.schema_arrow
+    if b"tracekit.version" in (schema.metadata or {}):
+        return True
+    return set(REQUIRED) <= set(schema_spelling(schema.names))
+
+
+def is_declared(path: Path) -> bool:
+    """Whether a file of any kind says that it is a trace."""
+    head = head_of(path)
+    if not head.startswith(MAGIC):
+        return b"tracekit." in head
+    with open_parquet(path) as file:
+        return b"tracekit.version" in (file.schema_arrow.metadata or {})

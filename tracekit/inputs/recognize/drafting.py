@@ -11,11 +11,12 @@ from typing import TYPE_CHECKING, Self
 
 from tracekit.base import shell
 from tracekit.errors import TracekitError
-from tracekit.inputs.find.table_parts import as_json_lines, first_rows, is_declared
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import head_of, is_binary
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
-from tracekit.inputs.recognize.detection import INFER, own_reader
+from tracekit.inputs.read.tables.as_text import as_json_lines, first_rows
+from tracekit.inputs.recognize.catalog import INFER
+from tracekit.inputs.recognize.detection import is_declared, own_reader
 from tracekit.trace.parquet import MAGIC, read_encoded_table
 
 if TYPE_CHECKING:

@@ -15,7 +15,8 @@ from tracekit.base.arrays import unique
 from tracekit.base.spelling import is_near_miss
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.detection import GENERIC, NATIVE
+from tracekit.inputs.recognize.catalog import NATIVE
+from tracekit.inputs.recognize.detection import GENERIC
 from tracekit.trace.accounts import UNREAD
 from tracekit.trace.assemble import UNKNOWN_KIND
 from tracekit.trace.parquet import MAGIC, open_parquet

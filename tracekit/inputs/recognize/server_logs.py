@@ -13,10 +13,13 @@ from contextlib import suppress
 from pathlib import Path
 
 from tracekit.errors import TracekitError
+from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.files import open_binary, read_block
 from tracekit.inputs.open.pieces import Text
-from tracekit.inputs.open.text import Clues, as_utf8, is_binary, open_binary, read_block
+from tracekit.inputs.open.text import is_binary
 from tracekit.inputs.parse.words import WORDS, split_words, word_list
 from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.authors import name_of_file
 from tracekit.inputs.recognize.mentions import names_key
 from tracekit.inputs.recognize.server_line import same_server, servers_of

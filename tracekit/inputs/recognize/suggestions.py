@@ -9,8 +9,10 @@ from textwrap import indent
 from tracekit.base import shell
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import TracekitError
+from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.files import open_binary, read_block
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.open.text import HEAD, as_utf8, is_binary, open_binary, read_block
+from tracekit.inputs.open.text import HEAD, is_binary
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 from tracekit.inputs.read.drafts.line_shapes import VALUE, LineShape, find_shapes, is_sentence

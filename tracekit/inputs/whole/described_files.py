@@ -10,7 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from tracekit.errors import TracekitError
-from tracekit.inputs.assemble.described_runs import name_files, rename_by_content
+from tracekit.inputs.find.process_names import name_files, rename_by_content
 from tracekit.inputs.read.descriptions.unused_templates import require_matches
 from tracekit.inputs.whole.many_files import Logs, Origins
 from tracekit.inputs.whole.one_log import has_lines, mapping_in, with_file_names

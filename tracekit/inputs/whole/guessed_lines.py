@@ -14,13 +14,14 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import order_by
 from tracekit.base.line_options import format_of_lines
 from tracekit.errors import TracekitError
-from tracekit.inputs.assemble.described_runs import name_files, rename_by_content
-from tracekit.inputs.open.text import as_utf8, open_binary, read_block
+from tracekit.inputs.assemble.linking import finish_run
+from tracekit.inputs.find.process_names import name_files, rename_by_content
+from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.files import open_binary, read_block
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
-from tracekit.inputs.read.descriptions.unused_templates import finish_run
 from tracekit.inputs.read.drafts.translation import implied_names, translate
-from tracekit.inputs.read.language.mapping_parser import MappingFile
+from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.whole.one_file import read_traces
 from tracekit.inputs.whole.one_log import with_file_names
 from tracekit.trace.accounts import joint_uses

@@ -15,8 +15,10 @@ from typing import TYPE_CHECKING
 from tracekit.base.statements import Assumed
 from tracekit.base.words import listed
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.find.table_parts import as_file, is_declared
-from tracekit.inputs.recognize.detection import INFER
+from tracekit.inputs.find.paths import existing
+from tracekit.inputs.find.table_parts import as_file
+from tracekit.inputs.recognize.catalog import INFER, find_format
+from tracekit.inputs.recognize.detection import is_declared
 from tracekit.inputs.recognize.drafting import (
     Drafted,
     draft_by_kind,
@@ -26,10 +28,9 @@ from tracekit.inputs.recognize.drafting import (
     without_servers,
 )
 from tracekit.inputs.recognize.near_traces import Outcome, is_better, needs_draft, readers_of
-from tracekit.inputs.whole.one_file import Reader, existing, read_span_files
+from tracekit.inputs.whole.one_file import Reader, read_span_files
 from tracekit.inputs.whole.one_log import MISFITS
 from tracekit.inputs.whole.workers import share
-from tracekit.registry import find_format
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import Alternative, Guess, in_every_reading
 from tracekit.trace.storage import VirtualPath
@@ -258,7 +259,8 @@ class Logs:
         self, files: Mapping[str, Path], outcomes: dict[Paths, Outcome]
     ) -> dict[Paths, Outcome]:
         """Finds the files that are one log: first those that are named so, and then any others."""
-        from tracekit.inputs.find.rotation import Rotated, find_by_content
+        from tracekit.inputs.assemble.continuation import find_by_content
+        from tracekit.inputs.find.rotation import Rotated
 
         rotated = self._find_by_name(files, outcomes)
         joined = self._read_joined(rotated, files, outcomes)
@@ -305,7 +307,8 @@ class Logs:
         self, files: Mapping[str, Path], outcomes: Mapping[Paths, Outcome]
     ) -> dict[Paths, Rotated]:
         """Finds the files named like a rotated log, or whose lines name the same server."""
-        from tracekit.inputs.find.rotation import confirmed, continued, named_alike
+        from tracekit.inputs.assemble.continuation import confirmed, continued
+        from tracekit.inputs.find.rotation import named_alike
 
         rotated = {}
         regular_files = {path: file for path, file in files.items() if file.is_file()}

@@ -10,20 +10,15 @@ from functools import partial
 from pathlib import Path
 
 from tracekit.base.line_options import Lines, as_lines, format_of_lines
-from tracekit.errors import TracekitError, nearest
+from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.thread_order import in_vector_order
-from tracekit.inputs.find.archives import opened
-from tracekit.inputs.find.samples import find_sample
-from tracekit.inputs.find.table_parts import (
-    as_file,
-    is_trace,
-    with_missing_parts,
-    without_false_order,
-)
-from tracekit.inputs.open.memory_files import MemoryPath, with_origin
+from tracekit.inputs.find.paths import existing, only_recording
+from tracekit.inputs.find.table_parts import as_file, with_missing_parts, without_false_order
+from tracekit.inputs.open.memory_files import with_origin
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
-from tracekit.inputs.recognize.detection import INFER, NATIVE, format_named
+from tracekit.inputs.recognize.catalog import INFER, NATIVE, format_named, format_of_folder
+from tracekit.inputs.recognize.detection import is_trace
 from tracekit.inputs.whole.one_log import (
     file_names_of,
     has_lines,
@@ -35,25 +30,14 @@ from tracekit.inputs.whole.one_log import (
     skipped_rows,
     try_each,
 )
-from tracekit.registry import format_of_folder
 from tracekit.trace.accounts import DRAFTED, TemplateUse
 from tracekit.trace.parquet import MAGIC, Progress, read_encoded_table, read_parquet
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.run import UNLINKED
-from tracekit.trace.storage import as_path
 from tracekit.trace.trace import Trace
 
 Reader = Callable[[Path, Sequence[str]], list[Trace]]
 """Reads the executions in a file, given the names of its possible formats."""
-STORED = (
-    "history.edn",
-    "history.edn.gz",
-    "history.txt",
-    "history.txt.gz",
-    "jepsen.log",
-    "jepsen.log.gz",
-)
-"""Where Jepsen keeps a test's history, in the order of preference."""
 
 
 def read_trace(
@@ -110,7 +94,7 @@ def read_traces(
     if file.is_dir():
         if owner := format_of_folder(file):
             return owner.read(file)
-        return read_traces(_only_recording(file), format, progress)
+        return read_traces(only_recording(file), format, progress)
     traces = (
         with_origin(without_false_order(trace, file), file)
         for trace in _read_file(file, format, progress)
@@ -130,7 +114,8 @@ def _finish_described(
 
     One of several files has been given a name, and must wait.
     """
-    from tracekit.inputs.read.descriptions.unused_templates import finish_run, require_matches
+    from tracekit.inputs.assemble.linking import finish_run
+    from tracekit.inputs.read.descriptions.unused_templates import require_matches
 
     formats = _as_list(format)
     if any(map(file_names_of, formats)):
@@ -158,19 +143,6 @@ def _with_uses(trace: Trace, uses: tuple[TemplateUse, ...]) -> Trace:
     return replace(
         trace, accounts=tuple(replace(account, templates=uses) for account in trace.accounts)
     )
-
-
-def existing(path: str | os.PathLike[str]) -> Path:
-    """Returns a file, a folder or a sample, `opened`.
-
-    Raises TracekitError TK101 if there is none with this name.
-    """
-    file = opened(as_path(path))
-    if file.exists():
-        return file
-    if sample := find_sample(str(file)):
-        return sample
-    raise TracekitError("TK101", "the file does not exist", at=str(file), help=_suggest_files(file))
 
 
 def _read_file(
@@ -266,36 +238,3 @@ def _rank(traces: Sequence[Trace]) -> tuple[bool, int, int]:
     """Templates that match nothing skip nothing either."""
     is_unmatched = all(UNLINKED in trace.run.other and not len(trace) for trace in traces)
     return is_unmatched, skipped_rows(traces), -recorded_fields(traces)
-
-
-def stored_history(folder: Path) -> Path | None:
-    """The history in a folder where Jepsen stored a test."""
-    return next((folder / name for name in STORED if (folder / name).is_file()), None)
-
-
-def _only_recording(folder: Path) -> Path:
-    """Returns Jepsen's history in a folder, or the only thing in an archive."""
-    inside = list(folder.iterdir()) if isinstance(folder, MemoryPath) else []
-    recording = stored_history(folder) or (inside[0] if len(inside) == 1 else None)
-    if recording is None:
-        raise TracekitError(
-            "TK101",
-            "this folder contains no history",
-            at=str(folder),
-            want=", ".join(STORED),
-            help="name the files: tracekit analyze FILE...",
-        )
-    return recording
-
-
-def _suggest_files(path: Path) -> str | None:
-    folder = path.parent
-    if not folder.is_dir():
-        return None
-    near = nearest(path.name, (p.name for p in folder.iterdir() if p.is_file()), 2)
-    if near:
-        return (
-            "similar files: "
-            f"{', '.join(str(folder / name) if str(folder) != '.' else name for name in near)}"
-        )
-    return None

@@ -10,23 +10,18 @@ from typing import TYPE_CHECKING, NamedTuple
 from tracekit.base.line_options import lines_of_format
 from tracekit.base.usercode import names_file
 from tracekit.errors import TracekitError
-from tracekit.inputs.find.archives import refuse_container, refuse_known_binary
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.open.text import Clues, head_of, is_binary, read_bytes
+from tracekit.inputs.open.text import head_of, is_binary, read_bytes
+from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format
-from tracekit.inputs.recognize.detection import (
-    INFER,
-    format_named,
-    own_reader,
-    recognise,
-    unknown_format,
-)
+from tracekit.inputs.recognize.binaries import refuse_container, refuse_known_binary
+from tracekit.inputs.recognize.catalog import INFER, format_named, is_built_in
+from tracekit.inputs.recognize.detection import own_reader, recognise, unknown_format
 from tracekit.inputs.recognize.drafting import Drafted, draft_of
-from tracekit.registry import is_built_in
 from tracekit.trace.trace import SkipKind, Trace
 
 if TYPE_CHECKING:
-    from tracekit.inputs.read.language.mapping_parser import MappingFile
+    from tracekit.inputs.read.language.mapping import MappingFile
 
 MISFITS = ("TK201", "TK204", "TK210")
 """The errors of a reader that was given another program's log."""

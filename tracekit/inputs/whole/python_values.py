@@ -20,7 +20,7 @@ from tracekit.history.canonical import plain
 from tracekit.history.intervals import REQUIRED, Operation, Values, columns_of, trace_of_operations
 from tracekit.inputs.assemble.thread_order import in_vector_order
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.recognize.detection import INFER, NATIVE
+from tracekit.inputs.recognize.catalog import INFER, NATIVE
 from tracekit.inputs.recognize.drafting import how_to_save
 from tracekit.inputs.recognize.near_traces import is_better, needs_draft
 from tracekit.inputs.settings import Settings

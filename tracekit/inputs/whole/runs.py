@@ -16,11 +16,11 @@ from pathlib import Path
 from tracekit.base.statements import facts_of
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
-from tracekit.inputs.find.paths import Files, find_files
+from tracekit.inputs.find.paths import Files, existing, find_files
 from tracekit.inputs.recognize.detection import late_start
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs, Origins
-from tracekit.inputs.whole.one_file import Reader, existing, read_traces
+from tracekit.inputs.whole.one_file import Reader, read_traces
 from tracekit.inputs.whole.one_log import MISFITS, has_lines, is_function
 from tracekit.trace.fingerprints import take_fingerprint
 from tracekit.trace.output import same_file
@@ -385,7 +385,7 @@ def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
     complete = settings.complete and all(config.settings(file).complete for file in files)
     run = join_aligned(list(logs), is_asked=is_asked)
     if UNLINKED in run.run.other:
-        from tracekit.inputs.read.descriptions.unused_templates import finish_run
+        from tracekit.inputs.assemble.linking import finish_run
 
         run = finish_run(run)
     if any(facts_of(phrase).get("unconfirmed") for phrase in run.inferred):

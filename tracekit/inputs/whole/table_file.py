@@ -12,11 +12,11 @@ from pathlib import Path
 import pyarrow as pa
 
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.find.table_parts import as_json_lines, first_rows
 from tracekit.inputs.open.memory_files import with_origin
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.read.language.mapping_parser import MappingFile
+from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.reader import read_with
+from tracekit.inputs.read.tables.as_text import as_json_lines, first_rows
 from tracekit.inputs.whole.one_log import Choice, choose_reader, is_mapping, mapping_in, read_log
 from tracekit.trace.trace import Trace
 

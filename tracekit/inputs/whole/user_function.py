@@ -21,10 +21,10 @@ from tracekit.base.usercode import LoadError, load_file, split_name
 from tracekit.base.words import clean, listed
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import plain
-from tracekit.inputs.assemble.described_runs import name_files
 from tracekit.inputs.assemble.thread_order import in_vector_order
+from tracekit.inputs.find.process_names import name_files
+from tracekit.inputs.open.files import read_binary, size_of
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.open.text import read_binary, size_of
 from tracekit.inputs.read.descriptions.records import VERB, Record, Records, describe_records
 from tracekit.inputs.read.formats.native import recording
 from tracekit.trace.repetitions import without_repetitions

@@ -8,7 +8,6 @@ from functools import partial
 from typing import TypeVar
 
 from tracekit.base.workers import Workers, available_workers
-from tracekit.registry import has_plugins
 from tracekit.trace.guesses import Guess
 from tracekit.trace.memory import MINIMUM, allowed, set_limit
 
@@ -22,8 +21,7 @@ def share(task: Callable[[int], R], total: int, *, in_parallel: bool) -> Workers
     """
     workers = 0
     memory = 0
-    # A plugin may keep state, or print.
-    if in_parallel and total > 2 and available_workers() and not has_plugins():
+    if in_parallel and total > 2 and available_workers():
         memory = allowed()
         workers = min(available_workers(), memory // MINIMUM - 1)
     # Pickling usually drops a guess's other readings. Without them, a doubtful pass would not be

@@ -23,14 +23,16 @@ from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.assemble.aligning import align, time_range
 from tracekit.inputs.open.memory_files import MemoryPath, with_origin
-from tracekit.inputs.open.text import HEAD, Clues, head_of
+from tracekit.inputs.open.text import HEAD, head_of
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 from tracekit.inputs.parse.times import rollovers
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.formats.jepsen import line_times
 from tracekit.inputs.read.formats.tracing.span_files import merge_traced
-from tracekit.inputs.recognize.detection import INFER, format_named, own_reader, recognise
+from tracekit.inputs.recognize.catalog import INFER, format_named
+from tracekit.inputs.recognize.detection import own_reader, recognise
 from tracekit.inputs.recognize.drafting import Drafted, draft_by_kind, unknown_sources
 from tracekit.inputs.whole.one_log import (
     MISFITS,
@@ -50,7 +52,7 @@ from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
-    from tracekit.inputs.read.language.mapping_parser import MappingFile
+    from tracekit.inputs.read.language.mapping import MappingFile
 
 
 Read = Callable[[Path], list[Trace]]
@@ -124,7 +126,7 @@ def _with_mapping(path: Path, mapping: MappingFile) -> list[Trace]:
 
     It may well be written for the wrapper.
     """
-    if mapping.unwrap is False or mapping.layout.keep_colours:
+    if mapping.unwrap is False or mapping.layout.keeps_escapes:
         return _as_it_is(path, mapping)
     if mapping.lines:
         return _with_lines(path, mapping)

@@ -19,7 +19,7 @@ from tracekit.analysis.causes.log_files import LogFiles, read_pieces
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.words import count, listed
 from tracekit.execution import Execution
-from tracekit.inputs.open.text import joined_lines
+from tracekit.inputs.parse.lines import joined_lines
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.lines_files import FileLines, Sources, list_files

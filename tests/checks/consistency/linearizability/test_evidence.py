@@ -22,7 +22,8 @@ from tests.strategies import examples
 from tracekit.analysis.whole import analyze
 from tracekit.base.pages import HEADINGS
 from tracekit.checks.consistency.linearizability.search import sweep
-from tracekit.registry import checks, formats
+from tracekit.inputs.recognize.catalog import formats
+from tracekit.registry import checks
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run

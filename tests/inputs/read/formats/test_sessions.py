@@ -24,8 +24,8 @@ from tests.inputs.read.formats.sessions import (
 from tests.inputs.read.fuzz import damaged, survives
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
+from tracekit.inputs.recognize.catalog import formats
 from tracekit.inputs.whole.one_file import read_trace
-from tracekit.registry import formats
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

@@ -18,12 +18,12 @@ from tests.inputs.support import save
 from tracekit.base import exact_json
 from tracekit.history.models.values import decoded
 from tracekit.inputs.open import pieces
-from tracekit.inputs.open.text import Rejects
 from tracekit.inputs.parse.json import cells as json_cells
 from tracekit.inputs.parse.json import paths as json_paths
 from tracekit.inputs.parse.json.records import parse_object
+from tracekit.inputs.parse.json.steps import steps_of
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.tables.csv_rows import Header, split_table
-from tracekit.inputs.read.tables.table import steps_of
 from tracekit.trace.parquet import to_table
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")

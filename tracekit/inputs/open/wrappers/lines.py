@@ -12,7 +12,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
-from tracekit.inputs.open.text import valid_utf8
+from tracekit.inputs.open.encodings import valid_utf8
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.trace.columns import numbers_of
 
@@ -83,7 +83,7 @@ def json_fields(texts: pa.Array, paths: Sequence[str]) -> Fields:
     A slash in a path leads into a nested object.
     """
     from tracekit.inputs.parse.json.paths import extract_strings
-    from tracekit.inputs.read.tables.table import Step
+    from tracekit.inputs.parse.json.steps import Step
 
     routes = [tuple(map(Step, path.split("/"))) for path in paths]
     return dict(zip(paths, extract_strings(texts, routes), strict=True))

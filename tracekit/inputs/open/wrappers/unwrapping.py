@@ -20,23 +20,18 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Int64, isin
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError
+from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.escape_codes import strip_colours
+from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
-from tracekit.inputs.open.text import (
-    as_utf8,
-    head_of,
-    joined_lines,
-    read_binary,
-    read_bytes,
-    split_lines,
-    strip_colours,
-)
+from tracekit.inputs.open.text import head_of, read_bytes
 from tracekit.inputs.open.wrappers import journal
+from tracekit.inputs.open.wrappers.docker_json import read_docker_json
 from tracekit.inputs.open.wrappers.lines import (
     Fields,
     Lines,
     concatenate,
     join_pieces,
-    json_fields,
     matches,
     prefix_fields,
 )
@@ -55,13 +50,12 @@ from tracekit.inputs.open.wrappers.prefixes import (
     is_pasted,
     wrapper_of,
 )
+from tracekit.inputs.parse.lines import joined_lines, split_lines
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import WITHHELD, SetAsides
 
 MAX_LAYERS = 5
 MAX_SOURCES = 1000
-DOCKER_PIECE = 1 << 14
-DOCKER_NAMES = ("kubernetes/pod_name", "container_name", "attrs/tag")
 
 
 class Unwrapped:
@@ -209,7 +203,7 @@ def _read_text(path: Path, encoding: str) -> bytes:
 
 def _read_fields(wrapper: Wrapper, texts: pa.Array) -> Fields:
     if wrapper is DOCKER_JSON:
-        return _read_docker(texts)
+        return read_docker_json(texts)
     if wrapper is JOURNAL_JSON:
         return journal.read_json(texts)
     if wrapper is JOURNAL_PRETTY:  # The lines of an entry are the pieces of its JSON.
@@ -221,25 +215,6 @@ def _read_fields(wrapper: Wrapper, texts: pa.Array) -> Fields:
             pc.replace_substring(fields["seconds"], ".", "")
         )
     return fields
-
-
-def _read_docker(texts: pa.Array) -> Fields:
-    """Reads Docker's JSON, in which only the last piece of a line has a line feed."""
-    members = json_fields(texts, ("log", "time", "stream", "source", *DOCKER_NAMES))
-    sources = pc.coalesce(*(members[name] for name in DOCKER_NAMES))
-    has_feed = numbers_of(pc.ends_with(members["log"], "\n").fill_null(False))
-    sizes = numbers_of(pc.binary_length(members["log"]).fill_null(0))
-    # Some collectors remove all line feeds. Then only its size shows a piece.
-    source_codes = numbers_of(sources.fill_null("").dictionary_encode().indices)
-    keeps_feeds = isin(source_codes, source_codes[has_feed])
-    continues = ~has_feed & (sizes >= np.where(keeps_feeds, 1, DOCKER_PIECE))
-    return {
-        "text": pc.coalesce(members["log"], texts),
-        "time": members["time"],
-        "source": sources,
-        "stream": pc.coalesce(members["stream"], members["source"]),
-        "partial": pa.array(continues, mask=~continues),
-    }
 
 
 def _with_fields(lines: Lines, fields: Fields) -> Lines:

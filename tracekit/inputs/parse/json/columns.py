@@ -17,7 +17,7 @@ from tracekit.base.threads import parallel_map
 from tracekit.base.words import as_int
 from tracekit.history.canonical import BYTES_PER_STEP as BYTES_PER_STEP
 from tracekit.history.canonical import rewrite_in_bulk, write_canonical
-from tracekit.inputs.open.text import coded
+from tracekit.inputs.parse.columns import coded
 from tracekit.kernels.edn import INTEGER, JSON, MAX_DEPTH, NULL, OTHER, TEXT
 from tracekit.kernels.engine import Kernels
 from tracekit.trace.columns import Column, numbers_of

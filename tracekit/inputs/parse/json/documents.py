@@ -17,7 +17,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Int64
 from tracekit.base.nesting import NestingError
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import joined_lines
+from tracekit.inputs.parse.lines import joined_lines
 from tracekit.trace.columns import numbers_of
 
 _DECODER = json.JSONDecoder()

@@ -17,13 +17,14 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.nesting import MAX_DEPTH, quote_deep_members, too_deep
 from tracekit.base.threads import parallel_map
-from tracekit.inputs.open.pieces import PIECE
 from tracekit.inputs.parse.json.cells import Cells, Members, unescape
 from tracekit.inputs.parse.json.columns import BYTES_PER_STEP
 from tracekit.inputs.parse.json.records import parse_lines, repeated_keys, split_records, write_json
+from tracekit.inputs.parse.json.steps import COUNT, EACH, Step, follow
 from tracekit.inputs.parse.regex.captures import bytes_of
-from tracekit.inputs.read.tables.table import COUNT, EACH, Step, follow
 from tracekit.kernels.json_values import LIST, OBJECT
+
+BATCH_BYTES = 1 << 22
 
 Route = tuple[Step, ...]
 
@@ -55,8 +56,8 @@ def extract(records: pa.Array, routes: Sequence[Route], guarded: Collection[str]
     _, offsets = bytes_of(records)
     size = int(offsets[-1] - offsets[0])
 
-    # A batch holds whole records, and about `PIECE` bytes.
-    cuts = np.searchsorted(offsets, np.arange(offsets[0] + PIECE, offsets[-1], PIECE))
+    # A batch holds whole records, and about `BATCH_BYTES` bytes.
+    cuts = np.searchsorted(offsets, np.arange(offsets[0] + BATCH_BYTES, offsets[-1], BATCH_BYTES))
     bounds = [0, *unique(np.append(cuts, len(records))).tolist()]
     batches = [records[start:end] for start, end in pairwise(bounds)]
     parts = parallel_map(partial(_extract_batch, routes, guarded, size), batches)

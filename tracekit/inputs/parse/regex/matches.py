@@ -14,7 +14,7 @@ from tracekit.base.arrow_functions import take
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import Rejects, offsets_of
+from tracekit.inputs.parse.lines import offsets_of
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, from_arrow
 
@@ -194,32 +194,6 @@ def find_all(pattern: re.Pattern[bytes], data: bytes, begin: int, end: int) -> I
             batch = []
     batches.append(np.array(batch, np.int64).reshape(-1, pattern.groups + 1, 2))
     return np.concatenate(batches)
-
-
-def skip_unmatched_lines(
-    data: bytes, begin: int, end: int, matched: Int64, feeds: Int64, rejects: Rejects, reason: str
-) -> None:
-    """Records as skipped the non-blank lines that no match touches."""
-    starts = np.concatenate([[begin], feeds[(feeds >= begin) & (feeds < end)] + 1])
-    ends = np.append(starts[1:] - 1, end)
-    matched = matched[matched[:, 1] > matched[:, 0]]
-
-    # Each match adds 1 at its first line and -1 after its last, so the running sum counts the
-    # matches that touch a line.
-    changes = np.zeros(len(starts) + 1, np.int64)
-    np.add.at(changes, np.searchsorted(starts, matched[:, 0], side="right") - 1, 1)
-    np.add.at(changes, np.searchsorted(starts, matched[:, 1] - 1, side="right"), -1)
-    untouched = np.flatnonzero(np.cumsum(changes)[:-1] == 0)
-
-    skipped = np.array(
-        [row for row in untouched.tolist() if data[starts[row] : ends[row]].strip()], np.int64
-    )
-    line_numbers = np.searchsorted(feeds, starts[skipped]) + 1
-    rejects.add_many(
-        line_numbers.tolist(),
-        reason,
-        lambda k: data[starts[skipped[k]] : ends[skipped[k]]].decode("utf-8", "replace"),
-    )
 
 
 def texts_at(data: bytes | memoryview, spans: Int64) -> Column:

@@ -23,8 +23,9 @@ from tracekit.base.arrow_functions import match_regex
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
 from tracekit.inputs.open.pieces import Text
-from tracekit.inputs.open.text import Clues, Rejects, all_lines, count_of, offsets_of, slices
 from tracekit.inputs.open.wrappers.losses import LOSS, list_losses, may_report_loss, parse_loss
+from tracekit.inputs.parse.lines import all_lines, count_of, offsets_of, slices
+from tracekit.inputs.read.accounts.rejects import Clues, Rejects
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.trace.accounts import DRAFTED, Account, Shape
 from tracekit.trace.columns import numbers_of

@@ -21,9 +21,10 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
-from tracekit.inputs.open.text import GARBAGE, Clues
+from tracekit.inputs.open.encodings import GARBAGE
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.words import WORDS, split_words, word_list
+from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.schema import Kind

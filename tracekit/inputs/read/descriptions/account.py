@@ -14,17 +14,17 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.words import shorten
-from tracekit.inputs.open.text import Clues
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.leftovers import mask
+from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.descriptions.templates import fixed_words
 from tracekit.inputs.read.language.line import Line
-from tracekit.inputs.read.language.mapping_parser import MappingFile
+from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.trace.accounts import GLUED, NEAR, Shape, TemplateUse
 from tracekit.trace.columns import numbers_of

@@ -13,8 +13,8 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes
 from tracekit.history.intervals import READS
-from tracekit.inputs.open.text import Rejects
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.events import INSTANT, ORIGIN, WHOLE, select
 from tracekit.inputs.read.descriptions.log import Log, deduplicate, latest
 from tracekit.inputs.read.language.description import RESPONSES

@@ -13,15 +13,17 @@ import pyarrow.compute as pc
 from tracekit.base import exact_json
 from tracekit.base.arrays import Int64
 from tracekit.base.spelling import letters_of
-from tracekit.inputs.open.text import DELIMITERS, MAX_TITLE_LINES, Rejects, joined_lines
+from tracekit.inputs.parse.lines import joined_lines
 from tracekit.inputs.parse.regex.captures import extract_groups, values_of_key
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.log import Log, scatter
 from tracekit.inputs.read.descriptions.matching import unquote
-from tracekit.inputs.read.language.mapping_parser import Layout
+from tracekit.inputs.read.language.mapping import Layout
 from tracekit.inputs.read.mappings.rows.csv_table import read_csv
 from tracekit.inputs.read.tables.cells import column_of
 from tracekit.inputs.read.tables.csv_rows import cells_of
+from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
 from tracekit.inputs.read.tables.json_table import columns_in
 from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.columns import matching

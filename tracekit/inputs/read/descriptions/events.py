@@ -15,9 +15,9 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.base.words import shorten
-from tracekit.inputs.open.text import Rejects
 from tracekit.inputs.parse.numbers import parse_integer
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.columns import NULL
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.linking.names import NAMES
@@ -32,7 +32,7 @@ from tracekit.inputs.read.language.description import (
     how_to_give,
     own_column,
 )
-from tracekit.inputs.read.language.mapping_parser import Source
+from tracekit.inputs.read.language.mapping import Source
 from tracekit.inputs.read.mappings.events.blanks import OUTCOMES, TROUBLE
 from tracekit.inputs.read.mappings.events.channels import channel_contents
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader, type_of

@@ -13,14 +13,12 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, order_by, unique
 from tracekit.base.statements import Assumed
-from tracekit.inputs.open.text import (
-    collector_paused,
-    joined_lines,
-    read_bytes,
-    split_lines,
-    strip_colours,
-)
+from tracekit.inputs.open.escape_codes import strip_colours
+from tracekit.inputs.open.text import read_bytes
+from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.documents import split_documents
+from tracekit.inputs.parse.json.steps import first_names
+from tracekit.inputs.parse.lines import joined_lines, split_lines
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.chunk_scope import ChunkScope
@@ -34,11 +32,10 @@ from tracekit.inputs.read.descriptions.matching import Matcher, Matches
 from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import COUNTER
-from tracekit.inputs.read.language.mapping_parser import MappingFile
+from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.mappings.rows.table import without_extensions
-from tracekit.inputs.read.tables.table import first_names
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.guesses import PASS, Alternative, Guess

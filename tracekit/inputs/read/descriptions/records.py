@@ -28,7 +28,7 @@ from tracekit.inputs.read.descriptions.reader import split_runs
 from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import parse_line
-from tracekit.inputs.read.language.mapping_parser import Layout, MappingFile
+from tracekit.inputs.read.language.mapping import Layout, MappingFile
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.trace.accounts import Account, TemplateUse
 from tracekit.trace.run import Run

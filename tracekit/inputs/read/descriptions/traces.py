@@ -11,7 +11,7 @@ import numpy as np
 
 from tracekit.base.arrays import inverse_permutation
 from tracekit.base.statements import Assumed
-from tracekit.inputs.open.text import Rejects
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.calls import complete_calls, take_process_from_call
 from tracekit.inputs.read.descriptions.events import ORIGIN, WHOLE, Translator
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
@@ -22,7 +22,7 @@ from tracekit.inputs.read.descriptions.log import Log, deduplicate
 from tracekit.inputs.read.descriptions.times import Times
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Clause, Line
-from tracekit.inputs.read.language.mapping_parser import Source
+from tracekit.inputs.read.language.mapping import Source
 from tracekit.inputs.read.mappings.events.building import build_trace
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader
 from tracekit.inputs.read.mappings.events.from_rows import Events

@@ -1,34 +1,20 @@
-"""Finishes reading the logs that ``--line`` or [lines] describes, once all files have been read."""
+"""Reports a template that matches no line of any file."""
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from dataclasses import replace
 
 import pyarrow as pa
 
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
-from tracekit.inputs.assemble.thread_order import in_vector_order
 from tracekit.inputs.read.descriptions.account import closeness
-from tracekit.inputs.read.descriptions.linking.run import link_run
 from tracekit.inputs.read.descriptions.templates import compile_line
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
 from tracekit.trace.accounts import Account, TemplateUse
-from tracekit.trace.run import UNLINKED
-from tracekit.trace.trace import Trace
-
-
-def finish_run(trace: Trace) -> Trace:
-    """Links the joined logs of a run."""
-    if UNLINKED not in trace.run.other:
-        return trace
-    number = trace.run.other[UNLINKED]["run"]
-    linked = in_vector_order(link_run(trace))
-    return replace(linked, path=f"{trace.path}#{number}") if number else linked
 
 
 def require_matches(lines: Sequence[Line], accounts: Iterable[Account]) -> None:

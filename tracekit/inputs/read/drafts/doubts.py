@@ -46,7 +46,7 @@ from tracekit.inputs.read.drafts.log_columns import (
     inline,
 )
 from tracekit.inputs.read.drafts.other_readings import other_readings
-from tracekit.inputs.read.language.mapping_parser import MappingFile
+from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.mappings.events.from_rows import CLIENT
 from tracekit.inputs.read.mappings.events.statements import BOUNDS

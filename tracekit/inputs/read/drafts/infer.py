@@ -23,31 +23,27 @@ from tracekit.base.arrays import difference
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.open.text import (
-    DELIMITERS,
-    MAX_TITLE_LINES,
-    Rejects,
-    as_utf8,
-    collector_paused,
-    first_line,
-    is_binary,
-    offsets_of,
-    open_binary,
-    read_block,
-)
+from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.files import open_binary, read_block
+from tracekit.inputs.open.text import first_line, is_binary
+from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.records import parse_object
+from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.drafts.guesses import has_word, is_named
 from tracekit.inputs.read.drafts.guesses import listed as word_list
 from tracekit.inputs.read.drafts.layout import JSON, columns_of, keys_of, patterns_of
 from tracekit.inputs.read.drafts.log_columns import LogColumns, Tables, best_of, inline
 from tracekit.inputs.read.drafts.writer import Writer
-from tracekit.inputs.read.language.mapping_parser import UNSAVED, Layout, MappingFile, parse_mapping
+from tracekit.inputs.read.language.mapping import UNSAVED, Layout, MappingFile
+from tracekit.inputs.read.language.mapping_parser import parse_mapping
 from tracekit.inputs.read.mappings.reader import read_with
 from tracekit.inputs.read.mappings.rows.damage import are_damaged
 from tracekit.inputs.read.mappings.rows.runner_headers import announces_test, strip_headers
 from tracekit.inputs.read.mappings.rows.table import FILE, PAIRS, PATH, read_table, stem
 from tracekit.inputs.read.mappings.shipped import FORMATS
+from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
 from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.schema import Kind

@@ -24,7 +24,7 @@ from tracekit.inputs.read.drafts.guesses import (
     meaning,
 )
 from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns, Source
-from tracekit.inputs.read.language.mapping_parser import MappingFile
+from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.mappings.reader import mapped_columns
 

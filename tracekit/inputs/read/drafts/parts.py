@@ -20,7 +20,8 @@ from tracekit.inputs.read.accounts.naming import CLOCKS
 from tracekit.inputs.read.drafts.doubts import with_doubts, with_questions
 from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns, Tables, inline
 from tracekit.inputs.read.drafts.subjects.meanings import CALLS, Subject, Subjects, subjects_about
-from tracekit.inputs.read.language.mapping_parser import UNSAVED, MappingFile, parse_mapping
+from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile
+from tracekit.inputs.read.language.mapping_parser import parse_mapping
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
 from tracekit.inputs.read.mappings.account import with_content
 from tracekit.inputs.read.mappings.reader import mapped_columns

@@ -13,11 +13,11 @@ from os.path import commonprefix
 from pathlib import Path
 from typing import NamedTuple
 
-from tracekit.inputs.open.text import Rejects
 from tracekit.inputs.parse.times.dates import UNITS
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.language.line import PART
-from tracekit.inputs.read.language.mapping_parser import MappingFile, Source
+from tracekit.inputs.read.language.mapping import MappingFile, Source
 from tracekit.inputs.read.language.message_templates import MEANING, Template
 from tracekit.inputs.read.language.verbs import IGNORE, find_verb, short_verbs
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader

@@ -25,18 +25,13 @@ from typing import Any, NamedTuple
 import orjson
 
 from tracekit.base.statements import Assumed
-from tracekit.inputs.open.text import (
-    Clues,
-    Rejects,
-    collector_paused,
-    first_line,
-    numbered_lines,
-    read_bytes,
-    wrong_format,
-)
+from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.fields import MALFORMED, natural, typed
+from tracekit.inputs.parse.lines import numbered_lines
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.accounts.rejects import Clues, Rejects
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.guesses import Guess
 from tracekit.trace.join import as_log

@@ -27,22 +27,15 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Assumed
 from tracekit.base.threads import Task
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import (
-    MAX_FIRST_LINE,
-    Clues,
-    Rejects,
-    constant,
-    first_line,
-    offsets_of,
-    read_bytes,
-    with_line_feeds,
-    wrong_format,
-)
+from tracekit.inputs.open.text import MAX_FIRST_LINE, first_line, read_bytes
+from tracekit.inputs.parse.columns import constant
+from tracekit.inputs.parse.lines import offsets_of, with_line_feeds
 from tracekit.inputs.parse.regex.expressions import Expression, compile_expression
-from tracekit.inputs.parse.regex.matches import Matches, find_marked, skip_unmatched_lines, texts_at
+from tracekit.inputs.parse.regex.matches import Matches, find_marked, texts_at
 from tracekit.inputs.parse.vector_clocks import Clocks, order_by_clocks, read_clocks
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.accounts.rejects import Clues, Rejects
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.guesses import Guess
@@ -370,3 +363,29 @@ FORMAT = Format(
     read=read,
     example='Sending put request\nclient {"client": 2, "server": 1}',
 )
+
+
+def skip_unmatched_lines(
+    data: bytes, begin: int, end: int, matched: Int64, feeds: Int64, rejects: Rejects, reason: str
+) -> None:
+    """Records as skipped the non-blank lines that no match touches."""
+    starts = np.concatenate([[begin], feeds[(feeds >= begin) & (feeds < end)] + 1])
+    ends = np.append(starts[1:] - 1, end)
+    matched = matched[matched[:, 1] > matched[:, 0]]
+
+    # Each match adds 1 at its first line and -1 after its last, so the running sum counts the
+    # matches that touch a line.
+    changes = np.zeros(len(starts) + 1, np.int64)
+    np.add.at(changes, np.searchsorted(starts, matched[:, 0], side="right") - 1, 1)
+    np.add.at(changes, np.searchsorted(starts, matched[:, 1] - 1, side="right"), -1)
+    untouched = np.flatnonzero(np.cumsum(changes)[:-1] == 0)
+
+    skipped = np.array(
+        [row for row in untouched.tolist() if data[starts[row] : ends[row]].strip()], np.int64
+    )
+    line_numbers = np.searchsorted(feeds, starts[skipped]) + 1
+    rejects.add_many(
+        line_numbers.tolist(),
+        reason,
+        lambda k: data[starts[skipped[k]] : ends[skipped[k]]].decode("utf-8", "replace"),
+    )

@@ -19,19 +19,14 @@ import orjson
 import pyarrow as pa
 
 from tracekit.history.canonical import json_text
-from tracekit.inputs.open.text import (
-    BROKEN_JSON,
-    Clues,
-    constant,
-    first_line,
-    first_lines,
-    numbered_lines,
-    read_bytes,
-    wrong_format,
-)
+from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.parse.columns import constant
+from tracekit.inputs.parse.lines import first_lines, numbered_lines
 from tracekit.inputs.parse.vector_clocks import Clocks, order_by_clocks
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.accounts.rejects import Clues
+from tracekit.inputs.read.format import Format, wrong_format
+from tracekit.inputs.read.tables.dialect import BROKEN_JSON
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_values
 from tracekit.trace.run import Run

@@ -13,14 +13,17 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.open.text import BROKEN_JSON, Clues, first_line, joined_lines
+from tracekit.inputs.open.text import first_line
+from tracekit.inputs.parse.lines import joined_lines
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger, Messages, sample
-from tracekit.inputs.read.language.mapping_parser import LIBRARY, MappingFile, Source
+from tracekit.inputs.read.accounts.rejects import Clues
+from tracekit.inputs.read.language.mapping import LIBRARY, MappingFile, Source
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.rows.table import skip_rows
 from tracekit.inputs.read.mappings.unused_values import Comparisons
+from tracekit.inputs.read.tables.dialect import BROKEN_JSON
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.assemble import NO_PROCESS, UNKNOWN_KIND
 from tracekit.trace.columns import numbers_of

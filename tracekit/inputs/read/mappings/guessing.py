@@ -12,7 +12,7 @@ from typing import Any
 
 from tracekit.base.statements import Assumed
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.language.mapping_parser import MappingFile, OtherReading, Source
+from tracekit.inputs.read.language.mapping import MappingFile, OtherReading, Source
 from tracekit.trace.guesses import (
     ANY_FIELD,
     PASS,

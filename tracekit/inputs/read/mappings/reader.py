@@ -14,18 +14,16 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.errors import ErrorKind, TracekitError, nearest
-from tracekit.inputs.open.text import (
-    Rejects,
-    collector_paused,
-    first_line,
-    read_bytes,
-    strip_colours,
-    wrong_format,
-)
+from tracekit.inputs.open.escape_codes import strip_colours
+from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import USED, Ledger
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.language.mapping_parser import MappingFile, Source, at, load_mapping
+from tracekit.inputs.read.format import wrong_format
+from tracekit.inputs.read.language.mapping import MappingFile, Source, at
+from tracekit.inputs.read.language.mapping_parser import load_mapping
 from tracekit.inputs.read.mappings.account import (
     close_account,
     keep_understood,
@@ -86,7 +84,7 @@ def read_with(
     with collector_paused():
         data = read_bytes(path, mapping.layout.encoding) if data is None else data
         plain = data if isinstance(data, bytes) else b""
-        plain = plain if mapping.layout.keep_colours else strip_colours(plain)
+        plain = plain if mapping.layout.keeps_escapes else strip_colours(plain)
         plain, test_headers = strip_headers(plain) if mapping.tests else (plain, [])
         rejects = Ledger(
             path.name, "drafted" if mapping.drafted else mapping.name, plain, scope=scope

@@ -22,7 +22,7 @@ from tracekit.inputs.parse.times.stamps import find_stamps
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read import authors
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.language.mapping_parser import Source
+from tracekit.inputs.read.language.mapping import Source
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable

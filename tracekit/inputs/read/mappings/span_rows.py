@@ -15,14 +15,15 @@ import pyarrow.compute as pc
 
 from tracekit.base.statements import facts_of
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import first_line, open_stream, read_block
+from tracekit.inputs.open.files import read_block
+from tracekit.inputs.open.text import first_line, open_stream
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.formats.tracing import jaeger_json, otlp_json, otlp_protobuf, zipkin
 from tracekit.inputs.read.formats.tracing.sampling import why_incomplete
 from tracekit.inputs.read.formats.tracing.span_files import merge_traced
 from tracekit.inputs.read.formats.tracing.span_table import FIELDS, SpanTable
-from tracekit.inputs.read.language.mapping_parser import MappingFile
+from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.account import close_account
 from tracekit.inputs.read.mappings.rows.table import select_rows
 from tracekit.inputs.read.tables.table import LogTable

@@ -17,10 +17,11 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Int64
 from tracekit.base.exact_json import EXACT
 from tracekit.errors import TracekitError
+from tracekit.inputs.parse.json.steps import first_names
 from tracekit.inputs.parse.values import Values, spell_instants
 from tracekit.inputs.read.tables.cells import build_columns
 from tracekit.inputs.read.tables.json_table import columns_in
-from tracekit.inputs.read.tables.table import LogTable, Needs, first_names
+from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.arrow_types import plain
 from tracekit.trace.assemble import validate_columns
 from tracekit.trace.columns import is_text, matching

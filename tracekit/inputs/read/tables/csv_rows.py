@@ -18,19 +18,19 @@ import pyarrow.csv
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.spelling import letters_of
 from tracekit.base.threads import parallel_stream
-from tracekit.inputs.open.pieces import Piece, Text, after_last_line
-from tracekit.inputs.open.text import (
+from tracekit.inputs.open.pieces import Piece, Text
+from tracekit.inputs.parse.json.columns import BYTES_PER_STEP
+from tracekit.inputs.parse.lines import after_last_line, slices
+from tracekit.inputs.parse.numbers import EITHER_MARK, UNIT_NAME, Notation
+from tracekit.inputs.read.accounts.rejects import Rejects
+from tracekit.inputs.read.format import wrong_format
+from tracekit.inputs.read.tables.dialect import (
     CLOSES_QUOTE,
     EMPTY_ROW,
     INSIDE_QUOTES,
     MAX_TITLE_LINES,
-    Rejects,
     is_prose,
-    slices,
-    wrong_format,
 )
-from tracekit.inputs.parse.json.columns import BYTES_PER_STEP
-from tracekit.inputs.parse.numbers import EITHER_MARK, UNIT_NAME, Notation
 from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import other_header
 from tracekit.trace.columns import matching, numbers_of

@@ -10,9 +10,10 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.inputs.parse.json.paths import Extracted, Route, extract
+from tracekit.inputs.parse.json.steps import Step, steps_of
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.tables.cells import build_columns
-from tracekit.inputs.read.tables.table import LogTable, Needs, Step, steps_of
+from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.columns import matching
 
 

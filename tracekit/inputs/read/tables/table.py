@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from copy import copy
 from typing import Any, NamedTuple, Self
 
@@ -11,22 +10,9 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64
+from tracekit.inputs.parse.json.steps import follow, steps_of
 from tracekit.inputs.parse.numbers import Notation
 from tracekit.inputs.parse.values import Values, parse
-
-_STEP = re.compile(r"(?:^|\.)([^.\[\]]+)|\[(\d{0,9}|#)\]")
-EACH = ""
-COUNT = "#"
-
-
-class Step(NamedTuple):
-    """One step of a path: to the member `name` of an object, or to a `place` in a list.
-
-    A place is an index, EACH or COUNT.
-    """
-
-    name: str
-    place: str | None = None
 
 
 class Needs(NamedTuple):
@@ -136,33 +122,6 @@ class LogTable:
         for name, wanted in condition.items():
             rows &= self.column(name).matching(wanted)
         return rows
-
-
-def steps_of(path: str) -> tuple[Step, ...]:
-    """Splits a path such as ``a.b[0]`` into names and indexes."""
-    return tuple(Step(step[1] or "", step[2]) for step in _STEP.finditer(path))
-
-
-def first_names(paths: Iterable[str]) -> set[str]:
-    """Returns the names that a row must have for the paths to lead anywhere."""
-    return {name for path in paths for name in (path, *(step.name for step in steps_of(path)[:1]))}
-
-
-def follow(value: Any, steps: Sequence[Step]) -> Any:
-    """Returns the value at the end of a path, or None. ``a.0`` is the same as ``a[0]``."""
-    for position, (name, place) in enumerate(steps):
-        if place is None and isinstance(value, dict):
-            value = value.get(name)
-        elif not isinstance(value, list):
-            return None
-        elif place == EACH:
-            return [follow(member, steps[position + 1 :]) for member in value]
-        elif place == COUNT:
-            value = len(value)
-        else:
-            index = place or name
-            value = value[int(index)] if index.isdecimal() and int(index) < len(value) else None
-    return value
 
 
 def _parse_embedded(value: Any, exact: bool) -> Any:

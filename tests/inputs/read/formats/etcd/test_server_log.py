@@ -12,8 +12,8 @@ from tests.inputs.read.formats.etcd.files import EXAMPLE, joined, violated, writ
 from tests.inputs.read.fuzz import damaged, survives
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
+from tracekit.inputs.recognize.catalog import formats
 from tracekit.inputs.whole.one_file import read_trace
-from tracekit.registry import formats
 
 LINES = (EXAMPLE / "n1.log").read_text().splitlines(keepends=True)
 START = "newRaft a [peers: [], term: {}, commit: 0, applied: 0, lastindex: 0, lastterm: 0]".format

@@ -17,9 +17,9 @@ from tests.inputs.read.formats.etcd.files import joined, violated, written
 from tests.inputs.read.fuzz import damaged, survives
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
+from tracekit.inputs.recognize.catalog import formats
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.kernels.engine import kernels
-from tracekit.registry import formats
 from tracekit.trace.trace import TORN
 
 RECORDS = [

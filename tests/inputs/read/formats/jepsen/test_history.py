@@ -16,8 +16,8 @@ from hypothesis import strategies as st
 from tests.corpora import corpus
 from tests.inputs.read.fuzz import damaged, survives
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import offsets_of
 from tracekit.inputs.parse.json.columns import Source
+from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.read.formats.jepsen import scan as jepsen_scan
 from tracekit.inputs.read.formats.jepsen.history import FORMAT
 from tracekit.inputs.whole.one_file import read_traces

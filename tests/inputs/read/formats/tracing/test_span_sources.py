@@ -23,9 +23,10 @@ from tracekit.cli.main import tracekit_command
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.formats.tracing import otlp_protobuf
 from tracekit.inputs.read.formats.tracing.span_files import merge_traced
+from tracekit.inputs.recognize.catalog import formats
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.record.otlp import PROTOBUF, parse_request
-from tracekit.registry import exports, formats
+from tracekit.registry import exports
 from tracekit.results import Verdict
 from tracekit.trace.join import join
 from tracekit.trace.trace import Trace

@@ -25,7 +25,7 @@ from tests.inputs.read.formats.tracing.spans import (
 from tests.inputs.read.fuzz import damaged, survives
 from tests.strategies import examples
 from tracekit.analysis.whole import analyze
-from tracekit.inputs.open.text import Rejects
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.formats.tracing import json_records, otlp_json
 from tracekit.kernels import lanes
 from tracekit.order.spans import roots

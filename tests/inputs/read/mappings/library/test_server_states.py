@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 
 from tests.inputs.read.mappings.library.system_logs import PATRONI, lines
-from tracekit.inputs.read.language.mapping_parser import LIBRARY, load_mapping
+from tracekit.inputs.read.language.mapping import LIBRARY
+from tracekit.inputs.read.language.mapping_parser import load_mapping
 from tracekit.inputs.read.mappings.reader import read_with
 
 LAYOUTS = {

@@ -17,7 +17,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, isin
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import read_binary
+from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.checkers.sessions import (
     Accesses,

@@ -22,7 +22,10 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64
 from tracekit.base.words import shorten
-from tracekit.inputs.open.text import as_utf8, collector_paused, read_binary, read_bytes
+from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.files import read_binary
+from tracekit.inputs.open.text import read_bytes
+from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.checkers.sessions import (
     Accesses,

@@ -16,17 +16,12 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, isin, order_by
-from tracekit.inputs.open.text import (
-    Clues,
-    coded,
-    constant,
-    first_line,
-    numbered_lines,
-    read_bytes,
-    wrong_format,
-)
+from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.parse.columns import coded, constant
+from tracekit.inputs.parse.lines import numbered_lines
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.accounts.rejects import Clues
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import Column
 from tracekit.trace.run import Run

@@ -22,16 +22,11 @@ from tracekit.base.arrays import Bool, Bytes, Int64, isin
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import (
-    Clues,
-    Rejects,
-    all_lines,
-    coded,
-    constant,
-    count_of,
-    first_line,
-)
+from tracekit.inputs.open.text import first_line
+from tracekit.inputs.parse.columns import coded, constant
+from tracekit.inputs.parse.lines import all_lines, count_of
 from tracekit.inputs.read.accounts.ledger import Ledger, count_records
+from tracekit.inputs.read.accounts.rejects import Clues, Rejects
 from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow

@@ -15,7 +15,7 @@ import numpy as np
 
 from tracekit.base.statements import Assumed
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import coded, collector_paused
+from tracekit.inputs.parse.columns import coded, collector_paused
 from tracekit.inputs.read.formats.etcd.elections import Elections
 from tracekit.inputs.read.formats.etcd.interleave import records_before
 from tracekit.inputs.read.formats.etcd.server_log import ServerLog

@@ -20,17 +20,13 @@ import orjson
 
 from tracekit.base import shell
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import (
-    BROKEN_JSON,
-    Clues,
-    collector_paused,
-    first_line,
-    read_bytes,
-    wrong_format,
-)
+from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.fields import MALFORMED, natural, typed
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.accounts.rejects import Clues
+from tracekit.inputs.read.format import Format, wrong_format
+from tracekit.inputs.read.tables.dialect import BROKEN_JSON
 from tracekit.trace.accounts import Account
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run

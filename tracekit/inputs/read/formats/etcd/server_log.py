@@ -17,9 +17,11 @@ import numpy as np
 from tracekit.base.arrays import order_by
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import Clues, first_line, offsets_of, read_bytes
+from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.parse.times.dates import iso_time, scale
 from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.authors import PROSE, SECOND, goes_back, in_time_order
 from tracekit.trace.accounts import Account
 from tracekit.trace.trace import TORN, SetAsides

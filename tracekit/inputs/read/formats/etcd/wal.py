@@ -13,15 +13,12 @@ import pyarrow as pa
 from tracekit.base.arrays import Int64, factorize
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import (
-    Rejects,
-    coded,
-    constant,
-    first_line,
-    read_binary,
-    wrong_format,
-)
+from tracekit.inputs.open.files import read_binary
+from tracekit.inputs.open.text import first_line
+from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.read.accounts.ledger import count_records
+from tracekit.inputs.read.accounts.rejects import Rejects
+from tracekit.inputs.read.format import wrong_format
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.etcd_wal import ENTRY, INDEX, SMALLEST_FRAME, SNAPSHOT, STATE, TYPE, VALUE
 from tracekit.trace.accounts import Account

@@ -28,19 +28,13 @@ import orjson
 from tracekit.base.nesting import TOO_DEEP, too_deep
 from tracekit.base.statements import Assumed
 from tracekit.base.words import count
-from tracekit.inputs.open.text import (
-    Clues,
-    Rejects,
-    collector_paused,
-    first_line,
-    first_lines,
-    numbered_lines,
-    read_bytes,
-    wrong_format,
-)
+from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.parse.columns import collector_paused
+from tracekit.inputs.parse.lines import first_lines, numbered_lines
 from tracekit.inputs.parse.times.dates import scale
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.accounts.rejects import Clues, Rejects
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.etcd_raft.crashes import undone_lines
 from tracekit.inputs.read.formats.etcd_raft.events import Event, Message
 from tracekit.inputs.read.formats.etcd_raft.logs import Replay

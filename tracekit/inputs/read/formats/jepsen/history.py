@@ -18,20 +18,14 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.pieces import Text
-from tracekit.inputs.open.text import (
-    Clues,
-    all_lines,
-    coded,
-    constant,
-    first_line,
-    head_of,
-    read_bytes,
-    wrong_format,
-)
+from tracekit.inputs.open.text import first_line, head_of, read_bytes
+from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.json.columns import JsonColumn
+from tracekit.inputs.parse.lines import all_lines
 from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.jepsen.beginning import Start, find_ellipses, with_ellipses
 from tracekit.inputs.read.formats.jepsen.kafka import as_partitions
 from tracekit.inputs.read.formats.jepsen.line_times import with_logger_times

@@ -20,9 +20,10 @@ import orjson
 from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.statements import Assumed
 from tracekit.history.operations import Outcome, operations_of
-from tracekit.inputs.open.text import Rejects, collector_paused
+from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.columns import Source
 from tracekit.inputs.parse.json.fields import MALFORMED, natural
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.formats.jepsen.values import starts_like
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column, texts_of

@@ -14,23 +14,15 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, difference, isin, union
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.open.text import (
-    DAMAGED,
-    Clues,
-    coded,
-    constant,
-    first_line,
-    offsets_of,
-    read_bytes,
-    slices,
-    with_line_feeds,
-    wrong_format,
-)
+from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.json.columns import BYTES_PER_STEP, Source
+from tracekit.inputs.parse.lines import offsets_of, slices, with_line_feeds
 from tracekit.inputs.parse.regex.matches import find_all, texts_at
 from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.read.accounts.rejects import DAMAGED, Clues
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.jepsen.beginning import Start, find_ellipses, with_ellipses
 from tracekit.inputs.read.formats.jepsen.kafka import as_partitions
 from tracekit.inputs.read.formats.jepsen.line_times import with_logger_times

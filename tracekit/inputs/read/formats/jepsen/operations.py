@@ -9,7 +9,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Assumed
 from tracekit.history.canonical import value_columns
-from tracekit.inputs.open.text import coded
+from tracekit.inputs.parse.columns import coded
 from tracekit.inputs.parse.json.columns import Bad, JsonColumn, Source
 from tracekit.inputs.read.formats.jepsen.kafka import is_kafka
 from tracekit.inputs.read.formats.jepsen.values import (

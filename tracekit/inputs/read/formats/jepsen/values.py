@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin
 from tracekit.base.threads import parallel_map
-from tracekit.inputs.open.text import coded
+from tracekit.inputs.parse.columns import coded
 from tracekit.inputs.parse.json.columns import Bad, JsonColumn, Part, Source, row_ranges
 from tracekit.kernels.edn import NULL
 from tracekit.trace.columns import AnyColumn, Column, ListColumn

@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 from tracekit.base.arrays import Int64
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import Rejects
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.formats.native.json_values import ARROW, JSON, KEY, Want
 from tracekit.trace.accounts import Account, accounts_from_json
 from tracekit.trace.join import as_log

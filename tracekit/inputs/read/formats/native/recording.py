@@ -28,20 +28,8 @@ from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import value_columns
 from tracekit.inputs.open.pieces import Piece, Text
-from tracekit.inputs.open.text import (
-    BROKEN_JSON,
-    HEAD,
-    Clues,
-    Rejects,
-    collector_paused,
-    constant,
-    first_line,
-    first_lines,
-    head_of,
-    read_bytes,
-    split_lines,
-    wrong_format,
-)
+from tracekit.inputs.open.text import HEAD, first_line, head_of, read_bytes
+from tracekit.inputs.parse.columns import collector_paused, constant
 from tracekit.inputs.parse.json import cells as json_cells
 from tracekit.inputs.parse.json.columns import BYTES_PER_STEP
 from tracekit.inputs.parse.json.records import (
@@ -50,9 +38,11 @@ from tracekit.inputs.parse.json.records import (
     parse_object,
     repeated_keys,
 )
+from tracekit.inputs.parse.lines import first_lines, split_lines
 from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.read.accounts.rejects import Clues, Rejects
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.native.json_clocks import Clocks, build_columns
 from tracekit.inputs.read.formats.native.json_lines import (
     COMPLETE,
@@ -71,6 +61,7 @@ from tracekit.inputs.read.formats.native.json_values import (
     quote,
 )
 from tracekit.inputs.read.formats.native.log_metadata import Metadata, NativeLog
+from tracekit.inputs.read.tables.dialect import BROKEN_JSON
 from tracekit.trace.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type

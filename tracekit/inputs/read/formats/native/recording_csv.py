@@ -20,25 +20,15 @@ from tracekit.base.arrays import Int64
 from tracekit.base.spelling import letters_of
 from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
+from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.files import open_binary, read_block
 from tracekit.inputs.open.pieces import Piece, Text
-from tracekit.inputs.open.text import (
-    DELIMITERS,
-    MAX_FIRST_LINE,
-    MAX_TITLE_LINES,
-    Clues,
-    as_utf8,
-    constant,
-    first_line,
-    first_lines,
-    open_binary,
-    read_block,
-    read_bytes,
-    with_line_feeds,
-    wrong_format,
-)
+from tracekit.inputs.open.text import MAX_FIRST_LINE, first_line, read_bytes
+from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.parse.json import cells as json_cells
 from tracekit.inputs.parse.json.cells import Cells
 from tracekit.inputs.parse.json.columns import BYTES_PER_STEP, narrow
+from tracekit.inputs.parse.lines import first_lines, with_line_feeds
 from tracekit.inputs.parse.numbers import (
     Notation,
     are_rounded_together,
@@ -47,8 +37,9 @@ from tracekit.inputs.parse.numbers import (
 )
 from tracekit.inputs.parse.times.dates import NO_TIME
 from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.native.json_clocks import Clocks, build_columns
 from tracekit.inputs.read.formats.native.json_values import (
     TRANSACTION,
@@ -68,6 +59,7 @@ from tracekit.inputs.read.tables.csv_rows import (
     has_final_delimiter,
     split_rows,
 )
+from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
 from tracekit.trace.arrow_types import schema_spelling
 from tracekit.trace.assemble import assemble, validate_columns
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, matching, numbers_of

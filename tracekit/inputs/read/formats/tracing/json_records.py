@@ -17,7 +17,11 @@ from numpy.typing import NDArray
 
 from tracekit.base.immutable import immutable
 from tracekit.base.words import SHOWN
-from tracekit.inputs.open.text import Rejects, as_utf8, numbered_lines, open_stream, read_block
+from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.files import read_block
+from tracekit.inputs.open.text import open_stream
+from tracekit.inputs.parse.lines import numbered_lines
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.json_records import DOCUMENT, LINE, PLACE, TORN
 from tracekit.trace.trace import NO_EVENT

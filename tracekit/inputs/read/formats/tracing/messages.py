@@ -13,7 +13,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin
-from tracekit.inputs.open.text import as_utf8
+from tracekit.inputs.open.encodings import as_utf8
 from tracekit.inputs.read.formats.tracing.json_records import loads
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.fields import KEY, OWNER, START, STOP, name_hash

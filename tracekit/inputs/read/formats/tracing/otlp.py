@@ -17,7 +17,8 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import open_stream, read_block
+from tracekit.inputs.open.files import read_block
+from tracekit.inputs.open.text import open_stream
 from tracekit.inputs.read.formats.tracing.messages import Field, Messages, spread
 from tracekit.inputs.read.formats.tracing.sampling import TRACE_STATE
 from tracekit.inputs.read.formats.tracing.spans import NO_TIME, Spans

@@ -18,7 +18,8 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.nesting import too_deep
-from tracekit.inputs.open.text import Rejects, collector_paused
+from tracekit.inputs.parse.columns import collector_paused
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.tracing.json_records import OTHER_SIGNALS, loads, read_batches
 from tracekit.inputs.read.formats.tracing.messages import JsonMessages

@@ -19,7 +19,10 @@ from typing import IO, TYPE_CHECKING, Any
 
 import numpy as np
 
-from tracekit.inputs.open.text import Rejects, collector_paused, open_stream, read_block
+from tracekit.inputs.open.files import read_block
+from tracekit.inputs.open.text import open_stream
+from tracekit.inputs.parse.columns import collector_paused
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.tracing.messages import Field, ProtobufMessages
 from tracekit.inputs.read.formats.tracing.otlp import BATCH, add_spans, occurs_in, service_of

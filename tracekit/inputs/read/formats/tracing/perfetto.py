@@ -20,19 +20,13 @@ import pyarrow as pa
 from tracekit.base.arrays import Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
-from tracekit.inputs.open.text import (
-    Rejects,
-    coded,
-    collector_paused,
-    constant,
-    first_line,
-    open_stream,
-    read_block,
-    wrong_format,
-)
+from tracekit.inputs.open.files import read_block
+from tracekit.inputs.open.text import first_line, open_stream
+from tracekit.inputs.parse.columns import coded, collector_paused, constant
 from tracekit.inputs.parse.times.dates import scale
 from tracekit.inputs.read.accounts.ledger import count_records
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.accounts.rejects import Rejects
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.tracing.json_records import Records, read_records
 from tracekit.kernels.engine import kernels
 from tracekit.order.spans import combined, ordinals, roots

@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.inputs.open.text import Rejects
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.formats.tracing import traceparent
 from tracekit.inputs.read.formats.tracing.span_table import SpanTable
 from tracekit.inputs.read.formats.tracing.spans import NO_TIME, TEXTS, TIMES, Spans

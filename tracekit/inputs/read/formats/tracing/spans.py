@@ -20,9 +20,12 @@ from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import Rejects, coded, constant, first_line, wrong_format
+from tracekit.inputs.open.text import first_line
+from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.times.dates import scale
 from tracekit.inputs.read.accounts.ledger import count_records
+from tracekit.inputs.read.accounts.rejects import Rejects
+from tracekit.inputs.read.format import wrong_format
 from tracekit.inputs.read.formats.tracing.attributes import Attributes
 from tracekit.inputs.read.formats.tracing.sampling import stated_sampling
 from tracekit.kernels.engine import kernels

@@ -18,21 +18,17 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.statements import Assumed
-from tracekit.inputs.open.text import (
-    Clues,
-    coded,
-    first_line,
-    read_bytes,
-    split_lines,
-    strip_colours,
-    wrong_format,
-)
+from tracekit.inputs.open.escape_codes import strip_colours
+from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.parse.columns import coded
+from tracekit.inputs.parse.lines import split_lines
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.parse.times.dates import nanoseconds
 from tracekit.inputs.parse.times.rollovers import without_summer_time
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.accounts.rejects import Clues
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import match

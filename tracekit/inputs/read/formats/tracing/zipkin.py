@@ -16,7 +16,8 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Int64
-from tracekit.inputs.open.text import Rejects, collector_paused
+from tracekit.inputs.parse.columns import collector_paused
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.tracing.json_records import read_records
 from tracekit.inputs.read.formats.tracing.spans import Spans, end_times, microseconds, no_spans

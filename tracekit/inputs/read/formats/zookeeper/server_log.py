@@ -14,21 +14,16 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, unique
-from tracekit.inputs.open.text import (
-    Clues,
-    Rejects,
-    first_line,
-    offsets_of,
-    read_bytes,
-    wrong_format,
-)
+from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.parse.times.dates import iso_time
 from tracekit.inputs.parse.times.rollovers import without_summer_time
 from tracekit.inputs.parse.times.stamps import find_stamps
 from tracekit.inputs.read import authors
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.accounts.rejects import Clues, Rejects
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.zookeeper.ensemble import SERVER, as_fragment
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import numbers_of

@@ -16,9 +16,12 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bytes, Int64, factorize, isin
-from tracekit.inputs.open.text import Rejects, constant, first_line, read_binary, wrong_format
+from tracekit.inputs.open.files import read_binary
+from tracekit.inputs.open.text import first_line
+from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.read.accounts.ledger import count_records
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.accounts.rejects import Rejects
+from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.zookeeper.ensemble import DISK, as_fragment
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.zookeeper import FRAME, HEADER

@@ -16,8 +16,8 @@ import numpy as np
 from tracekit.base.arrays import Bool
 from tracekit.base.words import listed
 from tracekit.history.sessions import READS
-from tracekit.inputs.open.text import Rejects
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.mappings.rows.table import skip_rows
 from tracekit.inputs.read.tables.table import LogTable

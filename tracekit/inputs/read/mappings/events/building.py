@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from tracekit.base import exact_json
 from tracekit.history.canonical import json_text, value_columns
-from tracekit.inputs.open.text import coded, constant
+from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.vector_clocks import Clocks, order_by_clocks
 from tracekit.inputs.read.language.message_templates import UNFITTED

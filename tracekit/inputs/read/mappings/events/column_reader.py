@@ -14,7 +14,6 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, order_by
 from tracekit.base.exact_json import Numeral, whole
-from tracekit.inputs.open.text import Rejects
 from tracekit.inputs.parse.numbers import (
     parse_float,
     parse_integer,
@@ -24,9 +23,10 @@ from tracekit.inputs.parse.numbers import (
 from tracekit.inputs.parse.times.dates import UNITS, as_typed, nanoseconds, resolution, zones_of
 from tracekit.inputs.parse.values import Values, are_int64, label, parse
 from tracekit.inputs.parse.vector_clocks import parse_clock
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.accounts.tallies import CARRIED, Tally
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.language.mapping_parser import MappingFile, Source, braces
+from tracekit.inputs.read.language.mapping import MappingFile, Source, braces
 from tracekit.inputs.read.language.patterns import Pattern
 from tracekit.inputs.read.mappings.events.blanks import Blanks, Presence
 from tracekit.inputs.read.mappings.events.channels import LISTED, channel_contents

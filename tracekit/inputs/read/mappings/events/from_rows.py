@@ -15,8 +15,8 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
 from tracekit.history.sessions import READS
-from tracekit.inputs.open.text import Rejects
 from tracekit.inputs.parse.values import Codes, Values
+from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.mappings.events.statements import transactions
 from tracekit.inputs.read.mappings.events.timing import as_values, numbers

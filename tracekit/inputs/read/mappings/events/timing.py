@@ -28,7 +28,7 @@ from tracekit.inputs.parse.times import rollovers
 from tracekit.inputs.parse.times.dates import as_typed, has_words, zone_offset
 from tracekit.inputs.parse.times.rollovers import DAY, HOUR, YEAR
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.language.mapping_parser import Source
+from tracekit.inputs.read.language.mapping import Source
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching

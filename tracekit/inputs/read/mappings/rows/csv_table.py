@@ -12,12 +12,15 @@ import pyarrow.compute as pc
 
 from tracekit.base.spelling import letters_of
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import DELIMITERS, EMPTY_ROW, MAX_TITLE_LINES, Rejects, all_lines
+from tracekit.inputs.parse.json.steps import first_names
+from tracekit.inputs.parse.lines import all_lines
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.language.mapping_parser import Layout
+from tracekit.inputs.read.accounts.rejects import Rejects
+from tracekit.inputs.read.language.mapping import Layout
 from tracekit.inputs.read.tables.cells import build_columns, column_of
 from tracekit.inputs.read.tables.csv_rows import Header, cells_of, has_final_delimiter, split_table
-from tracekit.inputs.read.tables.table import LogTable, Needs, first_names
+from tracekit.inputs.read.tables.dialect import DELIMITERS, EMPTY_ROW, MAX_TITLE_LINES
+from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.assemble import validate_columns
 from tracekit.trace.columns import matching
 

@@ -8,7 +8,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
-from tracekit.inputs.open.text import DAMAGED, GARBAGE, Rejects
+from tracekit.inputs.open.encodings import GARBAGE
+from tracekit.inputs.read.accounts.rejects import DAMAGED, Rejects
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.mappings.rows.table import keep_rows
 from tracekit.inputs.read.tables.table import LogTable

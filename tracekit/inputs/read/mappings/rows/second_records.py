@@ -18,7 +18,7 @@ import pyarrow as pa
 from tracekit.base.arrays import Bool, Int64
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.language.mapping_parser import Layout
+from tracekit.inputs.read.language.mapping import Layout
 from tracekit.inputs.read.language.patterns import SecondMatch, compile_second_match, is_open
 
 SAMPLE = 200

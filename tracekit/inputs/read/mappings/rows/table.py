@@ -12,25 +12,21 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.exact_json import NUMBER
-from tracekit.inputs.open.text import (
-    DAMAGED,
-    Rejects,
-    joined_lines,
-    split_lines,
-    strip_colours,
-    with_line_feeds,
-)
+from tracekit.inputs.open.escape_codes import strip_colours
 from tracekit.inputs.parse.json.documents import split_documents
 from tracekit.inputs.parse.json.records import REPEATED_KEY, is_start_of_object
+from tracekit.inputs.parse.json.steps import first_names
+from tracekit.inputs.parse.lines import joined_lines, split_lines, with_line_feeds
 from tracekit.inputs.parse.regex.captures import values_of_key
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.language.mapping_parser import Layout
+from tracekit.inputs.read.accounts.rejects import DAMAGED, Rejects
+from tracekit.inputs.read.language.mapping import Layout
 from tracekit.inputs.read.language.message_templates import UNFITTED, Template, apply_templates
 from tracekit.inputs.read.mappings.rows.second_records import SecondRecords
 from tracekit.inputs.read.tables.cells import build_columns, column_of, number_or_text
 from tracekit.inputs.read.tables.json_table import JsonTable, load_embedded
-from tracekit.inputs.read.tables.table import LogTable, Needs, first_names
+from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import IGNORED, TORN
 
@@ -52,7 +48,7 @@ def read_table(
     needs = needs._replace(paths=[*needs.paths, *layout.templates, *filtered])
     if isinstance(data, bytes):
         read = {"jsonl": _read_json, "csv": _read_csv, "text": _read_text}[layout.kind]
-        table = read(data if layout.keep_colours else strip_colours(data), layout, needs, rejects)
+        table = read(data if layout.keeps_escapes else strip_colours(data), layout, needs, rejects)
     else:
         table = _read_arrow(data, layout, needs, rejects)
     return select_rows(table, layout, file, rejects)
