@@ -19,7 +19,7 @@ from tracekit.analysis.parts.rows import stack
 from tracekit.base import shell
 from tracekit.base.line_options import format_of_lines
 from tracekit.errors import TracekitError
-from tracekit.inputs.whole.one_log import with_file_names
+from tracekit.inputs.recognize.choice import with_file_names
 
 LEADER = "leads term {term} => leader"
 VOTE = "votes for {candidate} in {term} => vote"

@@ -25,7 +25,7 @@ from tracekit.execution import Execution, Options
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files
 from tracekit.inputs.settings import Settings
-from tracekit.inputs.whole.one_file import Reader, read_traces
+from tracekit.inputs.whole.one_file import Reader, read_file
 from tracekit.inputs.whole.runs import Inputs, read_runs
 from tracekit.inputs.whole.workers import share
 from tracekit.registry import has_plugins
@@ -128,7 +128,7 @@ class Analyst:
         )
         return self._stack.enter_context(place)
 
-    def read(self, files: Files, config: Config, read: Reader = read_traces, **more: Any) -> Inputs:
+    def read(self, files: Files, config: Config, read: Reader = read_file, **more: Any) -> Inputs:
         """Does what `read_runs` does.
 
         In place of a large run, it returns a sample that only `check` can use.
@@ -198,7 +198,7 @@ class Analyst:
         files = Files({path: self._files.paths[path] for path in paths}, self._files.named)
         with suppress(TracekitError, MemoryError, KeyboardInterrupt):
             inputs = self._read(
-                files, replace(config, given={**config.given, "join": True}), read_traces
+                files, replace(config, given={**config.given, "join": True}), read_file
             )
             if len(inputs.runs) == 1 and not inputs.errors:
                 [(_, result)] = self._check_each(inputs.runs, config, command, None, is_stopped)

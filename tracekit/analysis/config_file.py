@@ -21,9 +21,9 @@ from tracekit.errors import TracekitError, nearest
 from tracekit.history.models.choice import parse_model
 from tracekit.inputs.config import READING, REQUIREMENTS, Config, Section
 from tracekit.inputs.find.paths import relative
-from tracekit.inputs.settings import Settings, with_lines
-from tracekit.inputs.whole.one_file import validate_format
-from tracekit.inputs.whole.one_log import is_function
+from tracekit.inputs.recognize.choice import ByFunction, ByMapping, Choice, parse_choice, with_lines
+from tracekit.inputs.recognize.choosing import validate_choice
+from tracekit.inputs.settings import Settings
 from tracekit.registry import check_names, monitor_checks, select_checks
 from tracekit.trace.run import Run
 
@@ -171,7 +171,7 @@ class _Parser:
             key: self.value(key, value) for key, value in written.items() if key not in READING
         }
         if written.keys() & READING:
-            values["from_"] = self.formats(written)
+            values["from_"] = self.choices(written)
             written |= {key: None for key in READING if key not in written}
         self.monitors = values.get("monitor", self.monitors)
 
@@ -228,25 +228,27 @@ class _Parser:
                 )
         return tuple(as_lines(table))
 
-    def formats(self, written: Mapping[str, Any]) -> tuple[str, ...]:
-        names = tuple(map(self.format, written.get("from", ())))
+    def choices(self, written: Mapping[str, Any]) -> tuple[Choice, ...]:
+        choices = tuple(map(self.choice, written.get("from", ())))
         lines = (*written.get("line", ()), *written.get("lines", ()))
         if not lines:
-            return names
+            return choices
         with self.pointing_at("line" if "line" in written else "lines"):
-            formats = with_lines(names, lines)
-            validate_format(formats[-1])
-        return formats
+            choices = with_lines(choices, lines)
+            validate_choice(choices[-1])
+        return choices
 
-    def format(self, name: str) -> str:
-        if is_function(name):
+    def choice(self, name: str) -> Choice:
+        choice = parse_choice(name)
+        if isinstance(choice, ByFunction):
             advice = f"remove it here, and add --from {quoted(name)} if you trust that file"
             summary = "a configuration file cannot name a reader function"
             raise TracekitError("TK342", summary, at=self.at("from"), help=advice)
-        name = self.file("from", name) if name.endswith(".toml") else name
+        if isinstance(choice, ByMapping):
+            choice = ByMapping(self.file("from", name))
         with self.pointing_at("from"):
-            validate_format(name)
-        return name
+            validate_choice(choice)
+        return choice
 
     def code(self, key: str, name: str) -> str:
         self.require_trust(key, "run Python code")

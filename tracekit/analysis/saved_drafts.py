@@ -17,7 +17,7 @@ from tracekit.inputs.find.paths import Files
 from tracekit.inputs.read.drafts.infer import Draft
 from tracekit.inputs.read.drafts.log_columns import inline
 from tracekit.inputs.read.language.line import parse_line
-from tracekit.inputs.recognize.catalog import INFER
+from tracekit.inputs.recognize.choice import INFER, ByMapping, Choice
 from tracekit.inputs.recognize.suggestions import LogShapes
 from tracekit.inputs.whole.guessed_lines import have_same_events, read_if_small
 from tracekit.inputs.whole.many_files import draft_for
@@ -88,7 +88,7 @@ def _say_in_lines(draft: Draft, files: Files) -> str | None:
         text = _write_table(draft, unsaved)
         path = Path(folder, "draft.toml")
         path.write_text(text, encoding="utf-8")
-        saved = _read(files, str(path))
+        saved = _read(files, ByMapping(str(path)))
         if (
             saved is None
             or not have_same_events(unsaved, saved)
@@ -134,9 +134,9 @@ def _write_table(draft: Draft, trace: Trace) -> str:
     return "\n".join([*lines, ""])
 
 
-def _read(files: Files, format: str) -> Trace | None:
+def _read(files: Files, choice: Choice) -> Trace | None:
     """Returns the run in some files, if there is exactly one."""
-    inputs = read_runs(files, Config(given={"from_": (format,)}))
+    inputs = read_runs(files, Config(given={"from_": (choice,)}))
     return next(iter(inputs.runs)) if len(inputs.runs) == 1 and not inputs.errors else None
 
 

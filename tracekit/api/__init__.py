@@ -22,8 +22,8 @@ from tracekit.execution import Execution, Options
 from tracekit.history.models.choice import parse_model
 from tracekit.history.models.model import Model
 from tracekit.history.models.user import model_of
+from tracekit.inputs.recognize.choice import parse_choices, with_lines
 from tracekit.inputs.settings import Settings as RunSettings
-from tracekit.inputs.settings import with_lines
 from tracekit.inputs.whole.python_values import Source, not_a_run, trace_of
 
 if TYPE_CHECKING:
@@ -269,7 +269,9 @@ def settings_of(keywords: Settings) -> RunSettings:
         never=names(keywords.get("never")),
         inevitable=names(keywords.get("inevitable")),
         monitor=tuple(monitors),
-        from_=with_lines(names(keywords.get("format")), as_lines(keywords.get("lines"))),
+        from_=with_lines(
+            parse_choices(names(keywords.get("format"))), as_lines(keywords.get("lines"))
+        ),
         model=_model(keywords.get("model")),
         expect=keywords.get("expect"),
         causality=causality,

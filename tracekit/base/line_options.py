@@ -1,17 +1,12 @@
-"""Packs the values of ``--line`` into one value of ``--from``.
-
-They can then go wherever the name of a mapping goes.
-"""
+"""Spells Python's ``lines=`` as values of ``--line``."""
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterable, Mapping, Sequence
 
 from tracekit.errors import TracekitError
 
 OPTION = "--line"
-_START = f"{OPTION} ["
 
 Lines = str | Sequence[str] | Mapping[str, str]
 """One ``"TEMPLATE => VERB"``, several, or a dictionary from templates to their meanings."""
@@ -39,18 +34,3 @@ def _string(value: object) -> str:
             "TK320", "a line must be a string", at="lines=", found=type(value).__name__, want=want
         )
     return value
-
-
-def format_of_lines(lines: Iterable[str]) -> str:
-    """Returns the format that reads logs with these ``TEMPLATE => VERB`` lines."""
-    return f"{OPTION} {json.dumps(list(lines))}"
-
-
-def lines_of_format(format: str | None) -> list[str]:
-    """Undoes `format_of_lines`. Any other format has no lines."""
-    if not format or not format.startswith(_START):
-        return []
-    try:
-        return [str(line) for line in json.loads(format.removeprefix(OPTION))]
-    except ValueError:
-        return []

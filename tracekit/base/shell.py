@@ -8,8 +8,6 @@ import shlex
 import sys
 from collections.abc import Iterable
 
-from tracekit.base.line_options import OPTION, lines_of_format
-
 UNQUOTABLE_ON_WINDOWS = '"$%!`“”„'
 """cmd or PowerShell interprets these even between double quotes."""
 
@@ -36,14 +34,9 @@ def as_argument(path: str | os.PathLike[str]) -> str:
     return f"./{name}" if name.startswith("-") and name != "-" else name
 
 
-def inputs(paths: Iterable[str], formats: Iterable[str] = ()) -> list[str]:
-    """Returns the arguments that make a command read these files in these formats."""
-    return [*map(as_argument, paths), *(word for name in formats for word in _options_of(name))]
-
-
-def _options_of(format: str) -> list[str]:
-    lines = lines_of_format(format)
-    return [word for line in lines for word in (OPTION, line)] or ["--from", format]
+def inputs(paths: Iterable[str]) -> list[str]:
+    """Returns the arguments that make a command read these files."""
+    return list(map(as_argument, paths))
 
 
 def requoted(line: str) -> str:

@@ -23,6 +23,7 @@ from tracekit.cli.text import (
     writable,
 )
 from tracekit.errors import TracekitError
+from tracekit.inputs.recognize.choice import with_lines
 
 if TYPE_CHECKING:
     from tracekit.inputs.config import Config
@@ -443,7 +444,7 @@ def command(
 def config_of(file: str | None, no_config: bool, settings: dict[str, Any]) -> Config:
     from tracekit.analysis.config_file import find_config, read_config, validate_settings
     from tracekit.inputs.config import Config
-    from tracekit.inputs.settings import Settings, with_lines
+    from tracekit.inputs.settings import Settings
 
     source = click.get_current_context().get_parameter_source
     given = {

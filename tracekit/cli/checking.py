@@ -18,6 +18,7 @@ from tracekit.base.words import clean, count
 from tracekit.cli.delivery import Delivery, Report, collect_error, warn
 from tracekit.cli.text import check_progress, interruptible, read_with_progress, stages, status
 from tracekit.errors import ErrorKind, TracekitError
+from tracekit.inputs.recognize.choice import as_options
 from tracekit.inputs.whole.runs import Inputs, unjoined_logs
 from tracekit.report.ci.outcome import CheckedRun, Outcome
 from tracekit.results import Verdict
@@ -69,7 +70,7 @@ def check_files(
         if report and execution:
             pages.append((result, execution))
             named = arguments if among == 1 else paths
-            page_arguments.append(shell.inputs(named, config.settings(*paths).from_))
+            page_arguments.append(shell.inputs(named) + as_options(config.settings(*paths).from_))
 
         run = delivery.apply_baseline(CheckedRun(result, tuple(paths)))
         checked.append(run)

@@ -7,6 +7,8 @@ from collections.abc import Callable, Iterable
 import click
 from click.shell_completion import CompletionItem
 
+from tracekit.inputs.recognize.choice import INFER, NATIVE
+
 Completion = Callable[[click.Context, click.Parameter, str], list[CompletionItem]]
 
 
@@ -34,9 +36,8 @@ def checks() -> Iterable[str]:
 def formats() -> Iterable[str]:
     """The names of all formats that can be read."""
     from tracekit import registry
-    from tracekit.inputs.recognize.catalog import INFER, NATIVE
 
-    return [NATIVE, INFER, *registry.formats()]
+    return [NATIVE.name, INFER.name, *registry.formats()]
 
 
 def exports() -> Iterable[str]:

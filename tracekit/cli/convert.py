@@ -14,6 +14,7 @@ from tracekit.cli.output import emit
 from tracekit.cli.reading_options import from_option, line_option
 from tracekit.cli.text import read_one, status
 from tracekit.errors import TracekitError, nearest
+from tracekit.inputs.recognize.choice import Choice, with_lines
 
 if TYPE_CHECKING:
     from tracekit.base.arrays import Rows
@@ -86,7 +87,7 @@ def command(
     sources: tuple[str, ...],
     output: str,
     lines: tuple[str, ...],
-    from_: tuple[str, ...],
+    from_: tuple[Choice, ...],
     target: str | None,
     infer: bool,
     where: str | None,
@@ -99,7 +100,6 @@ def command(
     """
     from tracekit.base.statements import facts_of
     from tracekit.base.words import clean, count
-    from tracekit.inputs.settings import with_lines
 
     if infer:
         _print_draft(sources)

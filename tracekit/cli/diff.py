@@ -11,6 +11,7 @@ from tracekit.cli.completion import offer
 from tracekit.cli.output import emit
 from tracekit.cli.reading_options import from_option, line_option
 from tracekit.cli.text import read_one, status, width, writable
+from tracekit.inputs.recognize.choice import Choice, with_lines
 
 if TYPE_CHECKING:
     from tracekit.report.divergence import Divergence
@@ -37,7 +38,7 @@ Examples:
 @line_option
 @from_option
 def command(
-    one: str, other: str, report: str | None, lines: tuple[str, ...], from_: tuple[str, ...]
+    one: str, other: str, report: str | None, lines: tuple[str, ...], from_: tuple[Choice, ...]
 ) -> int:
     """Show where two runs diverge, and what each process did next in each run.
 
@@ -45,7 +46,6 @@ def command(
     of both runs, so it includes the causes of all its events.
     """
     from tracekit.execution import Execution
-    from tracekit.inputs.settings import with_lines
     from tracekit.report.divergence import Divergence
 
     if report:
@@ -53,9 +53,9 @@ def command(
     names = (
         (one, other) if Path(one).name == Path(other).name else (Path(one).name, Path(other).name)
     )
-    formats = with_lines(from_, lines)
-    first = Execution(read_one([one], formats, report))
-    second = Execution(read_one([other], formats, report))
+    choices = with_lines(from_, lines)
+    first = Execution(read_one([one], choices, report))
+    second = Execution(read_one([other], choices, report))
     divergence = Divergence((first, second), names)
     emit(_text(divergence))
     if report:

@@ -28,12 +28,12 @@ from tracekit.base.words import clean, count, listed
 from tracekit.cli.output import emit
 from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
-from tracekit.inputs.chunked.choice import formats_by_file
+from tracekit.inputs.chunked.choice import choices_by_file
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.archives import is_pipe
 from tracekit.inputs.find.paths import expand_glob
 from tracekit.inputs.find.rotation import has_live_file, named_alike
-from tracekit.inputs.whole.one_log import is_function
+from tracekit.inputs.recognize.choice import Choice, find_function
 from tracekit.report.ci.baseline import Baseline
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.terminal import render_violation
@@ -234,9 +234,11 @@ def followed(
     an error, or after Ctrl-C if the user has named the file.
     """
     resources.validate()
-    for format in filter(is_function, config.settings(*names).from_):
+    if function := find_function(config.settings(*names).from_):
         raise refuse(
-            f"--from {format}", "a reader function needs the finished file", "remove --follow"
+            f"--from {function.name}",
+            "a reader function needs the finished file",
+            "remove --follow",
         )
     horizon = HORIZON if resources.horizon is None else resources.horizon
     terminal = Terminal(shown, _known_to(known, names))
@@ -248,9 +250,9 @@ def followed(
             stack.callback(lambda: file.close(remove=is_over))
         progress, notes = _resume(file, state is not None, names, terminal)
         room = resources.memory - BASE
-        formats = formats_by_file({name: _path_of(name) for name in names}, config, join=True)
+        choices = choices_by_file({name: _path_of(name) for name in names}, config, join=True)
         inputs = [
-            _open_log(log, formats[log.name], room / TEXT_FACTOR / len(names))
+            _open_log(log, choices[log.name], room / TEXT_FACTOR / len(names))
             for log in progress.logs
         ]
         for one in inputs:
@@ -360,14 +362,14 @@ def _path_of(name: str) -> Path:
     return Path("stdin" if name == "-" else name)
 
 
-def _open_log(log: Log, formats: Sequence[str], max_text: float) -> Input:
+def _open_log(log: Log, choices: Sequence[Choice], max_text: float) -> Input:
     path = _path_of(log.name)
     if log.name == "-":
-        return Input(path, Feed.of_pipe(None), formats, None, max_text)
+        return Input(path, Feed.of_pipe(None), choices, None, max_text)
     if is_pipe(path):
-        return Input(path, Feed.of_pipe(path), formats, log.position, max_text)
+        return Input(path, Feed.of_pipe(path), choices, log.position, max_text)
     tail = Tail(path, log.position and log.position["source"])
-    return Input(path, tail, formats, log.position, max_text)
+    return Input(path, tail, choices, log.position, max_text)
 
 
 @contextmanager

@@ -5,6 +5,7 @@ from __future__ import annotations
 import click
 
 from tracekit.cli.completion import formats, offer
+from tracekit.inputs.recognize.choice import parse_choices
 
 BRIEF_READING = {
     "--line": "Say what a line of your log means.",
@@ -33,5 +34,6 @@ from_option = click.option(
         "Use `infer` to draft a mapping, or FILE.py:NAME for your own reader function. "
         "Repeat the option for each kind of file. Default: detected from each file's content."
     ),
+    callback=lambda _context, _option, names: parse_choices(names),
     shell_complete=offer(formats, files=True),
 )

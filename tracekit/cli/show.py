@@ -19,6 +19,7 @@ from tracekit.cli.output import emit
 from tracekit.cli.reading_options import BRIEF_READING
 from tracekit.cli.text import read_one, status, style, width
 from tracekit.errors import TracekitError, nearest
+from tracekit.inputs.recognize.choice import Choice, as_options, with_lines
 
 if TYPE_CHECKING:
     from tracekit.execution import Execution
@@ -147,7 +148,6 @@ def command(
     --skew and --budget require --why. Only --why reads the configuration file.
     """
     from tracekit.execution import Execution, Options
-    from tracekit.inputs.settings import with_lines
     from tracekit.order.predicates import possibly
 
     if at is not None and any(
@@ -173,8 +173,8 @@ def command(
 
     skew = settings["skew"]
     budget = settings["budget"]
-    formats = with_lines(settings["from_"], settings["lines"])
-    execution = Execution(read_one(traces, formats), Options(skew_ns=round(skew * 1e9)))
+    choices = with_lines(settings["from_"], settings["lines"])
+    execution = Execution(read_one(traces, choices), Options(skew_ns=round(skew * 1e9)))
     if browser:
         _serve(execution, around or at, "--around" if at is None else "--at")
         return 0
@@ -191,7 +191,7 @@ def command(
             )
         emit(_state(execution, expression, detection))
         return 3 if detection.answer is None else 0
-    emit(_overview(execution, traces, formats) if around is None else _around(execution, around))
+    emit(_overview(execution, traces, choices) if around is None else _around(execution, around))
     return 0
 
 
@@ -215,7 +215,7 @@ def _explain(sources: Sequence[str], event: str, options: dict[str, Any]) -> int
     return 0 if explanation.check else 3
 
 
-def _overview(execution: Execution, paths: Sequence[str], formats: Sequence[str]) -> str:
+def _overview(execution: Execution, paths: Sequence[str], choices: Sequence[Choice]) -> str:
     from tracekit.analysis.whole import title
     from tracekit.base.words import clean, count
     from tracekit.report.overview import overview
@@ -233,7 +233,7 @@ def _overview(execution: Execution, paths: Sequence[str], formats: Sequence[str]
             "",
             overview(execution, width()),
             "",
-            f"next: {shell.command('show', *shell.inputs(paths, formats), '--around', some)}",
+            f"next: {shell.command('show', *shell.inputs(paths), *as_options(choices), '--around', some)}",
             "in a browser: add --browser",
         ]
     )

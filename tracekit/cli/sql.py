@@ -17,6 +17,7 @@ from tracekit.cli.output import emit
 from tracekit.cli.reading_options import from_option, line_option
 from tracekit.cli.text import read_one
 from tracekit.errors import TracekitError
+from tracekit.inputs.recognize.choice import Choice, with_lines
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -93,7 +94,7 @@ def command(
     query: str,
     output: str,
     lines: tuple[str, ...],
-    from_: tuple[str, ...],
+    from_: tuple[Choice, ...],
     **settings: Any,
 ) -> None:
     """Query a run with SQL.
@@ -106,7 +107,6 @@ def command(
         raise click.UsageError('Give a trace and a query: tracekit sql run.parquet "show tables"')
     from tracekit.api import KEYWORDS, Settings
     from tracekit.api.sql import query_source
-    from tracekit.inputs.settings import with_lines
 
     if output != "table":
         write_for_programs()

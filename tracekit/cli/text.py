@@ -23,6 +23,7 @@ from tracekit.base.threads import THREAD_BYTES, require_memory
 from tracekit.base.words import clean, parse_duration, parse_size
 from tracekit.cli.output import emit
 from tracekit.errors import TracekitError
+from tracekit.inputs.recognize.choice import Choice
 
 if TYPE_CHECKING:
     from tracekit.trace.trace import Trace
@@ -340,17 +341,17 @@ def avoid_pandas_import() -> None:
         sys.meta_path.remove(refuses)
 
 
-def read_with_progress(path: Path, format_names: Sequence[str]) -> list[Trace]:
+def read_with_progress(path: Path, choices: Sequence[Choice]) -> list[Trace]:
     """The executions in a file, with a progress bar."""
-    from tracekit.inputs.whole.one_file import read_traces
+    from tracekit.inputs.whole.one_file import read_file
 
     with progress(f"reading {path.name}") as advance:
-        return read_traces(path, format_names, advance)
+        return read_file(path, choices, advance)
 
 
 def read_one(
     sources: list[str] | tuple[str, ...],
-    format_names: Sequence[str] = (),
+    choices: Sequence[Choice] = (),
     output: str | None = None,
 ) -> Trace:
     """The one run in some files, with progress and notes on standard error.
@@ -367,7 +368,7 @@ def read_one(
         emit(clean(line), err=True)
 
     avoid_pandas_import()
-    settings = Settings(from_=tuple(format_names))
+    settings = Settings(from_=tuple(choices))
     try:
         trace = read_run(sources, settings, note, read_with_progress, output)
     except TracekitError as error:
@@ -376,6 +377,6 @@ def read_one(
             raise
         note(f"note: {sources[0]} holds several runs; only {history.name} is read")
         trace = read_run([str(history)], settings, note, read_with_progress, output)
-    if not format_names and any(account.reader == DRAFTED for account in trace.accounts):
+    if not choices and any(account.reader == DRAFTED for account in trace.accounts):
         note(f"note: the format is unknown, so the columns were guessed; {how_to_save(sources)}")
     return trace

@@ -6,16 +6,14 @@ The command line, ``tracekit.toml`` and Python's keywords all become `Settings`.
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import field, replace
 from typing import TYPE_CHECKING, Any
 
 from tracekit.base.immutable import immutable_value
-from tracekit.base.line_options import format_of_lines, lines_of_format
 from tracekit.base.usercode import names_file, split_name
-from tracekit.errors import TracekitError
 from tracekit.execution import Options
-from tracekit.inputs.whole.one_log import is_mapping, mapping_in
+from tracekit.inputs.recognize.choice import ByLines, Choice
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import declare_repeats
 from tracekit.trace.run import Run
@@ -32,7 +30,7 @@ QUEUE_MODELS = ("queue", "bag", "total-queue", "unique-ids")
 class Settings:
     """Each field is the option of that name; durations are seconds.
 
-    from_: the values of ``--from``, and one more for all values of ``--line``. See `with_lines`.
+    from_: what ``--from`` and ``--line`` say.
     assume: facts about the run, as in `Run`. They replace those that the recording declares.
     """
 
@@ -41,7 +39,7 @@ class Settings:
     never: tuple[str, ...] = ()
     inevitable: tuple[str, ...] = ()
     monitor: tuple[MonitorSource, ...] = ()
-    from_: tuple[str, ...] = ()
+    from_: tuple[Choice, ...] = ()
     model: str | Model | None = None
     expect: str | None = None
     causality: str = Options.causality
@@ -71,7 +69,7 @@ class Settings:
         """The files that these settings may read: mappings, monitors and a model."""
         model = self.model if isinstance(self.model, str) and names_file(self.model) else None
         code = [name for name in (*self.monitor, model) if isinstance(name, str)]
-        formats = [name for name in self.from_ if not lines_of_format(name)]
+        formats = [choice.name for choice in self.from_ if not isinstance(choice, ByLines)]
         return tuple(split_name(name)[0] for name in (*formats, *code))
 
     @property
@@ -83,6 +81,10 @@ class Settings:
             return set()
         name = self.model.partition(":")[0] if isinstance(self.model, str) else ""
         return {"queue"} if name in QUEUE_MODELS else {"calls", "isolation"}
+
+    def as_written(self) -> dict[str, Any]:
+        """Returns the fields as saved states spell them."""
+        return vars(self) | {"from_": tuple(choice.name for choice in self.from_)}
 
     def declare(self, trace: Trace, complete: bool) -> Trace:
         """The trace of a run, with what the user declares about it.
@@ -101,28 +103,6 @@ class Settings:
     def _assume(self, trace: Trace) -> Trace:
         declared = overlay(json.loads(trace.run.to_json()), self.assume)
         return replace(trace, run=Run.from_json(json.dumps(declared), "assume"))
-
-
-def with_lines(formats: Sequence[str], lines: Sequence[str]) -> tuple[str, ...]:
-    """Returns the values of ``--from`` and ``--line`` as `Settings.from_`.
-
-    Raises
-    ------
-    TracekitError: TK320 if one of the formats describes lines too; TK2xx if it is a mapping that
-        cannot be read.
-    """
-    if not lines:
-        return tuple(formats)
-    for name in formats:
-        if is_mapping(name) and mapping_in(name).lines:
-            raise TracekitError(
-                "TK320",
-                f"lines are described both here and in {name}",
-                at="--line",
-                found=lines[0],
-                help=f"add this line to the [lines] table in {name}, or leave that mapping out",
-            )
-    return (*formats, format_of_lines(lines))
 
 
 def overlay(below: Mapping[str, Any], above: Mapping[str, Any]) -> dict[str, Any]:

@@ -23,7 +23,7 @@ from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.follow.sources import Chunk
 from tracekit.analysis.parts.rows import without_columns
 from tracekit.exports.jsonl import write
-from tracekit.inputs.chunked.choice import formats_by_file
+from tracekit.inputs.chunked.choice import choices_by_file
 from tracekit.inputs.config import Config
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict
@@ -77,7 +77,7 @@ def follow(scripts, horizon=5000, room=1 << 32, **settings):
     judge = checker.Checker(
         checker.Progress(list(map(Log, scripts))), Config(given=settings), room, horizon
     )
-    formats = formats_by_file({name: Path(name) for name in scripts}, judge.config, join=True)
+    formats = choices_by_file({name: Path(name) for name in scripts}, judge.config, join=True)
     inputs = [Input(Path(name), script, formats[name]) for name, script in scripts.items()]
     one = follower.Follower(inputs, judge, screen, None)
     screen.after_round = lambda: any(script.chunks for script in scripts.values()) or one.stop()

@@ -75,5 +75,6 @@ def _spell(settings: Settings) -> str:
     values = {name: getattr(settings, name) for name in SETTINGS}
     if replace(Settings(), **values) != settings:
         return "later settings"
-    shown = ", ".join(f"{name}={value!r}" for name, value in values.items())
+    written = settings.as_written()
+    shown = ", ".join(f"{name}={written[name]!r}" for name in SETTINGS)
     return f"Settings({shown})"

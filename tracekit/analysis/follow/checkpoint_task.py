@@ -10,7 +10,6 @@ import json
 import os
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import fields
 from pathlib import Path
 from typing import Any
 
@@ -57,7 +56,7 @@ def _without_defaults(settings: Settings) -> dict[str, Any]:
     A new option therefore does not change the digest.
     """
     defaults = Settings()
-    values = {field.name: getattr(settings, field.name) for field in fields(settings)}
+    values = settings.as_written()
     return {name: value for name, value in values.items() if value != getattr(defaults, name)}
 
 

@@ -21,6 +21,7 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.chunked import LogReader
 from tracekit.inputs.open.encodings import UTF_16_MARKS
 from tracekit.inputs.open.text import head_of, is_binary
+from tracekit.inputs.recognize.choice import ByFormat, Choice
 from tracekit.inputs.recognize.detection import recognise
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import Trace
@@ -70,13 +71,13 @@ class Input:
         self,
         path: Path,
         source: Tail | Feed,
-        formats: Sequence[str],
+        choices: Sequence[Choice],
         position: Mapping[str, Any] | None = None,
         max_text: float = float("inf"),
     ) -> None:
         self.path = path
         self.source = source
-        self.formats = formats
+        self.choices = choices
         self.max_text = max_text
         self.heard = time.monotonic()
         self.state = InputState()
@@ -84,9 +85,9 @@ class Input:
         checkpoint = position and position["reader"]
         self._reader: LogReader | Rereader
         if checkpoint and "kept" in checkpoint:
-            self._reader = Rereader(path, formats, max_text, checkpoint)
+            self._reader = Rereader(path, choices, max_text, checkpoint)
         else:
-            self._reader = LogReader(path, formats, checkpoint)
+            self._reader = LogReader(path, choices, checkpoint)
         self._unread: bytes = position["held_back"].encode("latin-1") if position else b""
         self._last_position: Mapping[str, Any] | None = None
 
@@ -161,19 +162,19 @@ class Input:
         except TracekitError as error:
             if is_last and error.kind in (ErrorKind.EMPTY_FILE, ErrorKind.ALL_IGNORED):
                 return None
-            if error.kind is ErrorKind.UNKNOWN_FORMAT and not self.formats:
-                self.formats = [self._search_for_format(error)]
+            if error.kind is ErrorKind.UNKNOWN_FORMAT and not self.choices:
+                self.choices = [self._search_for_format(error)]
             elif error.kind is not ErrorKind.NOT_IN_PIECES:
                 raise
             if not self._start_rereading():
                 raise
         return self._feed(b"")
 
-    def _search_for_format(self, error: TracekitError) -> str:
+    def _search_for_format(self, error: TracekitError) -> Choice:
         """A server's first line about an election may be far from the start of its log."""
         is_file = isinstance(self.source, Tail) and self.path.is_file()
         if known := recognise(self.path, head_of(self.path)) if is_file else None:
-            return known.name
+            return ByFormat(known.name)
         error.help = (
             "name a mapping with --from, or let --from infer draft one from the first lines. "
             "For a server that has not logged an election yet, name its format (tracekit list "
@@ -186,7 +187,7 @@ class Input:
         files = self._reader.untouched if isinstance(self._reader, LogReader) else None
         if not files or is_binary(files[0][1]) or files[0][1].startswith(UTF_16_MARKS):
             return False
-        self._reader = Rereader(self.path, self.formats, self.max_text)
+        self._reader = Rereader(self.path, self.choices, self.max_text)
         for name, data in files:
             self._reader.rotate(Path(name))
             self._reader.add(data)

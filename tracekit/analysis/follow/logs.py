@@ -15,8 +15,8 @@ from tracekit.analysis.parts.stats import ChunkSummary, sample_of_log
 from tracekit.base.statements import facts_of
 from tracekit.inputs.config import Config
 from tracekit.inputs.read.chunk_scope import not_in_chunks
+from tracekit.inputs.recognize.choice import has_lines
 from tracekit.inputs.whole.many_files import Origins
-from tracekit.inputs.whole.one_log import has_lines, mapping_in
 from tracekit.inputs.whole.runs import as_run, join_aligned
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import without_repetitions
@@ -153,13 +153,13 @@ def require_templates(logs: Sequence[Log], config: Config) -> None:
     if any(log.state.is_behind or log.state.lost for log in logs):
         return
     read = [log for log in logs if log.summary]
-    formats = dict.fromkeys(format for log in read for format in config.settings(log.name).from_)
-    for format in filter(has_lines, formats):
+    choices = dict.fromkeys(choice for log in read for choice in config.settings(log.name).from_)
+    for choice in filter(has_lines, choices):
         from tracekit.inputs.read.descriptions.unused_templates import require_matches
 
-        own = [log for log in read if format in config.settings(log.name).from_]
+        own = [log for log in read if choice in config.settings(log.name).from_]
         require_matches(
-            mapping_in(format).lines, (account for log in own for account in log.sample.accounts)
+            choice.load().lines, (account for log in own for account in log.sample.accounts)
         )
 
 

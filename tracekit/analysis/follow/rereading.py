@@ -16,6 +16,7 @@ from tracekit.inputs.chunked.reader import is_too_early
 from tracekit.inputs.open.encodings import as_utf8
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.read.chunk_scope import not_in_chunks
+from tracekit.inputs.recognize.choice import Choice
 from tracekit.trace.trace import Trace
 
 REST = 2
@@ -38,16 +39,16 @@ class Rereader:
     def __init__(
         self,
         path: Path,
-        formats: Sequence[str],
+        choices: Sequence[Choice],
         max_bytes: float,
         checkpoint: Mapping[str, Any] | None = None,
     ) -> None:
         self.max_bytes = max_bytes
         self.is_full = bool(checkpoint and checkpoint["is_full"])
         if checkpoint:
-            self._lines = KeptLines.restored(path, formats, checkpoint["kept"])
+            self._lines = KeptLines.restored(path, choices, checkpoint["kept"])
         else:
-            self._lines = KeptLines(path, formats)
+            self._lines = KeptLines(path, choices)
         self._is_outdated = True
         self._due = 0.0
 

@@ -29,23 +29,27 @@ from tracekit.analysis.parts.scanning import Log, log_in_memory, log_of, scan_ch
 from tracekit.analysis.parts.schedule import Sizes
 from tracekit.analysis.parts.scratch import scratch_folder
 from tracekit.analysis.result import RunResult
-from tracekit.base.line_options import lines_of_format
 from tracekit.base.usercode import names_file
 from tracekit.base.words import size
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.execution import Execution, Options
-from tracekit.inputs.chunked.choice import formats_by_file
+from tracekit.inputs.chunked.choice import choices_by_file
 from tracekit.inputs.chunked.kept_lines import read_sifted
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files, existing
 from tracekit.inputs.find.rotation import JoinedPath
 from tracekit.inputs.find.table_parts import with_missing_parts
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.catalog import INFER, NATIVE
+from tracekit.inputs.recognize.choice import (
+    INFER,
+    NATIVE,
+    ByMapping,
+    Choice,
+    WithMapping,
+)
 from tracekit.inputs.recognize.detection import is_trace
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.one_file import Reader
-from tracekit.inputs.whole.one_log import file_names_of, is_mapping, with_file_names
 from tracekit.inputs.whole.runs import Inputs, read_runs
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import guesses_among
@@ -61,7 +65,7 @@ CHUNKS_IN_MEMORY = 8
 """A task must have room for the analysis of this many chunks."""
 
 Task = tuple[Callable[..., Any], tuple[Any, ...]]
-Key = tuple[str, tuple[str, ...], tuple[str | None, ...]]
+Key = tuple[str, tuple[Choice, ...], tuple[str | None, ...]]
 """A file, the formats with which it is read, and what each of them calls its process."""
 
 
@@ -107,23 +111,23 @@ class LargeInput:
         """Like `read_runs`, but returns samples in place of runs that can be read in chunks."""
         self._files = files
         self._config = config
-        formats = formats_by_file(files.paths, config)
-        self._scan([(file, _stated(formats[name])) for name, file in files.paths.items()])
+        choices = choices_by_file(files.paths, config)
+        self._scan([(file, _stated(choices[name])) for name, file in files.paths.items()])
         inputs = read_runs(files, config, partial(self._read_sample, read), **more)
         self._origins = inputs.runs
         return inputs
 
-    def _scan(self, files: Sequence[tuple[Path, Sequence[str]]]) -> None:
+    def _scan(self, files: Sequence[tuple[Path, Sequence[Choice]]]) -> None:
         """Scans all files at once, so that workers can share them."""
         plans: dict[Key, tuple[Path, list[Task]]] = {}
-        for file, formats in files:
+        for file, choices in files:
             try:
-                plans[_key(file, formats)] = (
+                plans[_key(file, choices)] = (
                     file,
-                    self._tasks(file if isinstance(file, JoinedPath) else existing(file), formats),
+                    self._tasks(file if isinstance(file, JoinedPath) else existing(file), choices),
                 )
             except TracekitError as error:
-                self._outcomes[_key(file, formats)] = error
+                self._outcomes[_key(file, choices)] = error
         tasks = [task for _, some in plans.values() for task in some]
         outcomes = self.place.tasks("reading", _attempt, tasks)
         for key, (file, some) in plans.items():
@@ -134,15 +138,15 @@ class LargeInput:
                 log = replace(log, sample=replace(log.sample, path=str(file)))
             self._outcomes[key] = log
 
-    def _tasks(self, file: Path, formats: Sequence[str]) -> list[Task]:
+    def _tasks(self, file: Path, choices: Sequence[Choice]) -> list[Task]:
         if self.place.engine.workers:
             file = file.absolute()
-            formats = [*map(_absolute, formats)]
+            choices = [*map(_absolute, choices)]
         parts = files_of(file)
         if parts and not head_of(parts[0]).startswith(MAGIC):
             progress = None if self.place.engine.workers else self._progress_in(file)
-            return [(scan_text, (file, formats, self._chunk_bytes, self.place.scratch, progress))]
-        if parts and set(formats) <= {NATIVE} and is_trace(parts[0]):
+            return [(scan_text, (file, choices, self._chunk_bytes, self.place.scratch, progress))]
+        if parts and set(choices) <= {NATIVE} and is_trace(parts[0]):
             estimate = file_bytes(parts[0], 0)
             rows = self._chunk_rows((estimate.loaded + estimate.extra) / max(1, estimate.rows))
             if readers := parquet_readers(file, rows):
@@ -168,14 +172,14 @@ class LargeInput:
             min(CHUNK_ROWS, int(self.place.engine.memory / CHUNKS_IN_MEMORY / max(1.0, row_bytes))),
         )
 
-    def _read_sample(self, read: Reader, file: Path, formats: Sequence[str]) -> list[Trace]:
+    def _read_sample(self, read: Reader, file: Path, choices: Sequence[Choice]) -> list[Trace]:
         """A `Reader`.
 
         A file that cannot be read in chunks is read whole, if the lines that matter fit.
         """
-        key = _key(file, formats)
+        key = _key(file, choices)
         if key not in self._outcomes or isinstance(file, JoinedPath):
-            self._scan([(file, formats)])
+            self._scan([(file, choices)])
         log = self._outcomes[key]
         if isinstance(log, Log) and not log.events and is_unlinked(log.sample):
             return [without_columns(log.sample, [WEIGHT])]
@@ -194,11 +198,11 @@ class LargeInput:
         memory = self.place.engine.memory
         with suppress(MemoryError):
             if file.is_file() and (
-                traces := read_sifted(file, formats, self._chunk_bytes, self._progress_in(file))
+                traces := read_sifted(file, choices, self._chunk_bytes, self._progress_in(file))
             ):
                 return traces
             if needed <= memory:
-                return read(file, formats)
+                return read(file, choices)
 
         log.found = "\n".join(
             filter(
@@ -298,11 +302,10 @@ class LargeInput:
         return {sample: partial(result_of, sample) for sample in tasks}
 
 
-def _key(file: Path, formats: Sequence[str]) -> Key:
-    processes = (
-        names.get(str(file)) or names.get(file.name) for names in map(file_names_of, formats)
-    )
-    return str(file), tuple(formats), tuple(processes)
+def _key(file: Path, choices: Sequence[Choice]) -> Key:
+    file_names = [choice.file_names for choice in choices if isinstance(choice, WithMapping)]
+    processes = (names.get(str(file)) or names.get(file.name) for names in file_names)
+    return str(file), tuple(choices), tuple(processes)
 
 
 def _attempt(function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
@@ -373,17 +376,18 @@ def _refuse_shared_processes(sample: Trace, logs: Sequence[Log]) -> None:
 # Workers have another current folder.
 
 
-def _stated(formats: Sequence[str]) -> list[str]:
-    return [name for name in formats if name != INFER]
+def _stated(choices: Sequence[Choice]) -> list[Choice]:
+    return [choice for choice in choices if choice != INFER]
 
 
-def _absolute(format: str) -> str:
-    if not is_mapping(format):
-        return format
-    names = file_names_of(format)
+def _absolute(choice: Choice) -> Choice:
+    if not isinstance(choice, WithMapping):
+        return choice
+    if isinstance(choice, ByMapping):
+        choice = replace(choice, name=str(Path(choice.name).absolute()))
+    names = choice.file_names
     absolute_names = {str(Path(file).absolute()): name for file, name in names.items()}
-    location = format if lines_of_format(format) else str(Path(format).absolute())
-    return with_file_names(location, {**names, **absolute_names})
+    return replace(choice, file_names={**names, **absolute_names})
 
 
 def _files_everywhere(files: Files) -> Files:

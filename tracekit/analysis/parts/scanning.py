@@ -27,6 +27,7 @@ from tracekit.analysis.parts.stats import (
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
+from tracekit.inputs.recognize.choice import Choice
 from tracekit.trace.guesses import Alternative, Guess
 from tracekit.trace.parquet import Progress, open_parquet, skipped_before
 from tracekit.trace.trace import Trace
@@ -77,7 +78,7 @@ def scan_chunks(reader: ChunkReader) -> list[Scanned]:
 
 
 def scan_text(
-    path: Path, formats: Sequence[str], size: int, scratch: Scratch, progress: Progress | None
+    path: Path, choices: Sequence[Choice], size: int, scratch: Scratch, progress: Progress | None
 ) -> list[Scanned]:
     """A task: reads a text in chunks of `size` bytes, and stores them.
 
@@ -85,7 +86,7 @@ def scan_text(
     """
     from tracekit.inputs.chunked import read_in_chunks
 
-    chunks = _with_row_numbers(read_in_chunks(path, formats, size, progress))
+    chunks = _with_row_numbers(read_in_chunks(path, choices, size, progress))
     return [
         (InScratch.of(chunk, scratch), [replace(ChunkSummary.of(chunk), dropped_repeats=False)])
         for chunk in chunks

@@ -15,6 +15,7 @@ from tracekit.base.words import count
 from tracekit.cli.output import emit
 from tracekit.cli.text import Seconds, read_one, status, writable
 from tracekit.errors import TracekitError
+from tracekit.inputs.recognize.choice import ByFormat
 from tracekit.record.signals import interruptible
 
 if TYPE_CHECKING:
@@ -82,7 +83,7 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
             help="the program must export over HTTP, not gRPC, and flush its spans before it exits",
         )
     if received != Path(output):
-        write_parquet(read_one([str(received)], ["otlp-protobuf"]), output)
+        write_parquet(read_one([str(received)], [ByFormat("otlp-protobuf")]), output)
         received.unlink()
     emit(f"{output}   {_progress(receiver)}")
     if then:

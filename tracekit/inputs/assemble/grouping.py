@@ -8,9 +8,9 @@ from pathlib import Path
 
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed
+from tracekit.base.usercode import names_file
 from tracekit.inputs.assemble.aligning import MAX_ZONE_HOURS, on_nearest_days, time_range
 from tracekit.inputs.assemble.series import follow_each_other
-from tracekit.inputs.whole.one_log import is_function
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.join import first_seqs
@@ -114,7 +114,7 @@ def is_mapped(log: Trace) -> bool:
     """Whether it is a program's own log, which a mapping has read."""
     from tracekit.inputs.read.mappings.shipped import FORMATS
 
-    if UNLINKED in log.run.other or any(is_function(one.reader) for one in log.accounts):
+    if UNLINKED in log.run.other or any(names_file(one.reader) for one in log.accounts):
         return True
     shipped = {format.name for format in FORMATS}
     return any(

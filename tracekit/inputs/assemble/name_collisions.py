@@ -17,8 +17,8 @@ from tracekit.inputs.find.rotation import DATE, has_live_file, named_alike
 from tracekit.inputs.parse.times.rollovers import HOUR
 from tracekit.inputs.read.mappings.rows.table import EXTENSIONS, FILE, stem
 from tracekit.inputs.read.mappings.shipped import FOLDER, FORMATS
+from tracekit.inputs.recognize.choice import ByMapping, Choice
 from tracekit.inputs.recognize.near_traces import readers_of
-from tracekit.inputs.whole.one_log import is_mapping, mapping_in, with_file_names
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.join import first_seqs
 from tracekit.trace.trace import Trace
@@ -27,14 +27,16 @@ TIMESTAMP = rf"[._-]?(?:\d{{10,}}|{DATE})"
 
 
 def choose_renamings(
-    logs: Mapping[Path, Trace], formats: Sequence[str], *, join: bool
-) -> dict[Path, str]:
-    """Returns the format with which to reread each file to give it one of the `distinct_names`."""
+    logs: Mapping[Path, Trace], choices: Sequence[Choice], *, join: bool
+) -> dict[Path, Choice]:
+    """Returns the choice with which to reread each file to give it one of the `distinct_names`."""
     given = {}
-    for format in filter(is_mapping, formats):
-        mapping = mapping_in(format)
+    for choice in choices:
+        if not isinstance(choice, ByMapping):
+            continue
+        mapping = choice.load()
         if any(source.target == "process" and FILE in source.paths for source in mapping.sources):
-            given[DRAFTED if mapping.drafted else mapping.name] = format
+            given[DRAFTED if mapping.drafted else mapping.name] = choice.name
 
     shipped = {
         format.name: str(FOLDER / f"{format.name}.toml") for format in FORMATS if format.scattered
@@ -47,9 +49,7 @@ def choose_renamings(
             mappings[file] = candidates[min(readers)]
 
     names = distinct_names({file: logs[file] for file in mappings}, join=join)
-    return {
-        file: with_file_names(mappings[file], {file.name: name}) for file, name in names.items()
-    }
+    return {file: ByMapping(mappings[file], {file.name: name}) for file, name in names.items()}
 
 
 def distinct_names(logs: Mapping[Path, Trace], *, join: bool) -> dict[Path, str]:

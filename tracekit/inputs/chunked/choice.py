@@ -17,16 +17,21 @@ from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
 from tracekit.inputs.read.chunk_scope import not_in_chunks
+from tracekit.inputs.read.mappings.shipped import FOLDER
 from tracekit.inputs.recognize.binaries import TAR, ZIP
-from tracekit.inputs.recognize.catalog import NATIVE
-from tracekit.inputs.whole.one_file import read_with_best_format, validate_format
-from tracekit.inputs.whole.one_log import (
-    choose_reader,
-    file_names_of,
+from tracekit.inputs.recognize.choice import (
+    NATIVE,
+    ByDraft,
+    ByMapping,
+    Choice,
+    WithMapping,
     has_lines,
-    is_mapping,
-    mapping_in,
+    restore_choice,
     with_file_names,
+)
+from tracekit.inputs.recognize.choosing import choose_reader, validate_choice
+from tracekit.inputs.whole.one_file import (
+    read_with_best_choice,
 )
 from tracekit.trace.parquet import MAGIC
 
@@ -34,34 +39,29 @@ if TYPE_CHECKING:
     from tracekit.inputs.read.language.mapping import MappingFile
 
 
-def formats_by_file(
+def choices_by_file(
     files: Mapping[str, Path], config: Config, *, join: bool = False
-) -> dict[str, Sequence[str]]:
-    """Returns the formats of each file.
+) -> dict[str, Sequence[Choice]]:
+    """Returns the choices for each file.
 
     Those with templates carry the files' names as processes.
     """
-    formats: dict[str, Sequence[str]] = {name: config.settings(name).from_ for name in files}
-    for shared in set(formats.values()):
+    choices: dict[str, Sequence[Choice]] = {name: config.settings(name).from_ for name in files}
+    for shared in set(choices.values()):
         if not any(map(has_lines, shared)):
             continue
         from tracekit.inputs.find.process_names import name_files
 
-        alike = {name: file for name, file in files.items() if formats[name] == shared}
+        alike = {name: file for name, file in files.items() if choices[name] == shared}
         names = name_files(alike.values(), join=join or bool(config.settings(*alike).join))
-        named = [
-            with_file_names(format, names) if has_lines(format) else format for format in shared
-        ]
-        formats |= dict.fromkeys(alike, named)
-    return formats
+        choices |= dict.fromkeys(alike, with_file_names(shared, names))
+    return choices
 
 
-def choose_format(
-    path: Path, formats: Sequence[str], start: bytes, *, can_open: bool
-) -> dict[str, str]:
-    """Returns the `name` of the format, or the text of a `draft`.
-
-    It also returns the `process` name that the file has been given.
+def choose_from_start(
+    path: Path, choices: Sequence[Choice], start: bytes, *, can_open: bool
+) -> Choice:
+    """Decides what reads a log, as `choose_reader` does.
 
     start: the first lines of the log. can_open: whether the rest can be searched through `path`.
 
@@ -69,24 +69,31 @@ def choose_format(
     ------
     TracekitError: TK114 if the file is not a plain log, and otherwise like `read_traces`.
     """
-    for name in formats:
-        validate_format(name)
-    _require_plain_text(path, formats, start)
+    for given in choices:
+        validate_choice(given)
+    _require_plain_text(path, choices, start)
     sample = MemoryPath.of_file(path, start)
     head = head_of(sample)
-    format = formats[0] if formats else None
-    if len(formats) > 1:
-        format, _ = read_with_best_format(sample, formats, None)
-    _refuse_wrapper(path, head, format)
-    choice = choose_reader(path if can_open else sample, head, format, sample=sample)
-    if choice.draft:
-        return {"name": "", "draft": choice.draft}
-    if process := file_names_of(choice.name).get(str(path)):
+    choice = choices[0] if choices else None
+    if len(choices) > 1:
+        choice, _ = read_with_best_choice(sample, choices, None)
+    _refuse_wrapper(path, head, choice)
+    return choose_reader(path if can_open else sample, head, choice, sample=sample)
+
+
+def as_saved(path: Path, choice: Choice) -> dict[str, str]:
+    """Returns what a saved state keeps of a log's choice.
+
+    That is its `name` or the text of its `draft`, and the `process` that the file stands for.
+    """
+    if isinstance(choice, ByDraft) and (draft := choice.draft_for(path)):
+        return {"name": "", "draft": draft.text}
+    if isinstance(choice, WithMapping) and (process := choice.file_names.get(str(path))):
         return {"name": choice.name, "process": process}
     return {"name": choice.name}
 
 
-def _require_plain_text(path: Path, formats: Sequence[str], start: bytes) -> None:
+def _require_plain_text(path: Path, choices: Sequence[Choice], start: bytes) -> None:
     if start.startswith(UTF_16_MARKS):
         raise not_in_chunks(str(path), "text in UTF-16", "convert it to UTF-8")
     if (
@@ -97,7 +104,7 @@ def _require_plain_text(path: Path, formats: Sequence[str], start: bytes) -> Non
         raise not_in_chunks(
             str(path), "an archive, or compressed data that is still growing", "unpack it"
         )
-    if start.startswith(MAGIC) or list(formats) == [NATIVE]:
+    if start.startswith(MAGIC) or list(choices) == [NATIVE]:
         raise not_in_chunks(str(path), "a Parquet file that is not a tracekit trace")
     if b"\n" not in start and b"\r" in start.rstrip():
         raise not_in_chunks(
@@ -105,8 +112,8 @@ def _require_plain_text(path: Path, formats: Sequence[str], start: bytes) -> Non
         )
 
 
-def _refuse_wrapper(path: Path, head: bytes, format: str | None) -> None:
-    mapping = mapping_in(format) if format and is_mapping(format) else None
+def _refuse_wrapper(path: Path, head: bytes, choice: Choice | None) -> None:
+    mapping = choice.load() if isinstance(choice, WithMapping) else None
     if is_wrapped(head) and not (
         mapping and (mapping.unwrap is False or mapping.layout.keeps_escapes)
     ):
@@ -118,12 +125,12 @@ def _refuse_wrapper(path: Path, head: bytes, format: str | None) -> None:
         raise not_in_chunks(str(path), what, step)
 
 
-def adapter_for(path: Path, choice: Mapping[str, str]) -> Adapter:
-    """Returns the adapter for what `choose_format` has returned.
+def adapter_for(path: Path, saved: Mapping[str, str]) -> Adapter:
+    """Returns the adapter for what `as_saved` has returned.
 
     Raises TracekitError TK114 if there is none.
     """
-    name = choice["name"]
+    name = saved["name"]
     own = {
         "tracekit-jsonl": JsonLines(),
         "tracekit-csv": Csv(),
@@ -137,11 +144,11 @@ def adapter_for(path: Path, choice: Mapping[str, str]) -> Adapter:
     from tracekit.inputs.read.language.mapping import UNSAVED
     from tracekit.inputs.read.language.mapping_parser import parse_mapping
 
-    if "process" in choice:
-        name = with_file_names(name, {str(path): choice["process"]})
-    mapping = mapping_of(name) if name else parse_mapping(choice["draft"], UNSAVED)
+    mapping = mapping_of(restore_choice(name)) if name else parse_mapping(saved["draft"], UNSAVED)
     if mapping is None:
         raise not_in_chunks(str(path), f"the format {name}, whose reader needs the whole file")
+    if "process" in saved:
+        mapping = mapping.with_layout(file_names={str(path): saved["process"]})
     if not mapping.lines:
         return Mapped(mapping, str(path))
     from tracekit.inputs.chunked.described import Described
@@ -149,9 +156,9 @@ def adapter_for(path: Path, choice: Mapping[str, str]) -> Adapter:
     return Described(mapping, str(path))
 
 
-def mapping_of(name: str) -> MappingFile | None:
-    """Loads the user's mapping or the shipped one with this name, if there is one."""
-    from tracekit.inputs.read.language.mapping import LIBRARY
-
-    file = name if is_mapping(name) else str(LIBRARY / f"{name}.toml")
-    return mapping_in(file) if is_mapping(name) or Path(file).is_file() else None
+def mapping_of(choice: Choice) -> MappingFile | None:
+    """Loads the user's mapping, or that of a shipped format, if there is one."""
+    if isinstance(choice, WithMapping):
+        return choice.load()
+    shipped = FOLDER / f"{choice.name}.toml"
+    return ByMapping(str(shipped)).load() if shipped.is_file() else None

@@ -20,7 +20,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
-from tracekit.inputs.chunked.choice import choose_format, mapping_of
+from tracekit.inputs.chunked.choice import choose_from_start, mapping_of
 from tracekit.inputs.chunked.reader import SAMPLE, bytes_in_chunks
 from tracekit.inputs.find.rotation import JoinedPath
 from tracekit.inputs.open.encodings import valid_utf8
@@ -32,7 +32,8 @@ from tracekit.inputs.parse.regex.captures import bytes_of
 from tracekit.inputs.parse.times.stamps import find_stamps
 from tracekit.inputs.read import authors
 from tracekit.inputs.read.language.mapping import MappingFile
-from tracekit.inputs.whole.one_file import read_traces
+from tracekit.inputs.recognize.choice import Choice, restore_choice
+from tracekit.inputs.whole.one_file import read_file
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.parquet import Progress
@@ -51,9 +52,9 @@ class KeptLines:
 
     Attributes
     ----------
-    formats: as for `read_traces`.
-    sieve: the mapping by which lines are dropped. It is empty if there is none, and None until that
-        is known.
+    choices: as for `read_file`.
+    sieve: the name of the mapping by which lines are dropped. It is empty if there is none, and
+        None until that is known.
     sifted: how many bytes at the start of the text have passed the sieve.
     numbers: the numbers of their lines in the whole log, from 0, as int64.
     dropped: how many lines have not passed it. ignored: those of them that are not empty.
@@ -61,7 +62,7 @@ class KeptLines:
     """
 
     path: Path
-    formats: Sequence[str]
+    choices: Sequence[Choice]
     sieve: str | None = None
     text: bytearray = field(default_factory=bytearray)
     sifted: int = 0
@@ -83,14 +84,14 @@ class KeptLines:
 
     @classmethod
     def restored(
-        cls, path: Path, formats: Sequence[str], checkpoint: Mapping[str, Any]
+        cls, path: Path, choices: Sequence[Choice], checkpoint: Mapping[str, Any]
     ) -> KeptLines:
         """Does the opposite of `checkpoint`."""
         buffers = {
             "text": bytearray(checkpoint["text"], "latin-1"),
             "numbers": bytearray.fromhex(checkpoint["numbers"]),
         }
-        return cls(path, formats, **{**checkpoint, **buffers})
+        return cls(path, choices, **{**checkpoint, **buffers})
 
     @property
     def unfinished(self) -> bytes:
@@ -110,19 +111,19 @@ class KeptLines:
     def add(self, data: bytes, *, can_open: bool = False) -> None:
         """Takes the next bytes.
 
-        can_open: see `choose_format`.
+        can_open: see `choose_from_start`.
         """
         self.text += data
         if len(self.text) - self.sifted < MIN_SIFTED:
             return
         if self.sieve is None:
-            self.sieve = _choose_sieve(self.path, self.formats, bytes(self.text[:SAMPLE]), can_open)
+            self.sieve = _choose_sieve(self.path, self.choices, bytes(self.text[:SAMPLE]), can_open)
         if self._mapping:
             self._sift(bytes(self.text[self.sifted : self.text.rfind(b"\n") + 1]), self._mapping)
 
     @cached_property
     def _mapping(self) -> MappingFile | None:
-        return mapping_of(self.sieve) if self.sieve else None
+        return mapping_of(restore_choice(self.sieve)) if self.sieve else None
 
     def _sift(self, raw: bytes, mapping: MappingFile) -> None:
         filled, texts = split_lines(strip_colours(valid_utf8(raw)))
@@ -140,9 +141,8 @@ class KeptLines:
         Only the last reading includes a line without a line feed.
         """
         text = bytes(memoryview(self.text)[: None if is_last else self.text.rfind(b"\n") + 1])
-        traces = read_traces(
-            MemoryPath.of_file(self.path, text, self._origin(text)), self.sieve or self.formats
-        )
+        choices = [restore_choice(self.sieve)] if self.sieve else self.choices
+        traces = read_file(MemoryPath.of_file(self.path, text, self._origin(text)), choices)
         return [
             in_every_reading(partial(_with_dropped, self.dropped, self.ignored), trace)
             for trace in traces
@@ -165,14 +165,14 @@ class KeptLines:
 
 
 def read_sifted(
-    path: Path, formats: Sequence[str], size: int, progress: Progress | None = None
+    path: Path, choices: Sequence[Choice], size: int, progress: Progress | None = None
 ) -> list[Trace] | None:
     """Reads a plain or compressed log `size` bytes at a time.
 
     Returns None if none of its lines can be left out.
     """
     files = path.files if isinstance(path, JoinedPath) else [path]
-    lines = KeptLines(path.live if isinstance(path, JoinedPath) else path, formats)
+    lines = KeptLines(path.live if isinstance(path, JoinedPath) else path, choices)
     for file in files:
         lines.start_file(file.name)
         for data, _ in bytes_in_chunks(file, size, progress):
@@ -182,15 +182,15 @@ def read_sifted(
     return lines.read() if lines.sieve else None
 
 
-def _choose_sieve(path: Path, formats: Sequence[str], start: bytes, can_open: bool) -> str:
+def _choose_sieve(path: Path, choices: Sequence[Choice], start: bytes, can_open: bool) -> str:
     try:
-        name = choose_format(path, formats, start[: after_last_line(start)], can_open=can_open)[
-            "name"
-        ]
+        choice = choose_from_start(
+            path, choices, start[: after_last_line(start)], can_open=can_open
+        )
     except TracekitError:  # Reading will report it, unless it only needs the whole log.
         return ""
-    mapping = mapping_of(name)
-    return name if mapping and mapping.servers and not mapping.layout.encoding else ""
+    mapping = mapping_of(choice)
+    return choice.name if mapping and mapping.servers and not mapping.layout.encoding else ""
 
 
 def _with_dropped(dropped: int, ignored: int, trace: Trace) -> Trace:

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.chunked.choice import adapter_for, choose_format
+from tracekit.inputs.chunked.choice import adapter_for, as_saved, choose_from_start
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.chunked.stream import Stream
 from tracekit.inputs.find.rotation import JoinedPath
@@ -25,8 +25,7 @@ from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.lines import after_last_line
 from tracekit.inputs.read.chunk_scope import not_in_chunks
 from tracekit.inputs.read.tables.dialect import MAX_TITLE_LINES
-from tracekit.inputs.recognize.catalog import INFER
-from tracekit.inputs.recognize.drafting import Drafted
+from tracekit.inputs.recognize.choice import ByDraft, Choice
 from tracekit.inputs.whole.one_log import MISFITS
 from tracekit.trace.join import in_sequence
 from tracekit.trace.parquet import Progress
@@ -39,7 +38,7 @@ MAX_PENDING = MAX_FIRST_LINE
 
 
 def read_in_chunks(
-    path: Path, formats: Sequence[str], size: int, progress: Progress | None = None
+    path: Path, choices: Sequence[Choice], size: int, progress: Progress | None = None
 ) -> Iterator[Trace]:
     """Yields the events of a plain or compressed log, about `size` bytes of text at a time.
 
@@ -48,9 +47,9 @@ def read_in_chunks(
     The last chunk has the metadata of the whole log, and may have no events.
     """
     files = path.files if isinstance(path, JoinedPath) else [path]
-    reader = LogReader(path.live if isinstance(path, JoinedPath) else path, formats)
+    reader = LogReader(path.live if isinstance(path, JoinedPath) else path, choices)
     with open_binary(files[0]) as stream:
-        start = read_block(stream, wanted := SAMPLE if _needs_sample(formats) else HEAD, path)
+        start = read_block(stream, wanted := SAMPLE if _needs_sample(choices) else HEAD, path)
         start += stream.readline(MAX_FIRST_LINE) if len(start) == wanted else b""
     reader.choose(start, can_open=len(files) == 1)
     del start
@@ -89,9 +88,9 @@ def is_too_early(error: TracekitError, size: int) -> bool:
     )
 
 
-def _needs_sample(formats: Sequence[str]) -> bool:
-    return len(formats) > 1 or any(
-        name == INFER and not isinstance(name, Drafted) for name in formats
+def _needs_sample(choices: Sequence[Choice]) -> bool:
+    return len(choices) > 1 or any(
+        isinstance(choice, ByDraft) and choice.drafts is None for choice in choices
     )
 
 
@@ -126,7 +125,7 @@ class LogReader:
 
     Parameters
     ----------
-    formats: as for `read_traces`.
+    choices: as for `read_file`.
     checkpoint: what `checkpoint` has returned. The caller then feeds the bytes from `consumed` on.
 
     Raises
@@ -136,10 +135,10 @@ class LogReader:
     """
 
     def __init__(
-        self, path: Path, formats: Sequence[str], checkpoint: Mapping[str, Any] | None = None
+        self, path: Path, choices: Sequence[Choice], checkpoint: Mapping[str, Any] | None = None
     ) -> None:
         checkpoint = json.loads(json.dumps(checkpoint or {}))
-        self._formats = formats
+        self._choices = choices
         self._pending = b""
         if checkpoint.get("path", str(path)) == str(path):
             self._path = path
@@ -154,11 +153,11 @@ class LogReader:
             (_Position(**place), text.encode("latin-1"))
             for place, text in checkpoint.get("tails", ())
         ]
-        self._choice: dict[str, str] | None = checkpoint.get("format")
+        self._saved_choice: dict[str, str] | None = checkpoint.get("format")
         self._stream: Stream | None = None
-        if self._choice:
+        if self._saved_choice:
             self._stream = Stream(
-                self._path, adapter_for(self._path, self._choice), checkpoint["stream"]
+                self._path, adapter_for(self._path, self._saved_choice), checkpoint["stream"]
             )
 
     @property
@@ -208,7 +207,7 @@ class LogReader:
         checkpoint = {
             "path": str(self._path),
             "position": asdict(self._position),
-            "format": self._choice,
+            "format": self._saved_choice,
             "tails": [(asdict(position), data.decode("latin-1")) for position, data in self._tails],
             "stream": self._stream and self._stream.checkpoint(),
         }
@@ -225,10 +224,11 @@ class LogReader:
         self._pending = b""
 
     def choose(self, start: bytes, *, can_open: bool = False) -> Stream:
-        """Chooses the format from the first lines. See `choose_format`."""
-        choice = choose_format(self._path, self._formats, start, can_open=can_open)
-        self._stream = Stream(self._path, adapter_for(self._path, choice), {})
-        self._choice = choice
+        """Chooses the format from the first lines. See `choose_from_start`."""
+        choice = choose_from_start(self._path, self._choices, start, can_open=can_open)
+        saved = as_saved(self._path, choice)
+        self._stream = Stream(self._path, adapter_for(self._path, saved), {})
+        self._saved_choice = saved
         return self._stream
 
     def feed(self, data: bytes, last: bool = False) -> Trace | None:
@@ -300,7 +300,7 @@ class LogReader:
             start = data[: after_last_line(data[:SAMPLE]) or after_last_line(data)]
         if end or len(data) >= HEAD or start.count(b"\n") > MAX_TITLE_LINES:
             return self.choose(start or data) if start or end or is_binary(data) else None
-        if not start or _needs_sample(self._formats):
+        if not start or _needs_sample(self._choices):
             return None
         try:
             return self.choose(start)

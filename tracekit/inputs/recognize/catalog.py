@@ -10,10 +10,8 @@ from pathlib import Path
 from tracekit.base.plugins import installed, named
 from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.read.format import Format
+from tracekit.inputs.recognize.choice import INFER, NATIVE
 from tracekit.inputs.recognize.signatures import SIGNATURES
-
-NATIVE = "parquet"
-INFER = "infer"
 
 
 @cache
@@ -78,7 +76,7 @@ def plugged_formats() -> dict[str, Format]:
     """The formats that installed packages offer, by name."""
     from tracekit.inputs.read.mappings.shipped import FORMATS
 
-    taken = {"parquet", *SIGNATURES, *(format.name for format in FORMATS)}
+    taken = {NATIVE.name, *SIGNATURES, *(format.name for format in FORMATS)}
     return installed("tracekit.formats", partial(named, kind=Format), taken)
 
 
@@ -87,12 +85,12 @@ def format_named(name: str) -> Format:
     format = find_format(name)
     if format is None:
         known = formats()
-        near = nearest(name, [*known, NATIVE, INFER])
+        near = nearest(name, [*known, NATIVE.name, INFER.name])
         raise TracekitError(
             "TK202",
             f"unknown format {name}",
             at="--from",
-            want=", ".join([*known, NATIVE]),
+            want=", ".join([*known, NATIVE.name]),
             near=near,
             help="tracekit list formats shows all formats",
         )

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Self
+from typing import TYPE_CHECKING
 
 from tracekit.base import shell
 from tracekit.errors import TracekitError
@@ -15,7 +15,6 @@ from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import head_of, is_binary
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
 from tracekit.inputs.read.tables.as_text import as_json_lines, first_rows
-from tracekit.inputs.recognize.catalog import INFER
 from tracekit.inputs.recognize.detection import is_declared, own_reader
 from tracekit.trace.parquet import MAGIC, read_encoded_table
 
@@ -24,17 +23,6 @@ if TYPE_CHECKING:
     from tracekit.inputs.read.drafts.infer import Draft
 
 UNWRAP = "unwrap = true    # first remove what Docker, syslog or a similar tool added to each line"
-
-
-class Drafted(str):
-    """The format `INFER`, with the mappings already drafted from all the logs of a run."""
-
-    drafts: Mapping[Path, Draft]
-
-    def __new__(cls, drafts: Mapping[Path, Draft]) -> Self:
-        name = super().__new__(cls, INFER)
-        name.drafts = drafts
-        return name
 
 
 def logs_in(file: Path) -> list[Path]:
@@ -118,16 +106,16 @@ def _has_draft(logs: Sequence[Path], *, of_calls: bool) -> bool:
     return False
 
 
-def draft_by_kind(logs: Sequence[Path], about: Collection[str] = ()) -> Drafted:
+def draft_by_kind(logs: Sequence[Path], about: Collection[str] = ()) -> Mapping[Path, Draft]:
     """Drafts a mapping for each kind of log.
 
     A log that gets none here gets its own, or an error, when it is read.
     """
     if not logs:
-        return Drafted({})
+        return {}
     from tracekit.inputs.recognize.kinds_of_logs import Kinds
 
-    return Drafted(Kinds(logs, partial(draft_of, about=about)).drafts())
+    return Kinds(logs, partial(draft_of, about=about)).drafts()
 
 
 def how_to_save(arguments: Sequence[str]) -> str:

@@ -15,7 +15,7 @@ from tracekit.base.arrays import unique
 from tracekit.base.spelling import is_near_miss
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.catalog import NATIVE
+from tracekit.inputs.recognize.choice import NATIVE
 from tracekit.inputs.recognize.detection import GENERIC
 from tracekit.trace.accounts import UNREAD
 from tracekit.trace.assemble import UNKNOWN_KIND
@@ -41,7 +41,7 @@ def readers_of(log: Trace) -> frozenset[str]:
 
 
 def _has_words_of_its_own(log: Trace) -> bool:
-    if not readers_of(log) & {NATIVE, "a table", *GENERIC}:
+    if not readers_of(log) & {NATIVE.name, "a table", *GENERIC}:
         return False
     if words := {entry.text for entry in log.set_aside.first if entry.reason == UNKNOWN_KIND}:
         used = [Kind(code).label for code in unique(log.kind)]

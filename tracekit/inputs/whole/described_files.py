@@ -12,8 +12,8 @@ from pathlib import Path
 from tracekit.errors import TracekitError
 from tracekit.inputs.find.process_names import name_files, rename_by_content
 from tracekit.inputs.read.descriptions.unused_templates import require_matches
+from tracekit.inputs.recognize.choice import has_lines, with_file_names
 from tracekit.inputs.whole.many_files import Logs, Origins
-from tracekit.inputs.whole.one_log import has_lines, mapping_in, with_file_names
 from tracekit.trace.trace import Trace
 
 Outcome = tuple[Origins, dict[str, TracekitError]]
@@ -36,18 +36,14 @@ def read_described_logs(reader: Logs, files: Mapping[str, Path]) -> Outcome:
 
     if share_names:
         logs = {_with_folder(log, files[paths[0]]): paths for log, paths in logs.items()}
-    for format in filter(has_lines, reader.formats if logs else ()):
-        require_matches(
-            mapping_in(format).lines, (account for log in logs for account in log.accounts)
-        )
+    for choice in filter(has_lines, reader.choices if logs else ()):
+        require_matches(choice.load().lines, (account for log in logs for account in log.accounts))
     return logs, errors
 
 
 def _read_as(reader: Logs, files: Mapping[str, Path], names: Mapping[str, str]) -> Outcome:
-    formats = [
-        with_file_names(format, names) if has_lines(format) else format for format in reader.formats
-    ]
-    return replace(reader, formats=formats).read_all(files)
+    choices = with_file_names(reader.choices, names)
+    return replace(reader, choices=choices).read_all(files)
 
 
 def _in_folder(place: str, file: Path) -> str:

@@ -12,7 +12,6 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import order_by
-from tracekit.base.line_options import format_of_lines
 from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.linking import finish_run
 from tracekit.inputs.find.process_names import name_files, rename_by_content
@@ -22,8 +21,8 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
 from tracekit.inputs.read.drafts.translation import implied_names, translate
 from tracekit.inputs.read.language.mapping import MappingFile
-from tracekit.inputs.whole.one_file import read_traces
-from tracekit.inputs.whole.one_log import with_file_names
+from tracekit.inputs.recognize.choice import ByLines
+from tracekit.inputs.whole.one_file import read_file
 from tracekit.trace.accounts import joint_uses
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import Kind
@@ -59,8 +58,8 @@ def with_guessed_lines(
             lines = translate(mapping, data, mark_time=mark_time)
             if not 0 < len(lines) <= MAX_LINES:
                 break
-            format = with_file_names(format_of_lines(lines), names)
-            described = {file: read_traces(file, format) for file in drafted}
+            choice = ByLines(tuple(lines), names)
+            described = {file: read_file(file, [choice]) for file in drafted}
             run = finish_run(join(_flatten(described)))
             all_are_used = all(use.count for use in joint_uses(run.accounts))
             if all_are_used and have_same_events(join(_flatten(drafted)), run):

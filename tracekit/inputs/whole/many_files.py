@@ -17,10 +17,10 @@ from tracekit.base.words import listed
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.find.paths import existing
 from tracekit.inputs.find.table_parts import as_file
-from tracekit.inputs.recognize.catalog import INFER, find_format
+from tracekit.inputs.recognize.catalog import find_format
+from tracekit.inputs.recognize.choice import INFER, ByDraft, ByFormat, Choice
 from tracekit.inputs.recognize.detection import is_declared
 from tracekit.inputs.recognize.drafting import (
-    Drafted,
     draft_by_kind,
     draft_of,
     how_to_save,
@@ -55,7 +55,7 @@ class Logs:
 
     Attributes
     ----------
-    formats: what ``--from`` says.
+    choices: what ``--from`` and ``--line`` say.
     join: what ``--join`` or ``--separate`` says.
     named: the files that the user has named. Only these are drafted without ``--from infer``.
     about: what the settings say that the logs are about; see `Settings.subjects`.
@@ -64,14 +64,14 @@ class Logs:
     """
 
     read: Reader
-    formats: Sequence[str]
+    choices: Sequence[Choice]
     join: bool | None
     named: Collection[str] = field(default_factory=set)
     about: Collection[str] = ()
     in_parallel: bool = False
     join_logs: Callable[[list[Trace]], Trace] | None = None
-    _renamings: dict[Path, str] = field(default_factory=dict)
-    """The mapping, `with_file_names`, for each file whose process has been renamed."""
+    _renamings: dict[Path, Choice] = field(default_factory=dict)
+    """The mapping, with its `file_names`, for each file whose process has been renamed."""
 
     def read_all(self, files: Mapping[str, Path]) -> tuple[Origins, dict[str, TracekitError]]:
         """Returns the logs, and the errors by path.
@@ -79,7 +79,7 @@ class Logs:
         Raises TracekitError TK3xx for a wrong setting.
         """
         if self.join is not False and (
-            spans := read_span_files(list(files.values()), self.formats)
+            spans := read_span_files(list(files.values()), self.choices)
         ):
             return dict.fromkeys(spans, tuple(files)), {}
         outcomes = self._read_each({(path,): file for path, file in files.items()})
@@ -95,19 +95,19 @@ class Logs:
             paths[0]: error for paths, error in outcomes.items() if isinstance(error, TracekitError)
         }
 
-    def _try(self, file: Path, formats: Sequence[str]) -> Outcome:
+    def _try(self, file: Path, choices: Sequence[Choice]) -> Outcome:
         if renaming := self._renamings.get(file):
-            formats = [renaming]
+            choices = [renaming]
         try:
-            return self.read(file, formats)
+            return self.read(file, choices)
         except TracekitError as error:
             if error.code.startswith("TK3"):
                 raise
             return error
 
-    def _try_each(self, files: Sequence[Path], formats: Sequence[str]) -> list[Outcome]:
+    def _try_each(self, files: Sequence[Path], choices: Sequence[Choice]) -> list[Outcome]:
         def try_file(number: int) -> Outcome:
-            return self._try(files[number], formats)
+            return self._try(files[number], choices)
 
         def try_in_worker(number: int) -> Outcome:
             outcome = try_file(number)
@@ -124,8 +124,8 @@ class Logs:
     # Files that nothing recognizes
 
     def _read_each(self, files: Mapping[Paths, Path]) -> dict[Paths, Outcome]:
-        stated = [name for name in self.formats if name != INFER]
-        is_asked = INFER in self.formats
+        stated = [choice for choice in self.choices if choice != INFER]
+        is_asked = INFER in self.choices
         outcomes = dict(zip(files, self._try_each(list(files.values()), stated), strict=True))
         if stated:
             unknown = {
@@ -165,23 +165,25 @@ class Logs:
             for log in found
         ]
         readers = sorted({account.reader for log in logs for account in log.accounts})
-        servers = [name for name in readers if (known := find_format(name)) and known.scattered]
+        servers = [
+            ByFormat(name) for name in readers if (known := find_format(name)) and known.scattered
+        ]
         again = {paths: self._try(files[paths], servers) for paths in unknown if servers}
         alike: dict[Paths, Outcome] = {
             paths: found for paths, found in again.items() if isinstance(found, list)
         }
         rest = {paths: files[paths] for paths in again if paths not in alike}
-        for name in servers if rest else ():
+        for server in servers if rest else ():
             siblings = [
                 files[paths]
                 for paths, log in _single_logs(outcomes).items()
-                if name in readers_of(log)
+                if server.name in readers_of(log)
             ]
-            alike |= self._find_idle(rest, name, siblings)
+            alike |= self._find_idle(rest, server, siblings)
         return alike
 
     def _find_idle(
-        self, files: Mapping[Paths, Path], format: str, siblings: Sequence[Path]
+        self, files: Mapping[Paths, Path], format: ByFormat, siblings: Sequence[Path]
     ) -> dict[Paths, Outcome]:
         """A server that never led may log no event.
 
@@ -212,7 +214,7 @@ class Logs:
                 if not logs_of[paths] or any(log in kept_logs for log in logs_of[paths])
             ]
 
-            drafts = draft_by_kind(kept_logs, self.about).drafts
+            drafts = draft_by_kind(kept_logs, self.about)
             drafts = {log: draft for log, draft in drafts.items() if is_asked or draft.checkable}
             drafts_of = {
                 paths: {drafts[log] for log in logs if log in drafts}
@@ -220,12 +222,12 @@ class Logs:
             }
 
             for paths in candidates:
-                is_forced = is_asked and (logs_of[paths] or len(self.formats) > 1)
+                is_forced = is_asked and (logs_of[paths] or len(self.choices) > 1)
                 if not drafts_of[paths] and not is_forced:
                     continue
                 alike = [other for other in candidates if drafts_of[other] == drafts_of[paths]]
                 note = how_to_save([path for other in alike for path in other])
-                outcome = self._try(files[paths], (Drafted(drafts),))
+                outcome = self._try(files[paths], (ByDraft(drafts),))
                 if isinstance(outcome, list):
                     outcome = [_with_note(trace, note) for trace in outcome]
                 outcomes[paths] = outcome
@@ -300,7 +302,7 @@ class Logs:
             return False
         from tracekit.inputs.assemble.name_collisions import choose_renamings
 
-        self._renamings = choose_renamings(mapped, self.formats, join=bool(self.join))
+        self._renamings = choose_renamings(mapped, self.choices, join=bool(self.join))
         return bool(self._renamings)
 
     def _find_by_name(

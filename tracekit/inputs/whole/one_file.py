@@ -8,8 +8,9 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
+from typing import TypeGuard
 
-from tracekit.base.line_options import Lines, as_lines, format_of_lines
+from tracekit.base.line_options import Lines, as_lines
 from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.thread_order import in_vector_order
 from tracekit.inputs.find.paths import existing, only_recording
@@ -17,14 +18,21 @@ from tracekit.inputs.find.table_parts import as_file, with_missing_parts, withou
 from tracekit.inputs.open.memory_files import with_origin
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
-from tracekit.inputs.recognize.catalog import INFER, NATIVE, format_named, format_of_folder
+from tracekit.inputs.recognize.catalog import format_of_folder
+from tracekit.inputs.recognize.choice import (
+    INFER,
+    NATIVE,
+    ByLines,
+    ByMapping,
+    Choice,
+    WithMapping,
+    find_function,
+    has_lines,
+    parse_choices,
+)
+from tracekit.inputs.recognize.choosing import mapping_for, validate_choice
 from tracekit.inputs.recognize.detection import is_trace
 from tracekit.inputs.whole.one_log import (
-    file_names_of,
-    has_lines,
-    is_function,
-    is_mapping,
-    mapping_in,
     read_log,
     recorded_fields,
     skipped_rows,
@@ -36,8 +44,8 @@ from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
 
-Reader = Callable[[Path, Sequence[str]], list[Trace]]
-"""Reads the executions in a file, given the names of its possible formats."""
+Reader = Callable[[Path, Sequence[Choice]], list[Trace]]
+"""Reads the executions in a file, as `read_file` does."""
 
 
 def read_trace(
@@ -87,29 +95,40 @@ def read_traces(
     TracekitError: TK1xx for native files; TK201 if the format is unknown or ambiguous; TK202 for an
         unknown format name; TK2xx from a format's reader.
     """
+    choices = parse_choices([format] if isinstance(format, str) else format or ())
     if described := as_lines(lines):
-        format = [*_as_list(format), format_of_lines(described)]
+        choices = (*choices, ByLines(tuple(described)))
+    return read_file(path, choices, progress)
+
+
+def read_file(
+    path: str | os.PathLike[str], choices: Sequence[Choice] = (), progress: Progress | None = None
+) -> list[Trace]:
+    """Does what `read_traces` does, with the best of some choices or else by the file's content."""
     source = existing(path)
     file = as_file(source)
     if file.is_dir():
         if owner := format_of_folder(file):
             return owner.read(file)
-        return read_traces(only_recording(file), format, progress)
-    traces = (
-        with_origin(without_false_order(trace, file), file)
-        for trace in _read_file(file, format, progress)
-    )
+        return read_file(only_recording(file), choices, progress)
+
+    if find_function(choices):
+        from tracekit.inputs.whole.user_function import read_with_function
+
+        traces = read_with_function(choices, [file])[0]
+    elif len(choices) > 1:
+        _, traces = read_with_best_choice(file, choices, progress)
+    else:
+        traces = _read_with(file, choices[0] if choices else None, progress)
+
+    traces = [with_origin(without_false_order(trace, file), file) for trace in traces]
     logs = [with_missing_parts(in_vector_order(trace), source) for trace in traces]
-    return _finish_described(file, logs, format) if logs and UNLINKED in logs[0].run.other else logs
+    if logs and UNLINKED in logs[0].run.other:
+        return _finish_described(file, logs, choices)
+    return logs
 
 
-def _as_list(format: str | Sequence[str] | None) -> list[str]:
-    return [format] if isinstance(format, str) else list(format or ())
-
-
-def _finish_described(
-    file: Path, logs: list[Trace], format: str | Sequence[str] | None
-) -> list[Trace]:
+def _finish_described(file: Path, logs: list[Trace], choices: Sequence[Choice]) -> list[Trace]:
     """Links the runs of a file that is read by itself.
 
     One of several files has been given a name, and must wait.
@@ -117,10 +136,10 @@ def _finish_described(
     from tracekit.inputs.assemble.linking import finish_run
     from tracekit.inputs.read.descriptions.unused_templates import require_matches
 
-    formats = _as_list(format)
-    if any(map(file_names_of, formats)):
+    if any(isinstance(choice, WithMapping) and choice.file_names for choice in choices):
         return logs if len(logs[0]) else _beside_described(file, logs[0])
-    for mapping in map(mapping_in, filter(has_lines, formats)):
+    for choice in filter(has_lines, choices):
+        mapping = choice.load()
         if logs[0].accounts[0].reader in (mapping.name, DRAFTED):
             require_matches(mapping.lines, logs[0].accounts)
     return list(map(finish_run, logs))
@@ -135,7 +154,7 @@ def _beside_described(file: Path, empty: Trace) -> list[Trace]:
         return [empty]
     with suppress(TracekitError):
         uses = tuple(use for account in empty.accounts for use in account.templates)
-        return [_with_uses(trace, uses) for trace in read_traces(file)]
+        return [_with_uses(trace, uses) for trace in read_file(file)]
     return [empty]
 
 
@@ -145,93 +164,72 @@ def _with_uses(trace: Trace, uses: tuple[TemplateUse, ...]) -> Trace:
     )
 
 
-def _read_file(
-    file: Path, format: str | Sequence[str] | None, progress: Progress | None
-) -> list[Trace]:
-    formats = _as_list(format)
-    if any(map(is_function, formats)):
-        from tracekit.inputs.whole.user_function import read_with_function
-
-        return read_with_function(formats, [file])[0]
-    if format is not None and not isinstance(format, str):
-        if len(format) > 1:
-            return read_with_best_format(file, format, progress)[1]
-        format = format[0] if format else None
-
+def _read_with(file: Path, choice: Choice | None, progress: Progress | None) -> list[Trace]:
     head = head_of(file)
-    if format == NATIVE or (
-        head.startswith(MAGIC) and format in (None, INFER) and _is_native(file, format)
-    ):
+    is_parquet = head.startswith(MAGIC)
+    if choice == NATIVE or (is_parquet and _is_native(file, choice)):
         traces = [read_parquet(file, progress=progress)]
-    elif head.startswith(MAGIC) and not (
-        format and is_mapping(format) and mapping_in(format).layout.kind == "spans"
-    ):
+    elif is_parquet and not _maps_spans(choice):
         from tracekit.inputs.whole.table_file import read_rows
 
-        traces = read_rows(file, read_encoded_table(file), format)
+        traces = read_rows(file, read_encoded_table(file), choice)
     elif is_wrapped(head):
         from tracekit.inputs.whole.wrapped_file import read_wrapped
 
-        return read_wrapped(file, format)
+        return read_wrapped(file, choice)
     else:
-        traces = read_log(file, format)
+        traces = read_log(file, choice)
     return [without_repetitions(trace) for trace in traces]
 
 
-def _is_native(file: Path, format: str | None) -> bool:
-    return file not in getattr(format, "drafts", ()) and is_trace(file)
+def _is_native(file: Path, choice: Choice | None) -> bool:
+    return choice in (None, INFER) and not mapping_for(file, choice) and is_trace(file)
 
 
-def read_span_files(files: Sequence[Path], formats: Sequence[str]) -> list[Trace]:
-    """Reads several files as one execution if the format is a mapping with ``[spans]``.
+def _maps_spans(choice: Choice | None) -> TypeGuard[ByMapping]:
+    return isinstance(choice, ByMapping) and choice.load().layout.kind == "spans"
+
+
+def read_span_files(files: Sequence[Path], choices: Sequence[Choice]) -> list[Trace]:
+    """Reads several files as one execution if the choice is a mapping with ``[spans]``.
 
     Otherwise returns nothing.
     """
-    if len(files) < 2 or len(formats) != 1 or not is_mapping(formats[0]):
+    choice = choices[0] if len(choices) == 1 else None
+    if len(files) < 2 or not _maps_spans(choice):
         return []
     from tracekit.inputs.read.mappings.reader import read_spans_with
 
-    mapping = mapping_in(formats[0])
-    return [read_spans_with(files, mapping)] if mapping.layout.kind == "spans" else []
+    return [read_spans_with(files, choice.load())]
 
 
-def validate_format(name: str) -> None:
-    """Raises TracekitError TK2xx unless this names a format or a valid mapping file."""
-    if is_mapping(name):
-        mapping_in(name)
-    elif name not in (NATIVE, INFER):
-        format_named(name)
-
-
-def read_with_best_format(
-    file: Path, formats: Sequence[str], progress: Progress | None
-) -> tuple[str, list[Trace]]:
-    """Returns the format that skips the fewest rows, and its traces.
+def read_with_best_choice(
+    file: Path, choices: Sequence[Choice], progress: Progress | None
+) -> tuple[Choice, list[Trace]]:
+    """Returns the choice that skips the fewest rows, and its traces.
 
     Ties go to most fields, then to the first.
     """
-    for name in formats:  # a broken mapping is an error, not a reason to use another
-        validate_format(name)
-    outcomes = try_each([partial(_read_file, file, name, progress) for name in formats])
-    readings = {
-        name: traces
-        for name, traces in zip(formats, outcomes, strict=True)
-        if isinstance(traces, list)
-    }
-    if readings:
-        best = min(readings, key=lambda name: _rank(readings[name]))
-        return best, readings[best]
-
-    errors = (error for error in outcomes if isinstance(error, TracekitError))
-    raise TracekitError(
-        "TK201",
-        "the file is not in any of the formats given with --from",
-        at=str(file),
-        found="\n".join(
-            f"{name}: {error.summary}" for name, error in zip(formats, errors, strict=True)
-        ),
-        help="give --from once for each kind of file",
-    )
+    for choice in choices:  # a broken mapping is an error, not a reason to use another
+        validate_choice(choice)
+    outcomes = try_each([partial(_read_with, file, choice, progress) for choice in choices])
+    readings = {}
+    failures = []
+    for choice, outcome in zip(choices, outcomes, strict=True):
+        if isinstance(outcome, TracekitError):
+            failures.append(f"{choice.name}: {outcome.summary}")
+        else:
+            readings[choice] = outcome
+    if not readings:
+        raise TracekitError(
+            "TK201",
+            "the file is not in any of the formats given with --from",
+            at=str(file),
+            found="\n".join(failures),
+            help="give --from once for each kind of file",
+        )
+    best = min(readings, key=lambda choice: _rank(readings[choice]))
+    return best, readings[best]
 
 
 def _rank(traces: Sequence[Trace]) -> tuple[bool, int, int]:

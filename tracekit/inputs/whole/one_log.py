@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-from tracekit.base.line_options import lines_of_format
-from tracekit.base.usercode import names_file
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import head_of, is_binary, read_bytes
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.recognize.binaries import refuse_container, refuse_known_binary
-from tracekit.inputs.recognize.catalog import INFER, format_named, is_built_in
-from tracekit.inputs.recognize.detection import own_reader, recognise, unknown_format
-from tracekit.inputs.recognize.drafting import Drafted, draft_of
+from tracekit.inputs.recognize.catalog import format_named, is_built_in
+from tracekit.inputs.recognize.choice import Choice
+from tracekit.inputs.recognize.choosing import choose_reader, mapping_for
 from tracekit.trace.trace import SkipKind, Trace
 
 if TYPE_CHECKING:
@@ -28,105 +26,17 @@ MISFITS = ("TK201", "TK204", "TK210")
 Reading = Callable[[], list[Trace]]
 
 
-def is_mapping(format: str | None) -> bool:
-    """Whether a value of ``--from`` is a mapping's file, or stands for the values of ``--line``."""
-    return bool(format and (format.endswith(".toml") or lines_of_format(format)))
-
-
-def is_function(format: str) -> bool:
-    """Whether a value of ``--from`` names a reader function, as in ``reader.py:events``."""
-    return names_file(format) and not is_mapping(format)
-
-
-def has_lines(format: str | None) -> bool:
-    """Whether a value of ``--from`` says what lines mean.
-
-    Raises TracekitError TK211 if one of them is invalid.
-    """
-    try:
-        return bool(format and is_mapping(format) and mapping_in(format).lines)
-    except TracekitError as error:
-        if error.code == "TK211":
-            raise
-        return False  # Reading reports it for each file.
-
-
-class WithFileNames(str):
-    """The name of a mapping's file, with what ``@file`` stands for.
-
-    See `tracekit.inputs.assemble.name_collisions`.
-    """
-
-    file_names: Mapping[str, str]
-
-
-def with_file_names(format: str, file_names: Mapping[str, str]) -> str:
-    """Returns a value of ``--from`` that carries the ``@file`` of some files, by their names."""
-    named = WithFileNames(format)
-    named.file_names = file_names
-    return named if file_names and is_mapping(format) else format
-
-
-def file_names_of(format: str) -> Mapping[str, str]:
-    """Returns what `with_file_names` has added."""
-    return format.file_names if isinstance(format, WithFileNames) else {}
-
-
-def mapping_in(format: str) -> MappingFile:
-    """Loads the mapping that ``--from`` names."""
-    from tracekit.inputs.read.language.mapping_parser import load_mapping, mapping_of_lines
-
-    lines = lines_of_format(format)
-    mapping = mapping_of_lines(lines) if lines else load_mapping(Path(str(format)))
-    if file_names := file_names_of(format):
-        return replace(mapping, layout=replace(mapping.layout, file_names=file_names))
-    return mapping
-
-
-class Choice(NamedTuple):
-    """What reads a log: a format's name, or a mapping with its file name or its drafted text."""
-
-    name: str = ""
-    mapping: MappingFile | None = None
-    draft: str = ""
-
-
-def choose_reader(
-    log: Path, head: bytes, format: str | None, *, sample: Path | None = None
-) -> Choice:
-    """Decides what reads a log, whole or in pieces. Raises TracekitError TK2xx if nothing does.
-
-    sample: the lines to draft a mapping from, if not the whole log.
-    """
-    if format and is_mapping(format):
-        mapping = mapping_in(format)
-        refuse_known_binary(log, head)
-        return Choice(format, mapping)
-    if format and format != INFER:
-        return Choice(format)
-    draft = format.drafts.get(log) if isinstance(format, Drafted) else None
-    if draft is None:
-        known = own_reader(log, head) if format == INFER else recognise(log, head)
-        if known:
-            return Choice(known.name)
-    if not format or not head:
-        raise unknown_format(log, head)
-    refuse_known_binary(log, head)
-    draft = draft or draft_of([sample or log])
-    return Choice(mapping=draft.mapping, draft=draft.text)
-
-
-def read_log(log: Path, format: str | None) -> list[Trace]:
+def read_log(log: Path, choice: Choice | None) -> list[Trace]:
     """Reads a log as it is.
 
     Raises TracekitError TK2xx if it is not of the format, or of no known one.
     """
     head = head_of(log)
     refuse_container(log, head)
-    choice = choose_reader(log, head, format)
-    if choice.mapping:
-        return read_mapped(log, choice.mapping)
-    return read_known(log, format_named(choice.name))
+    chosen = choose_reader(log, head, choice)
+    if mapping := mapping_for(log, chosen):
+        return read_mapped(log, mapping)
+    return read_known(log, format_named(chosen.name))
 
 
 def read_mapped(log: Path, mapping: MappingFile) -> list[Trace]:

@@ -20,12 +20,12 @@ from tracekit.history.canonical import plain
 from tracekit.history.intervals import REQUIRED, Operation, Values, columns_of, trace_of_operations
 from tracekit.inputs.assemble.thread_order import in_vector_order
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.recognize.catalog import INFER, NATIVE
+from tracekit.inputs.recognize.choice import INFER, NATIVE, Choice
 from tracekit.inputs.recognize.drafting import how_to_save
 from tracekit.inputs.recognize.near_traces import is_better, needs_draft
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs
-from tracekit.inputs.whole.one_file import read_traces
+from tracekit.inputs.whole.one_file import read_file
 from tracekit.inputs.whole.runs import Inputs, read_run, read_runs
 from tracekit.trace.arrow_types import as_column, schema_spelling
 from tracekit.trace.assemble import validate_columns
@@ -97,7 +97,7 @@ def _warn(note: str) -> None:
     logging.getLogger("tracekit").warning("%s", defuse(clean(note)))
 
 
-def _read_table(source: Any, formats: Sequence[str]) -> Trace:
+def _read_table(source: Any, choices: Sequence[Choice]) -> Trace:
     if hasattr(source, "iloc"):
         validate_columns([str(name) for name in source.columns], "table")
         columns = {str(name): _from_pandas(series) for name, series in source.items()}
@@ -110,7 +110,7 @@ def _read_table(source: Any, formats: Sequence[str]) -> Trace:
         columns = {name: table[name].combine_chunks() for name in table.column_names}
         metadata = table.schema.metadata
     if (
-        set(formats) <= {NATIVE, INFER}
+        set(choices) <= {NATIVE, INFER}
         and columns.keys() >= set(REQUIRED)
         and not columns.keys() >= {"process", "kind"}
     ):
@@ -122,7 +122,7 @@ def _read_table(source: Any, formats: Sequence[str]) -> Trace:
             strict=True,
         )
     )
-    if set(formats) <= {NATIVE} and events.keys() >= {"process", "kind"}:
+    if set(choices) <= {NATIVE} and events.keys() >= {"process", "kind"}:
         trace = from_table(
             pa.table({name: _as_field(name, v) for name, v in events.items()}, metadata=metadata)
         )
@@ -132,7 +132,7 @@ def _read_table(source: Any, formats: Sequence[str]) -> Trace:
             drafted = _read_own_columns(columns, (INFER,))
             return drafted if is_better([drafted], [trace]) else trace
         return trace
-    return _read_own_columns(columns, formats)
+    return _read_own_columns(columns, choices)
 
 
 def _read_operations(columns: Mapping[str, Values]) -> Trace:
@@ -158,7 +158,7 @@ def _read_operations(columns: Mapping[str, Values]) -> Trace:
     return replace(trace, accounts=(account,))
 
 
-def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> Trace:
+def _read_own_columns(columns: Mapping[str, Values], choices: Sequence[Choice]) -> Trace:
     """Reads a table as if from a Parquet file: with a mapping, or else with a draft."""
     import pyarrow.parquet as pq
 
@@ -166,7 +166,7 @@ def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> 
     buffer = pa.BufferOutputStream()
     pq.write_table(table, buffer, compression="none")
     file = MemoryPath.of_file(Path("table"), buffer.getvalue().to_pybytes())
-    logs, errors = Logs(read_traces, formats, join=None, named={"table"}).read_all({"table": file})
+    logs, errors = Logs(read_file, choices, join=None, named={"table"}).read_all({"table": file})
     if logs:
         trace = next(iter(logs))
         notes = {
@@ -179,7 +179,7 @@ def _read_own_columns(columns: Mapping[str, Values], formats: Sequence[str]) -> 
             for one in trace.accounts
         )
         return replace(trace, accounts=tuple(accounts))
-    if formats:
+    if choices:
         raise errors["table"]
 
     raise TracekitError(

@@ -17,11 +17,12 @@ from tracekit.base.statements import facts_of
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files, existing, find_files
+from tracekit.inputs.recognize.choice import Choice, find_function, has_lines
 from tracekit.inputs.recognize.detection import late_start
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs, Origins
-from tracekit.inputs.whole.one_file import Reader, read_traces
-from tracekit.inputs.whole.one_log import MISFITS, has_lines, is_function
+from tracekit.inputs.whole.one_file import Reader, read_file
+from tracekit.inputs.whole.one_log import MISFITS
 from tracekit.trace.fingerprints import take_fingerprint
 from tracekit.trace.output import same_file
 from tracekit.trace.run import EXCERPT, UNLINKED
@@ -56,7 +57,7 @@ class Inputs:
 def read_runs(
     files: Files,
     config: Config,
-    read: Reader = read_traces,
+    read: Reader = read_file,
     *,
     loaded: Sequence[Trace] = (),
     merge_spans: bool = False,
@@ -156,7 +157,7 @@ def read_run(
     sources: Sequence[str | Trace],
     settings: Settings,
     note: Callable[[str], None],
-    read: Reader = read_traces,
+    read: Reader = read_file,
     output: str | None = None,
     gather: Callable[..., Inputs] = read_runs,
 ) -> Trace:
@@ -238,18 +239,18 @@ def _read_logs(
     join: bool | None,
     in_parallel: bool,
 ) -> tuple[Origins, dict[str, TracekitError]]:
-    by_format: dict[Sequence[str], dict[str, Path]] = defaultdict(dict)
+    by_choices: dict[Sequence[Choice], dict[str, Path]] = defaultdict(dict)
     for path in paths:
-        by_format[config.settings(path).from_][path] = files.paths[path]
+        by_choices[config.settings(path).from_][path] = files.paths[path]
     logs: Origins = {}
     failed: dict[str, TracekitError] = {}
-    for formats, alike in by_format.items():
-        if any(map(is_function, formats)):
-            logs |= _read_with_function(formats, alike, bool(join))
+    for choices, alike in by_choices.items():
+        if find_function(choices):
+            logs |= _read_with_function(choices, alike, bool(join))
             continue
         about = {subject for path in alike for subject in config.settings(path).subjects}
-        reader = Logs(read, formats, join, files.named, about, in_parallel, join_aligned)
-        if any(map(has_lines, formats)):
+        reader = Logs(read, choices, join, files.named, about, in_parallel, join_aligned)
+        if any(map(has_lines, choices)):
             from tracekit.inputs.whole.described_files import read_described_logs
 
             some, errors = read_described_logs(reader, alike)
@@ -265,10 +266,12 @@ def _read_logs(
     return declared, failed
 
 
-def _read_with_function(formats: Sequence[str], files: Mapping[str, Path], join: bool) -> Origins:
+def _read_with_function(
+    choices: Sequence[Choice], files: Mapping[str, Path], join: bool
+) -> Origins:
     from tracekit.inputs.whole.user_function import read_with_function
 
-    by_file = read_with_function(formats, list(map(existing, files.values())), join=join)
+    by_file = read_with_function(choices, list(map(existing, files.values())), join=join)
     return {log: (path,) for path, logs in zip(files, by_file, strict=True) for log in logs}
 
 

@@ -6,7 +6,6 @@ JSON Lines.
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 
 import pyarrow as pa
@@ -14,34 +13,30 @@ import pyarrow as pa
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.memory_files import with_origin
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.reader import read_with
 from tracekit.inputs.read.tables.as_text import as_json_lines, first_rows
-from tracekit.inputs.whole.one_log import Choice, choose_reader, is_mapping, mapping_in, read_log
+from tracekit.inputs.recognize.choice import Choice, WithMapping
+from tracekit.inputs.recognize.choosing import choose_reader, mapping_for
+from tracekit.inputs.whole.one_log import read_log
 from tracekit.trace.trace import Trace
 
 
-def read_rows(path: Path, table: pa.Table, format: str | None) -> list[Trace]:
+def read_rows(path: Path, table: pa.Table, choice: Choice | None) -> list[Trace]:
     """Reads a table. A mapping for CSV fits it as well as one for JSON Lines."""
-    mapping: MappingFile | None
-    if format and is_mapping(format):
-        mapping = mapping_in(format)
-    else:
-        mapping = _choose(path, table, format).mapping
+    chosen = choice if isinstance(choice, WithMapping) else _choose(path, table, choice)
+    mapping = mapping_for(path, chosen)
     if mapping and mapping.layout.kind in ("csv", "jsonl"):
-        return [
-            read_with(path, replace(mapping, layout=replace(mapping.layout, kind="jsonl")), table)
-        ]
+        return [read_with(path, mapping.with_layout(kind="jsonl"), table)]
     log = as_json_lines(path, table)
-    return [with_origin(trace, log) for trace in read_log(log, format)]
+    return [with_origin(trace, log) for trace in read_log(log, choice)]
 
 
-def _choose(path: Path, table: pa.Table, format: str | None) -> Choice:
+def _choose(path: Path, table: pa.Table, choice: Choice | None) -> Choice:
     sample = as_json_lines(path, first_rows(table))
     try:
-        return choose_reader(sample, head_of(sample), format)
+        return choose_reader(sample, head_of(sample), choice)
     except TracekitError as error:
-        if error.kind is not ErrorKind.UNKNOWN_FORMAT or format:
+        if error.kind is not ErrorKind.UNKNOWN_FORMAT or choice:
             raise
         missing = "kind" if "process" in table.column_names else "process"
         raise TracekitError(

@@ -27,6 +27,7 @@ from tracekit.inputs.open.files import read_binary, size_of
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.read.descriptions.records import VERB, Record, Records, describe_records
 from tracekit.inputs.read.formats.native import recording
+from tracekit.inputs.recognize.choice import Choice
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.storage import VirtualPath
 from tracekit.trace.trace import Trace
@@ -36,7 +37,7 @@ COMPRESSED = (".gz", ".zst", ".xz", ".bz2", ".lz4")
 
 
 def read_with_function(
-    formats: Sequence[str], files: Sequence[Path], *, join: bool = False
+    choices: Sequence[Choice], files: Sequence[Path], *, join: bool = False
 ) -> list[list[Trace]]:
     """Returns the logs in each file. Those with verbs are unlinked.
 
@@ -45,7 +46,7 @@ def read_with_function(
     TracekitError: TK214 if the function fails or yields something else; TK211 or TK213 for a verb
         or its fields.
     """
-    if len(formats) > 1:
+    if len(choices) > 1:
         advice = (
             "convert the function's files first: tracekit convert FILE --from reader.py:NAME -o "
             "FILE.parquet"
@@ -56,7 +57,7 @@ def read_with_function(
             help=advice,
         )
 
-    reader = formats[0]
+    reader = choices[0].name
     with redirect_stdout(sys.stderr):  # What the function prints must not end up in JSON output.
         function = _load(reader)
         yielded = {file: _call(function, reader, file) for file in files}

@@ -31,13 +31,12 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.formats.jepsen import line_times
 from tracekit.inputs.read.formats.tracing.span_files import merge_traced
-from tracekit.inputs.recognize.catalog import INFER, format_named
+from tracekit.inputs.recognize.catalog import format_named
+from tracekit.inputs.recognize.choice import INFER, ByDraft, Choice, WithMapping
 from tracekit.inputs.recognize.detection import own_reader, recognise
-from tracekit.inputs.recognize.drafting import Drafted, draft_by_kind, unknown_sources
+from tracekit.inputs.recognize.drafting import draft_by_kind, unknown_sources
 from tracekit.inputs.whole.one_log import (
     MISFITS,
-    is_mapping,
-    mapping_in,
     read_known,
     read_log,
     read_mapped,
@@ -58,24 +57,24 @@ if TYPE_CHECKING:
 Read = Callable[[Path], list[Trace]]
 
 
-def read_wrapped(path: Path, format: str | None) -> list[Trace]:
+def read_wrapped(path: Path, choice: Choice | None) -> list[Trace]:
     """Returns one trace for each format among the sources.
 
     If the wrapper was none, the file is read as it is.
     """
-    if format and is_mapping(format):
-        return _with_mapping(path, mapping_in(format))
-    if traces := _by_content(Unwrapped(path), format):
+    if isinstance(choice, WithMapping):
+        return _with_mapping(path, choice.load())
+    if traces := _by_content(Unwrapped(path), choice):
         return traces
-    return list(
-        map(without_repetitions, read_log(path, INFER if isinstance(format, Drafted) else format))
-    )
+    if isinstance(choice, ByDraft):  # Its drafts are for the lines without the wrapper.
+        choice = INFER
+    return list(map(without_repetitions, read_log(path, choice)))
 
 
-def _by_content(unwrapped: Unwrapped, format: str | None) -> list[Trace]:
+def _by_content(unwrapped: Unwrapped, choice: Choice | None) -> list[Trace]:
     by_format = defaultdict(list)
     for source in unwrapped.sources:
-        by_format[_format_of(unwrapped, source, format)].append(source)
+        by_format[_format_of(unwrapped, source, choice)].append(source)
     unknown = by_format.pop("", [])
     traces = []
     for name, sources in by_format.items():
@@ -90,14 +89,13 @@ def _by_content(unwrapped: Unwrapped, format: str | None) -> list[Trace]:
             ]
         )
 
-    if format == INFER and unknown:
-        if isinstance(format, Drafted):
-            drafted = format
-        else:
-            drafted = draft_by_kind(unknown_sources(unwrapped))
+    if isinstance(choice, ByDraft) and unknown:
+        drafts = choice.drafts
+        if drafts is None:
+            drafts = draft_by_kind(unknown_sources(unwrapped))
         by_draft = defaultdict(list)
         for source in unknown:
-            by_draft[drafted.drafts.get(unwrapped.path_of([source]))].append(source)
+            by_draft[drafts.get(unwrapped.path_of([source]))].append(source)
         for draft, sources in by_draft.items():
             if draft is not None and (draft.checkable or not traces):
                 traces += _mapped(unwrapped, sources, draft.mapping, with_times=True)
@@ -107,12 +105,12 @@ def _by_content(unwrapped: Unwrapped, format: str | None) -> list[Trace]:
     return traces
 
 
-def _format_of(unwrapped: Unwrapped, source: str, format: str | None) -> str:
-    if format and format != INFER:
-        return format
+def _format_of(unwrapped: Unwrapped, source: str, choice: Choice | None) -> str:
+    if choice and choice != INFER:
+        return choice.name
     for with_times in (False, True) if unwrapped.adds_times else (False,):
         log = unwrapped.log([source], with_times=with_times)
-        if known := (own_reader if format else recognise)(log, head_of(log)):
+        if known := (own_reader if choice else recognise)(log, head_of(log)):
             return known.name
     return ""
 
@@ -131,7 +129,7 @@ def _with_mapping(path: Path, mapping: MappingFile) -> list[Trace]:
     if mapping.lines:
         return _with_lines(path, mapping)
     unwrap = cache(partial(Unwrapped, encoding=mapping.layout.encoding))
-    in_utf8 = replace(mapping, layout=replace(mapping.layout, encoding=""))
+    in_utf8 = mapping.with_layout(encoding="")
 
     def without_wrapper(file: Path, with_times: bool) -> list[Trace]:
         return _mapped(unwrap(file), unwrap(file).sources, in_utf8, with_times)
@@ -167,7 +165,7 @@ def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
             mapping.layout.file_names.get(str(path), without_extensions(path)), len(writers)
         )
 
-    in_utf8 = replace(mapping, layout=replace(mapping.layout, encoding=""))
+    in_utf8 = mapping.with_layout(encoding="")
     read = partial(read_described, mapping=in_utf8, writers=writers)
     traces = _together(unwrapped, sources, read, with_times=False)
     if unwrapped.adds_times and not any("time_ns" in trace for trace in traces):

@@ -8,7 +8,7 @@ from __future__ import annotations
 import datetime
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import field
+from dataclasses import field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -263,6 +263,10 @@ class MappingFile:
     def sources(self) -> tuple[Source, ...]:
         """The sources of all tables."""
         return tuple(source for table in (*self.events, self.operation) for source in table)
+
+    def with_layout(self, **changes: Any) -> MappingFile:
+        """Returns the mapping with some fields of its layout replaced."""
+        return replace(self, layout=replace(self.layout, **changes))
 
     @property
     def selects_rows(self) -> bool:

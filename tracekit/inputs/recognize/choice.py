@@ -1,0 +1,175 @@
+"""What to read a file with.
+
+`parse_choice` and `with_lines` make these values from ``--from`` and ``--line``, where the user's
+words come in. No other code takes those words apart.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import field, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, TypeGuard
+
+from tracekit.base.immutable import immutable_value
+from tracekit.base.line_options import OPTION
+from tracekit.base.usercode import names_file
+from tracekit.errors import TracekitError
+
+if TYPE_CHECKING:
+    from tracekit.inputs.read.drafts.infer import Draft
+    from tracekit.inputs.read.language.mapping import MappingFile
+
+
+@immutable_value
+class ByFormat:
+    """A format of ``tracekit list formats``."""
+
+    name: str
+
+
+@immutable_value
+class ByMapping:
+    """A mapping's file.
+
+    file_names: what ``@file`` stands for in some logs, by their paths or names.
+    """
+
+    name: str
+    file_names: Mapping[str, str] = field(default_factory=dict, compare=False)
+
+    def load(self) -> MappingFile:
+        """Reads the mapping. Raises TracekitError like `load_mapping`."""
+        from tracekit.inputs.read.language.mapping_parser import load_mapping
+
+        return load_mapping(Path(self.name)).with_layout(file_names=self.file_names)
+
+
+@immutable_value
+class ByLines:
+    """All values of ``--line``. For `file_names`, see `ByMapping`."""
+
+    lines: tuple[str, ...]
+    file_names: Mapping[str, str] = field(default_factory=dict, compare=False)
+
+    @property
+    def name(self) -> str:
+        """What messages and saved states call this choice."""
+        return f"{OPTION} {json.dumps(self.lines)}"
+
+    def load(self) -> MappingFile:
+        """Returns the mapping that the lines stand for. Raises TracekitError TK211."""
+        from tracekit.inputs.read.language.mapping_parser import mapping_of_lines
+
+        return mapping_of_lines(self.lines).with_layout(file_names=self.file_names)
+
+
+@immutable_value
+class ByFunction:
+    """The user's reader function, named as in ``reader.py:events``."""
+
+    name: str
+
+
+@immutable_value
+class ByDraft:
+    """A mapping that tracekit drafts.
+
+    drafts: the draft of each log, if all the logs of a run have already been drafted together.
+    """
+
+    name = "infer"
+    drafts: Mapping[Path, Draft] | None = field(default=None, compare=False)
+
+    def draft_for(self, log: Path) -> Draft | None:
+        """Returns the draft that has been made for a log, if any."""
+        return self.drafts.get(log) if self.drafts else None
+
+
+WithMapping = ByMapping | ByLines
+Choice = ByFormat | ByMapping | ByLines | ByFunction | ByDraft
+
+NATIVE = ByFormat("parquet")
+INFER = ByDraft()
+
+
+def parse_choice(name: str) -> Choice:
+    """Parses one value of ``--from``. It does not test whether the format or the file exists."""
+    if name == INFER.name:
+        return INFER
+    if name.endswith(".toml"):
+        return ByMapping(name)
+    if names_file(name):
+        return ByFunction(name)
+    return ByFormat(name)
+
+
+def parse_choices(names: Iterable[str]) -> tuple[Choice, ...]:
+    """Parses the values of ``--from``. An empty one chooses nothing."""
+    return tuple(parse_choice(name) for name in names if name)
+
+
+def restore_choice(name: str) -> Choice:
+    """Returns the choice with a `name` that a saved state has."""
+    if name.startswith(f"{OPTION} ["):
+        return ByLines(tuple(json.loads(name.removeprefix(OPTION))))
+    return parse_choice(name)
+
+
+def with_lines(choices: Sequence[Choice], lines: Sequence[str]) -> tuple[Choice, ...]:
+    """Adds the values of ``--line`` to those of ``--from``.
+
+    Raises
+    ------
+    TracekitError: TK320 if one of the choices describes lines too; TK2xx if it is a mapping that
+        cannot be read.
+    """
+    if not lines:
+        return tuple(choices)
+    for choice in choices:
+        if isinstance(choice, ByMapping) and choice.load().lines:
+            name = choice.name
+            raise TracekitError(
+                "TK320",
+                f"lines are described both here and in {name}",
+                at=OPTION,
+                found=lines[0],
+                help=f"add this line to the [lines] table in {name}, or leave that mapping out",
+            )
+    return (*choices, ByLines(tuple(lines)))
+
+
+def as_options(choices: Iterable[Choice]) -> list[str]:
+    """Returns the command-line arguments that make these choices."""
+    words = []
+    for choice in choices:
+        if isinstance(choice, ByLines):
+            for line in choice.lines:
+                words += [OPTION, line]
+        else:
+            words += ["--from", choice.name]
+    return words
+
+
+def find_function(choices: Iterable[Choice]) -> ByFunction | None:
+    """Returns the first reader function among some choices."""
+    return next((choice for choice in choices if isinstance(choice, ByFunction)), None)
+
+
+def has_lines(choice: Choice) -> TypeGuard[WithMapping]:
+    """Whether a choice says what lines mean. Raises TracekitError TK211 if one is invalid."""
+    try:
+        return isinstance(choice, WithMapping) and bool(choice.load().lines)
+    except TracekitError as error:
+        if error.code == "TK211":
+            raise
+        return False  # Reading reports it for each file.
+
+
+def with_file_names(choices: Iterable[Choice], file_names: Mapping[str, str]) -> list[Choice]:
+    """Tells the choices that describe lines which process each file is."""
+    return [
+        replace(choice, file_names=file_names) if has_lines(choice) else choice
+        for choice in choices
+    ]
