@@ -15,11 +15,13 @@ from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
 QUICK = """
-    tests/trace/test_parquet.py tests/kernels tests/explain/queries tests/exports tests/inputs/find/test_tables.py
-    tests/inputs/read/mappings/test_reader.py tests/inputs/read/language/test_patterns.py tests/inputs/read/test_nesting.py
-    tests/inputs/read/formats/tracing/test_spans.py tests/checks/isolation/test_examples.py tests/analysis/parts/test_cluster.py
-    tests/record/test_otlp.py tests/record/test_databases.py tests/record/test_systems.py tests/report/test_charts.py
-    tests/cli/test_cli.py tests/testing/test_plugin.py tests/test_api.py tests/test_cases.py tests/test_platforms.py
+    tests/trace/test_parquet.py tests/kernels tests/explain/queries tests/exports
+    tests/inputs/find/test_tables.py tests/inputs/read/mappings/test_reader.py
+    tests/inputs/read/language/test_patterns.py tests/inputs/read/test_nesting.py
+    tests/inputs/read/formats/tracing/test_spans.py tests/checks/isolation/test_examples.py
+    tests/analysis/parts/test_cluster.py tests/record/test_otlp.py tests/record/test_databases.py
+    tests/record/test_systems.py tests/report/test_charts.py tests/cli/test_cli.py
+    tests/testing/test_plugin.py tests/test_api.py tests/test_cases.py tests/test_platforms.py
 """
 """Tests that use each dependency, on damaged input too."""
 

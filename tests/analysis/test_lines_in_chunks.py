@@ -17,9 +17,8 @@ from tracekit.analysis.parts.large_input import LargeInput
 from tracekit.analysis.parts.linking import as_one_log
 from tracekit.analysis.parts.rows import stack
 from tracekit.base import shell
-from tracekit.base.line_options import format_of_lines
 from tracekit.errors import TracekitError
-from tracekit.inputs.recognize.choice import with_file_names
+from tracekit.inputs.recognize.choice import ByLines, as_options
 
 LEADER = "leads term {term} => leader"
 VOTE = "votes for {candidate} in {term} => vote"
@@ -173,7 +172,7 @@ def write(system, has_bug, seed=0):
 
 
 def follow_lines(scripts, lines, **options):
-    return follow(scripts, from_=(format_of_lines(lines),), **options)
+    return follow(scripts, from_=(ByLines(tuple(lines)),), **options)
 
 
 def counts(trace):
@@ -184,7 +183,7 @@ def counts(trace):
 @pytest.mark.parametrize("system", IN_PIECES)
 def test_resumed_pieces_have_the_events_and_counts_of_the_whole_log(system, seed=0):
     path = write(system, True, seed)[0]
-    formats = [with_file_names(format_of_lines(LINES[system]), {str(path): "named"})]
+    formats = [ByLines(tuple(LINES[system]), {str(path): "named"})]
     whole = tracekit.read_trace(path, formats)
     cuts = sorted([*every_line(path)[:2], *random_cuts(path, seed, 6)])
     rows = as_one_log(stack(feed(path, formats, cuts, resume=True)))
@@ -203,7 +202,9 @@ def with_calls_renumbered(rows):
 @pytest.mark.parametrize("has_bug", [False, True])
 @pytest.mark.parametrize("system", LINES)
 def test_a_run_in_parts_gets_the_same_verdicts(system, has_bug, monkeypatch, capsys, seed=0):
-    arguments = shell.inputs(write(system, has_bug, seed), [format_of_lines(LINES[system])])
+    arguments = shell.inputs(write(system, has_bug, seed)) + as_options(
+        [ByLines(tuple(LINES[system]))]
+    )
     whole_code, (whole,), _ = analyze(capsys, *arguments)
     force_parts(monkeypatch, 80, 1500)
     code, (merged,), _ = analyze(capsys, *arguments, "--horizon", 100)
@@ -227,7 +228,7 @@ def test_a_template_need_not_match_in_every_run(monkeypatch, capsys):
     Path("a.log").write_text("n1 leads term 1\n")
     Path("b.log").write_text("n1 leads term 1\nn1 votes for n1 in 2\n")
     Path("c.log").write_text("idle\n")
-    lines = format_of_lines(f"{{process}} {line}" for line in (LEADER, VOTE))
+    lines = ByLines(tuple(f"{{process}} {line}" for line in (LEADER, VOTE)))
     arguments = [*shell.inputs(["a.log", "b.log", "c.log"], [lines]), "--separate"]
     _, whole, _ = analyze(capsys, *arguments)
     force_parts(monkeypatch, 10)

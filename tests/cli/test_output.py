@@ -93,9 +93,11 @@ def test_only_one_function_prints():
         "cli/encoding.py": {"sys.stdout", "sys.stderr"},  # sets their encoding
         "cli/text.py": {"Console"},  # animates escaped labels on a terminal
         "analysis/parts/cluster.py": {"logging.getLogger"},  # silences Dask
-        "inputs/values.py": {"logging.getLogger"},  # escaped notes for callers of the library
+        "inputs/whole/python_values.py": {
+            "logging.getLogger"
+        },  # escaped notes for callers of the library
         # keeps what a user's own function prints out of JSON
-        "inputs/reader_functions.py": {"sys.stderr"},
+        "inputs/whole/user_function.py": {"sys.stderr"},
         "kernels/compiled/cache.py": {"logging.getLogger"},  # notes without recorded text
         "report/markdown.py": {"Console", "console.print"},  # into a string
         "kernels/compiled/self_test.py": {"sys.stdout"},  # into a pipe to its parent

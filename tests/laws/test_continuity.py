@@ -19,6 +19,7 @@ from tracekit.cli.main import main
 from tracekit.history.operations import Outcome, operations_of
 from tracekit.inputs.chunked import read_in_chunks
 from tracekit.inputs.read.accounts.rejects import DAMAGED
+from tracekit.inputs.recognize.choice import ByMapping, parse_choice
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.trace import MAY_BE_TORN
 
@@ -145,7 +146,7 @@ RESTARTS = {
 def test_a_restart_that_hides_a_stale_read_does_not_pass(name):
     assert analyze(RESTARTS[name], format=mapping()).exit_code == UNKNOWN
     assert analyze(RESTARTS[name], format=mapping(top="in_order = true")).exit_code == VIOLATED
-    *_, last = read_in_chunks(Path("c0.log"), [mapping()], 25)
+    *_, last = read_in_chunks(Path("c0.log"), [ByMapping(mapping())], 25)
     assert any("new clients" in guess for guess in guesses_among(last.inferred))
 
 
@@ -339,7 +340,7 @@ def test_a_torn_line_stays_in_doubt_when_it_is_compressed_rotated_converted_or_s
     for stored in ("z.parquet", "z.jsonl", "z.csv"):
         assert exit_of("convert", "z.log.gz", "--from", "m.toml", "-o", stored) == 0
         assert tracekit.analyze(stored).exit_code == UNKNOWN
-    *_, last = read_in_chunks(Path("z.log.gz"), [mapping()], 16)
+    *_, last = read_in_chunks(Path("z.log.gz"), [ByMapping(mapping())], 16)
     assert MAY_BE_TORN in last
     others = text_of(
         (30 + 2 * k, 31 + 2 * k, f"w{k % 4}", "write", f"k{k % 4}", k) for k in range(200)
@@ -404,7 +405,7 @@ def test_a_lost_line_feed_hides_no_record(name, sample):
     for row in (len(lines) - 2, Random(sample).randrange(len(lines) - 2)):
         result = analyze("".join([*lines[:row], lines[row][:-1], *lines[row + 1 :]]), format=format)
         assert result.exit_code != HOLDS and result.trace.set_aside_counts == {DAMAGED: 1}
-        *_, last = read_in_chunks(Path("c0.log"), [format], 80)
+        *_, last = read_in_chunks(Path("c0.log"), [parse_choice(format)], 80)
         assert last.set_aside.counts == {DAMAGED: 1} or name == "a POSIX class"
 
 

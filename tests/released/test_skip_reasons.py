@@ -23,7 +23,7 @@ ENDINGS = ["if that means nil, add `nil = true` to `*` in *"]
 RETIRED = {"not CSV"}
 """Only stored traces have it. It stood for a cell of more than 128 KiB, which is no longer a
 limit."""
-READERS = ("analysis/follow", "base", "formats", "inputs", "mappings", "trace")
+READERS = ("analysis/follow", "base", "inputs", "trace")
 REASON_POSITIONS = {
     "SetAside": 1, "rejects.add": 1, "rejects.add_many": 1, "ledger.add": 1, "rows.skip": 1, "log.rows": 1,
     "log.fields": 1, "self._skip": 1, "self._reject": 1, "_skip_lines": 4, "skip_rows": 3, "keep_rows": 3,

@@ -17,6 +17,7 @@ from tracekit.analysis.follow import checker, follower
 from tracekit.analysis.follow.checkpoint_task import SCHEMA, describe_task
 from tracekit.cli.main import main
 from tracekit.inputs.config import Config
+from tracekit.inputs.recognize.choice import ByMapping
 
 STATES = Path(__file__).with_name("state")
 CASES = {
@@ -155,10 +156,10 @@ def test_todays_task_depends_on_the_settings_the_horizon_and_the_mapping():
         digest(6),
         digest(skew=0.5),
         digest(assume={"n": 3}),
-        digest(from_=("run.toml",)),
+        digest(from_=(ByMapping("run.toml"),)),
     ]
     Path("run.toml").write_text("[csv]")
-    assert len({*digests, digest(from_=("run.toml",))}) == 6
+    assert len({*digests, digest(from_=(ByMapping("run.toml"),))}) == 6
     assert digest(skew=0, all=False) == digest()
     assert digest(assume={"n": 3, "f": 1}) == digest(assume={"f": 1, "n": 3})
 

@@ -79,6 +79,7 @@ REASONS: Mapping[Skipped, tuple[str, ...]] = {
         "the entry cannot be read",
         "the file is cut off or damaged from this byte on",
         "the file is damaged from this record on",
+        "the line cannot be decoded; convert the log to UTF-8",
         "the line is garbled, or contains the start of another line",
         "the list of operations is not closed, so its end may be missing",
         "the protobuf message at this byte is damaged",

@@ -7,6 +7,7 @@ import pytest
 from tests.analysis.follow.compare import Script, follow
 from tests.analysis.follow.logs import END, TABLE, TEXT, as_text, call, header, line, only, rounds
 from tracekit.base.statements import Why, has_code
+from tracekit.inputs.recognize.choice import ByMapping
 from tracekit.results import Verdict
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
@@ -140,12 +141,12 @@ def test_a_call_that_is_logged_at_its_end_may_still_be_open():
     start = "client,f,value,start,end\n" + "".join(rows)
     chunks = [start + "c1,read,7,700,705\n", "", "c0,write,7,690,800\n"]
     result, screen = follow(
-        {"a.csv": Script(chunk.encode() for chunk in chunks)}, from_=("m.toml",)
+        {"a.csv": Script(chunk.encode() for chunk in chunks)}, from_=(ByMapping("m.toml"),)
     )
     assert result.verdict is Verdict.HOLDS and not screen.violations
     chunks[-1] = "c0,write,8,690,800\n"
     result, screen = follow(
-        {"a.csv": Script(chunk.encode() for chunk in [*chunks, ""])}, from_=("m.toml",)
+        {"a.csv": Script(chunk.encode() for chunk in [*chunks, ""])}, from_=(ByMapping("m.toml"),)
     )
     assert (result.verdict, screen.rounds) == (Verdict.VIOLATED, [2])
 
@@ -255,7 +256,7 @@ def test_half_a_line_of_a_log_that_is_being_written_is_not_an_event():
     text = as_text(rounds(1, 13))
     assert text.endswith(b"ok read 12\n")
     result, screen = follow(
-        {"a.log": Script([text[:40], text[40:-2], b""], closes=False)}, from_=("m.toml",)
+        {"a.log": Script([text[:40], text[40:-2], b""], closes=False)}, from_=(ByMapping("m.toml"),)
     )
     assert result.verdict is Verdict.HOLDS and not screen.violations
 

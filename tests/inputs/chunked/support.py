@@ -10,8 +10,14 @@ from typing import Any
 
 from tracekit.inputs.chunked import LogReader
 from tracekit.inputs.open.files import read_binary
+from tracekit.inputs.recognize.choice import parse_choice
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.trace import Trace
+
+
+def as_choices(formats):
+    """Lets a test give a choice of reader by its name."""
+    return [parse_choice(one) if isinstance(one, str) else one for one in formats]
 
 
 def feed(
@@ -21,12 +27,14 @@ def feed(
     state each time.
     """
     data = read_binary(path)
-    reader = LogReader(path, formats)
+    reader = LogReader(path, as_choices(formats))
     pieces = []
     fed = 0
     for cut in (*cuts, None):
         if resume:
-            reader = LogReader(path, formats, json.loads(json.dumps(reader.checkpoint())))
+            reader = LogReader(
+                path, as_choices(formats), json.loads(json.dumps(reader.checkpoint()))
+            )
             fed = reader.consumed
         pieces.append(reader.feed(data[fed:cut], last=cut is None))
         fed = cut

@@ -21,6 +21,7 @@ from tests.inputs.read.mappings.tables import HEADER, mapping
 from tracekit.cli.main import main
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.chunked import LogReader, jepsen, read_in_chunks
+from tracekit.inputs.recognize.choice import INFER, ByDraft, ByMapping, parse_choices
 from tracekit.inputs.recognize.drafting import draft_by_kind
 from tracekit.inputs.whole.one_file import read_traces
 from tracekit.results import Verdict
@@ -387,7 +388,7 @@ def test_computed_ends_are_moved_across_pieces() -> None:
     rows = [f"c{k % 10},write,x,{k},{k},{chance.randrange(9, 12)}" for k in range(7000)]
     path = save("calls.csv", [HEADER, *rows])
     formats = [str(save("m.toml", toml))]
-    assert_same(path, formats, list(read_in_chunks(path, formats, 70_000)))
+    assert_same(path, formats, list(read_in_chunks(path, parse_choices(formats), 70_000)))
 
 
 @pytest.mark.slow
@@ -397,9 +398,9 @@ def test_a_draft_is_part_of_the_state() -> None:
         for path, formats in _logs_of_cases().items()
         if path.name == "app.log" and formats == ["infer"]
     )
-    drafted = draft_by_kind([path])
+    drafted = ByDraft(draft_by_kind([path]))
     assert_same(path, [drafted], feed(path, [drafted], every_line(path), resume=True))
-    assert_same(path, ["infer"], list(read_in_chunks(path, ["infer"], 100)))
+    assert_same(path, ["infer"], list(read_in_chunks(path, [INFER], 100)))
 
 
 @pytest.mark.parametrize("closes", [False, True])
@@ -421,7 +422,9 @@ def test_a_rotation_continues_the_log(closes: bool) -> None:
 
 @pytest.mark.slow
 def test_the_state_does_not_grow_with_the_log() -> None:
-    reader = LogReader(Path("app.log"), [str(save("app.toml", TEXT.replace('op = "id"\n', "")))])
+    reader = LogReader(
+        Path("app.log"), [ByMapping(str(save("app.toml", TEXT.replace('op = "id"\n', ""))))]
+    )
     sizes = []
     for block in range(12):
         calls = (

@@ -14,6 +14,7 @@ from tests.inputs.consul import consul
 from tests.inputs.read.mappings.library.system_logs import REAL, real
 from tracekit.inputs.chunked import kept_lines
 from tracekit.inputs.chunked.kept_lines import KeptLines, read_sifted
+from tracekit.inputs.recognize.choice import parse_choices
 from tracekit.inputs.whole.one_file import read_traces
 from tracekit.trace.guesses import guesses_among
 
@@ -46,7 +47,7 @@ def arrangements(logs):
 def assert_same(text, formats, size):
     Path("n1.log").write_bytes(text.encode())
     (whole,) = read_traces("n1.log", formats)
-    (sifted,) = read_sifted(Path("n1.log"), formats, size)
+    (sifted,) = read_sifted(Path("n1.log"), parse_choices(formats), size)
     assert meaning(sifted) == meaning(whole)
 
 

@@ -13,6 +13,7 @@ from tests.inputs.chunked.support import every_line, feed, random_cuts
 from tracekit.base.statements import Assumed, code_of
 from tracekit.inputs.chunked import LogReader
 from tracekit.inputs.read.accounts import tallies
+from tracekit.inputs.recognize.choice import parse_choices
 from tracekit.inputs.whole.one_file import read_traces
 from tracekit.trace.trace import Trace
 
@@ -85,13 +86,13 @@ def test_two_sources_of_a_field_are_counted_separately() -> None:
 def test_counts_that_version_0_1_saved_are_continued() -> None:
     write_log(9)
     data = LOG.read_bytes()
-    reader = LogReader(LOG, FORMATS)
+    reader = LogReader(LOG, parse_choices(FORMATS))
     reader.feed(data[: every_line(LOG)[5]], last=False)
     state = json.loads(json.dumps(reader.checkpoint()))
     totals = state["stream"]["totals"]
     assert totals.pop("tallies") == [["carried", "key", 0, 4]]
     totals["counts"] = {"key is carried over from an earlier line in \0row\0": 4}
 
-    resumed = LogReader(LOG, FORMATS, state)
+    resumed = LogReader(LOG, parse_choices(FORMATS), state)
     last = resumed.feed(data[resumed.consumed :], last=True)
     assert counts(last) == ["key is carried over from an earlier line in 9 rows"]

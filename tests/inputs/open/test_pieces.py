@@ -17,7 +17,7 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.open import pieces
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.pieces import Text
-from tracekit.inputs.open.text import read_bytes
+from tracekit.inputs.open.text import read_text
 from tracekit.inputs.parse import edn
 from tracekit.inputs.parse.json import cells as json_cells
 from tracekit.inputs.parse.json import columns as json_columns
@@ -226,8 +226,8 @@ class TestText:
             pack(start + "é\n\0".encode() * 20 + b"\xe9\n\n" + b"long" * 20 + b"\r\n\0\nend")
         )
         text = Text(path)
-        lines = read_bytes(path).decode().splitlines(keepends=True)
-        assert b"".join(piece.data for piece in text.pieces()) == text.whole() == read_bytes(path)
+        lines = read_text(path).decode().splitlines(keepends=True)
+        assert b"".join(piece.data for piece in text.pieces()) == text.whole() == read_text(path)
         assert text.lines == len(lines)
         for places in ([len(lines) - 1, 0], [0, len(lines) // 2, 0], []):
             assert text.take(np.array(places, np.int64)).to_pylist() == [

@@ -17,7 +17,6 @@ from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.history.operations import client_rows
-from tracekit.inputs.open.escape_codes import strip_colours
 from tracekit.inputs.open.pieces import Text
 from tracekit.inputs.open.text import head_of, is_binary
 from tracekit.inputs.parse.lines import split_lines
@@ -147,6 +146,6 @@ def read_pieces(path: Path) -> Iterator[tuple[Int64, pa.Array]]:
     """
     with suppress(TracekitError, OSError):
         for piece in Text(path).pieces():
-            numbers, texts = split_lines(strip_colours(piece.data))
+            numbers, texts = split_lines(piece.data)
             if len(numbers):
                 yield numbers + piece.line - 1, texts

@@ -19,7 +19,7 @@ from tracekit.analysis.parts.stats import ChunkSummary
 from tracekit.base.immutable import immutable
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.chunked import LogReader
-from tracekit.inputs.open.encodings import UTF_16_MARKS
+from tracekit.inputs.open.encodings import is_wide
 from tracekit.inputs.open.text import head_of, is_binary
 from tracekit.inputs.recognize.choice import ByFormat, Choice
 from tracekit.inputs.recognize.detection import recognise
@@ -185,7 +185,7 @@ class Input:
     def _start_rereading(self) -> bool:
         """Hands the log to a `Rereader`, if it is lines of text of which none has been read."""
         files = self._reader.untouched if isinstance(self._reader, LogReader) else None
-        if not files or is_binary(files[0][1]) or files[0][1].startswith(UTF_16_MARKS):
+        if not files or is_binary(files[0][1]) or is_wide(files[0][1]):
             return False
         self._reader = Rereader(self.path, self.choices, self.max_text)
         for name, data in files:

@@ -13,7 +13,7 @@ from typing import Any
 from tracekit.errors import TracekitError
 from tracekit.inputs.chunked.kept_lines import KeptLines
 from tracekit.inputs.chunked.reader import is_too_early
-from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.text import clean_text
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.read.chunk_scope import not_in_chunks
 from tracekit.inputs.recognize.choice import Choice
@@ -63,7 +63,7 @@ class Rereader:
     def drop_unfinished_line(self) -> bool:
         """See `LogReader`."""
         line = self._lines.unfinished
-        if is_unfinished := bool(line.strip()) and parse_object(as_utf8(line)) is None:
+        if is_unfinished := bool(line.strip()) and parse_object(clean_text(line)) is None:
             self._lines.drop_unfinished()
         return is_unfinished
 

@@ -18,6 +18,7 @@ from tracekit.analysis.follow.sources import Feed
 from tracekit.base.threads import Task
 from tracekit.cli.follow import Terminal
 from tracekit.errors import TracekitError
+from tracekit.inputs.recognize.choice import ByFormat
 from tracekit.record.history import History
 from tracekit.results import Violation
 from tracekit.trace.memory import BASE
@@ -58,7 +59,7 @@ def showing_violations(history: History, run: Run, say: Callable[[str], None]) -
     room = (Resources().memory - BASE) // 2  # The history and the servers need memory too.
     checker = Checker(Progress([Log(NAME)]), find_config(), room, HORIZON)
     follower = Follower(
-        [Input(Path(NAME), feed, ["tracekit-jsonl"])], checker, _Commentary(say), None
+        [Input(Path(NAME), feed, [ByFormat("tracekit-jsonl")])], checker, _Commentary(say), None
     )
 
     def follow() -> None:

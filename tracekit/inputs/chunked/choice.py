@@ -12,7 +12,7 @@ from tracekit.inputs.chunked.jepsen import Lines, Maps
 from tracekit.inputs.chunked.native import Csv, JsonLines
 from tracekit.inputs.config import Config
 from tracekit.inputs.open.compression import compression_of
-from tracekit.inputs.open.encodings import UTF_16_MARKS
+from tracekit.inputs.open.encodings import is_wide
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
@@ -94,8 +94,8 @@ def as_saved(path: Path, choice: Choice) -> dict[str, str]:
 
 
 def _require_plain_text(path: Path, choices: Sequence[Choice], start: bytes) -> None:
-    if start.startswith(UTF_16_MARKS):
-        raise not_in_chunks(str(path), "text in UTF-16", "convert it to UTF-8")
+    if is_wide(start):
+        raise not_in_chunks(str(path), "text in UTF-16 or UTF-32", "convert it to UTF-8")
     if (
         compression_of(start)
         or re.match(TAR, start)

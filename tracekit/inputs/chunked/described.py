@@ -16,9 +16,7 @@ from tracekit.base.statements import facts_of
 from tracekit.inputs.chunked.adapter import Reading, event_lines
 from tracekit.inputs.chunked.mapped import Mapped
 from tracekit.inputs.chunked.raw import RawChunk
-from tracekit.inputs.open.encodings import valid_utf8
-from tracekit.inputs.open.escape_codes import strip_colours
-from tracekit.inputs.open.text import head_of
+from tracekit.inputs.open.text import clean_text, head_of
 from tracekit.inputs.parse.lines import split_lines
 from tracekit.inputs.read.chunk_scope import ChunkScope, not_in_chunks
 from tracekit.inputs.read.descriptions.reader import read_described
@@ -73,7 +71,7 @@ class Described(Mapped):
         )
 
     def _apply(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Trace:
-        (trace,) = read_described(file, self.mapping, self._plain_text(raw), scope)
+        (trace,) = read_described(file, self.mapping, scope=scope)
         _refuse_other_format(file, trace, scope)
         examples = (raw.line_at(use.place) for use in trace.accounts[0].templates)
         scope.keep += [
@@ -137,7 +135,7 @@ def _framing_lines(raw: RawChunk, scope: ChunkScope) -> list[int]:
 
     Later lines inherit that time.
     """
-    numbers, texts = split_lines(strip_colours(valid_utf8(raw.text)))
+    numbers, texts = split_lines(clean_text(raw.text))
     texts = texts[: int(np.searchsorted(numbers, scope.own.stop))]
     lines: list[int] = numbers[: MAX_TITLE_LINES + 1].tolist()
     expressions = [at_start(spelling).replace("?P<time>", "?:") for spelling in SPELLINGS]

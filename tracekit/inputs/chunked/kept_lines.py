@@ -23,9 +23,9 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.chunked.choice import choose_from_start, mapping_of
 from tracekit.inputs.chunked.reader import SAMPLE, bytes_in_chunks
 from tracekit.inputs.find.rotation import JoinedPath
-from tracekit.inputs.open.encodings import valid_utf8
-from tracekit.inputs.open.escape_codes import strip_colours
+from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
+from tracekit.inputs.open.text import Decoder
 from tracekit.inputs.open.wrappers.losses import LOSS
 from tracekit.inputs.parse.lines import after_last_line, all_lines, split_lines
 from tracekit.inputs.parse.regex.captures import bytes_of
@@ -34,7 +34,7 @@ from tracekit.inputs.read import authors
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.recognize.choice import Choice, restore_choice
 from tracekit.inputs.whole.one_file import read_file
-from tracekit.trace.columns import numbers_of
+from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.parquet import Progress
 from tracekit.trace.trace import IGNORED, SetAsides, Trace
@@ -126,8 +126,12 @@ class KeptLines:
         return mapping_of(restore_choice(self.sieve)) if self.sieve else None
 
     def _sift(self, raw: bytes, mapping: MappingFile) -> None:
-        filled, texts = split_lines(strip_colours(valid_utf8(raw)))
-        kept = filled[_may_matter(texts, mapping)] - 1
+        clean = Decoder().decode(raw, is_start=False)
+        filled, texts = split_lines(clean)
+        is_kept = _may_matter(texts, mapping)
+        if may_be_undecoded(clean):
+            is_kept |= matching(texts, UNDECODED)
+        kept = filled[is_kept] - 1
         text, bounds = bytes_of(all_lines(raw).take(kept))
         self.text[self.sifted : self.sifted + len(raw)] = text[: bounds[-1]].tobytes()
         self.numbers += (len(self.numbers) // 8 + self.dropped + kept).astype(np.int64).tobytes()

@@ -129,11 +129,7 @@ class Mapped(Adapter):
         )
 
     def _apply(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Trace:
-        return read_with(file, self.mapping, self._plain_text(raw), scope)
-
-    def _plain_text(self, raw: RawChunk) -> bytes | None:
-        """Returns the text of a raw chunk, unless it has to be decoded."""
-        return raw.text if not self.mapping.layout.encoding and raw.text.isascii() else None
+        return read_with(file, self.mapping, scope=scope)
 
     def number(self, chunk: Trace, reading: Reading, scope: ChunkScope) -> Trace:
         """Continues the numbers of operations."""

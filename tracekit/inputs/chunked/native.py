@@ -9,7 +9,7 @@ import numpy as np
 
 from tracekit.inputs.chunked.adapter import Adapter, Reading
 from tracekit.inputs.chunked.raw import RawChunk
-from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.text import clean_text
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.lines import after_last_line
 from tracekit.inputs.read.chunk_scope import ChunkScope, not_in_chunks
@@ -32,7 +32,7 @@ class JsonLines(Adapter):
         end = start = after_last_line(data)
         while start and not data[start:end].strip():
             start = data.rfind(b"\n", 0, start - 1) + 1
-        return end if parse_object(as_utf8(data[start:end])) is not None else start
+        return end if parse_object(clean_text(data[start:end])) is not None else start
 
     def read(self, file: Path, raw: RawChunk, scope: ChunkScope) -> Reading:
         """Keeps each header with the line before it, which shows if the previous log was closed."""

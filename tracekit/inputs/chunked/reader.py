@@ -18,9 +18,8 @@ from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.chunked.stream import Stream
 from tracekit.inputs.find.rotation import JoinedPath
 from tracekit.inputs.open.compression import decompressed
-from tracekit.inputs.open.encodings import as_utf8
 from tracekit.inputs.open.files import open_binary, read_block, size_of
-from tracekit.inputs.open.text import HEAD, MAX_FIRST_LINE, is_binary
+from tracekit.inputs.open.text import HEAD, MAX_FIRST_LINE, clean_text, is_binary
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.lines import after_last_line
 from tracekit.inputs.read.chunk_scope import not_in_chunks
@@ -197,7 +196,8 @@ class LogReader:
         """
         end = after_last_line(self._pending)
         is_unfinished = (
-            bool(self._pending[end:].strip()) and parse_object(as_utf8(self._pending[end:])) is None
+            bool(self._pending[end:].strip())
+            and parse_object(clean_text(self._pending[end:])) is None
         )
         self._pending = self._pending[:end] if is_unfinished else self._pending
         return is_unfinished

@@ -19,7 +19,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.inputs.find.table_parts import as_one_file, natural_order
 from tracekit.inputs.open.compression import SUFFIXES
-from tracekit.inputs.open.encodings import BYTE_ORDER_MARKS, as_utf8
+from tracekit.inputs.open.encodings import as_utf8, detect_encoding
 from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.open.memory_files import MemoryPath, Origin, Tree
 from tracekit.trace.accounts import Account, Shape
@@ -134,9 +134,7 @@ class JoinedPath(MemoryPath):
         if all(data.startswith(MAGIC) for data in contents):
             return as_one_file(self.live, self.live.parent, files)
 
-        texts = [
-            as_utf8(data) if data.startswith(tuple(BYTE_ORDER_MARKS)) else data for data in contents
-        ]
+        texts = [as_utf8(data) if detect_encoding(data) else data for data in contents]
         texts = [text + b"\n" if text and not text.endswith(b"\n") else text for text in texts]
         sizes = [text.count(b"\n") for text in texts]
         origin = Origin(

@@ -1,35 +1,105 @@
-"""x"""
+"""Detects the encoding of a text, and converts it to UTF-8."""
 
 from __future__ import annotations
 
 import codecs
+import re
 
-GARBAGE = r"[\x00-\x08\x0e-\x1a\x1c-\x1f" + "\ufffd]"
-"""Matches a character that no line of text has, in Python and in RE2."""
 LATIN_1 = "tracekit.latin-1"
-UTF_16_MARKS = (b"\xff\xfe", b"\xfe\xff")
-BYTE_ORDER_MARKS = {codecs.BOM_UTF8: "utf-8-sig", **dict.fromkeys(UTF_16_MARKS, "utf-16")}
+BYTE_ORDER_MARKS = {
+    codecs.BOM_UTF8: "utf-8",
+    codecs.BOM_UTF32_LE: "utf-32-le",  # It starts like the mark of UTF-16, so it comes first.
+    codecs.BOM_UTF32_BE: "utf-32-be",
+    codecs.BOM_UTF16_LE: "utf-16-le",
+    codecs.BOM_UTF16_BE: "utf-16-be",
+}
+WIDE = ("utf-32-le", "utf-32-be", "utf-16-le", "utf-16-be")
+"""The encodings in which a line feed takes several bytes."""
+SAMPLE = 512
+"""An encoding is detected from this many bytes."""
+NARROW_TEXT = rb"[\t\n\r -~]{12}"
+"""Matches a stretch of ASCII, which a wide encoding would interrupt with zeros."""
+
+_CONTROLS = r"\x00-\x08\x0e-\x1a\x1c-\x1f"
+GARBAGE = f"[{_CONTROLS}\ufffd]"
+"""Matches a character that no line of text has, in Python and in RE2."""
+_UNPRINTABLE = rf"{_CONTROLS}\x80-\x9f" + "\ufffd"
+UNDECODED = f"(?:[{_UNPRINTABLE}]+[^{_UNPRINTABLE}]{{1,3}}){{6}}"
+"""Finds what binary data or a wrong encoding leaves in a line, in RE2. A stray byte is too little."""
+MISREAD = rf"[{_UNPRINTABLE}\xa0-\xff]"
+"""Matches any character that a byte in an unknown encoding may have become."""
 
 
-def as_utf8(data: bytes, encoding: str = "") -> bytes:
-    """Converts text to UTF-8 without a byte-order mark.
+def detect_encoding(start: bytes, declared: str = "") -> str:
+    """Returns the encoding of a text, given its start, or an empty string if nothing shows it.
 
-    A byte-order mark takes precedence over `encoding`. With neither, the text is taken to be UTF-8,
-    and invalid bytes are read as Latin-1, so that two names that differ only in such a byte stay
-    distinct.
+    A byte order mark takes precedence over what the user has declared.
     """
-    marked = next((name for mark, name in BYTE_ORDER_MARKS.items() if data.startswith(mark)), "")
-    if encoding or marked:
-        return (
-            data.decode(marked or encoding, "replace")
-            .removeprefix("\ufeff")
-            .encode("utf-8", "replace")
-        )
+    for mark, encoding in BYTE_ORDER_MARKS.items():
+        if start.startswith(mark):
+            return encoding
+    if declared or b"\0" not in start[:SAMPLE]:
+        return declared
+    sample = re.split(NARROW_TEXT, start[:SAMPLE], maxsplit=1)[0]
+    return next((encoding for encoding in WIDE if _is_text_in(encoding, sample)), "")
+
+
+def _is_text_in(encoding: str, sample: bytes) -> bool:
+    """In any language, a quarter of a log is digits, blanks and other ASCII."""
+    try:
+        text = codecs.getincrementaldecoder(encoding)().decode(sample)
+    except UnicodeDecodeError:
+        return False
+    ascii_count = len(re.findall(r"[\t\n\r -~]", text))
+    return "\0" not in text and ascii_count >= max(4, len(text) / 4)
+
+
+def is_wide(start: bytes) -> bool:
+    """Whether a text is in UTF-16 or UTF-32, so that its bytes cannot be split into lines."""
+    return detect_encoding(start) in WIDE
+
+
+def as_utf8(data: bytes, declared: str = "") -> bytes:
+    """Converts a whole text to UTF-8 without a byte order mark."""
+    return without_mark(convert(data, detect_encoding(data, declared)))
+
+
+def convert(data: bytes, encoding: str) -> bytes:
+    """Converts some lines of a text to UTF-8, given the result of `detect_encoding`."""
+    if encoding in WIDE:
+        return _convert_wide(data, encoding)
+    if encoding == "utf-8":
+        return valid_utf8(data, "replace")
+    if encoding:
+        return data.decode(encoding, "replace").encode("utf-8", "replace")
     return valid_utf8(data)
 
 
+def without_mark(text: bytes) -> bytes:
+    """Removes the byte order mark from UTF-8. A program that converted it may have added one."""
+    return text.removeprefix(codecs.BOM_UTF8).removeprefix(codecs.BOM_UTF8)
+
+
+def _convert_wide(data: bytes, encoding: str) -> bytes:
+    """Another program may have appended lines of UTF-8, which would pass for Chinese in UTF-16."""
+    line_feed = "\n".encode(encoding)
+    has_separator = rb'(?=[\n\r!-~]*[\t ",])'
+    narrow_lines = rb"%s(?=%s)%s([^\0]*(?:\n|\Z))" % (line_feed, NARROW_TEXT, has_separator)
+    parts = []
+    position = 0
+    for match in re.finditer(narrow_lines, data):
+        parts.append(data[position : match.start(1)].decode(encoding, "replace").encode())
+        parts.append(valid_utf8(match[1]))
+        position = match.end()
+    parts.append(data[position:].decode(encoding, "replace").encode())
+    return b"".join(parts)
+
+
 def valid_utf8(data: bytes, errors: str = LATIN_1) -> bytes:
-    """Reads the bytes that are not UTF-8 as Latin-1, or as another error handler says."""
+    """Reads the bytes that are not UTF-8 as Latin-1, or as another error handler says.
+
+    With Latin-1, two names that differ only in such a byte stay distinct.
+    """
     try:
         if not data.isascii():
             data.decode()
@@ -38,6 +108,15 @@ def valid_utf8(data: bytes, errors: str = LATIN_1) -> bytes:
     return data
 
 
+def may_be_undecoded(text: bytes) -> bool:
+    """Whether it is worth searching the lines of a converted text for `UNDECODED` or `MISREAD`."""
+    # The others are the first bytes of Latin-1's upper half, and of the replacement character.
+    return any(byte in text for byte in b"\0\xc2\xc3\xef")
+
+
 def _as_latin_1(error: UnicodeError) -> tuple[str, int]:
     assert isinstance(error, UnicodeDecodeError), "the handler is only used for decoding"
     return error.object[error.start : error.end].decode("latin-1"), error.end
+
+
+codecs.register_error(LATIN_1, _as_latin_1)

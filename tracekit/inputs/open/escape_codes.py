@@ -1,10 +1,29 @@
-"""x"""
+"""Removes the escape sequences that color a terminal's output, erase lines or move the cursor."""
 
 from __future__ import annotations
 
 import re
 
+_CONTROL = r"\[[0-?]*[ -/]*[@-~]\x0f?"  # ESC[31m, ESC[K. `tput sgr0` may add a "shift in".
+_STRING = r"[\]PX^_][^\x07\x1b\r\n]*(?:\x07|\x1b\\)"  # a hyperlink, a window's title
+_SHORT = r"[ -/]+[0-~]|[0-OQ-WYZ\\`-~]"  # ESC(B, ESC7
+SEQUENCE = rf"\x1b(?:{_CONTROL}|{_STRING}|{_SHORT})"
+"""Matches a whole sequence of ECMA-48, in Python and in RE2. It never includes a line's end."""
+IN_SYSLOG = rf"#033{_CONTROL}"
+"""Matches a sequence as rsyslog stores it, with the escape character in octal."""
+EXPORTED_CSV = b'"process","seq","kind"'
 
-def strip_colours(data: bytes) -> bytes:
-    """Removes the ANSI escape sequences that color a terminal's output."""
-    return re.sub(rb"\x1b\[[0-9;]*m", b"", data) if b"\x1b" in data else data
+
+def remove_escapes(text: bytes) -> bytes:
+    """Removes all escape sequences from UTF-8. Every line keeps its number."""
+    return re.sub(SEQUENCE.encode(), b"", text) if b"\x1b" in text else text
+
+
+def has_escapes(text: bytes) -> bool:
+    """Whether a text was written for a terminal. Short sequences occur in binary data too."""
+    return re.search(rb"\x1b(?:\[|\]\d+;)", text) is not None and not are_data(text)
+
+
+def are_data(start: bytes) -> bool:
+    """Whether a file's escape sequences are recorded values, as in the CSV that tracekit writes."""
+    return start.startswith(EXPORTED_CSV)

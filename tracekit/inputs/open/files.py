@@ -15,7 +15,13 @@ from tracekit.inputs.open.holes import measure_hole
 
 
 def read_binary(path: Path) -> bytes:
-    """Returns the file's decompressed contents. Raises TracekitError like `read_bytes`."""
+    """Returns the file's decompressed contents.
+
+    Raises
+    ------
+    TracekitError: TK101 if the file cannot be read, TK202 if its compressed data are damaged, TK114
+        or TK117 if they are huge.
+    """
     try:
         # With a buffer, the contents would be copied once more.
         with path.open("rb", buffering=0) as file:
@@ -33,7 +39,7 @@ def read_binary(path: Path) -> bytes:
 def open_binary(path: Path) -> IO[bytes]:
     """Opens the file's decompressed contents.
 
-    This and reading them raise TracekitError like `read_bytes`.
+    This and reading them raise TracekitError like `read_binary`.
     """
     try:
         return decompressed(path.open("rb"), str(path))
@@ -42,7 +48,7 @@ def open_binary(path: Path) -> IO[bytes]:
 
 
 def read_block(stream: IO[bytes], size: int, path: Path) -> bytes:
-    """Reads `size` bytes, or fewer at the end. Raises TracekitError like `read_bytes`."""
+    """Reads `size` bytes, or fewer at the end. Raises TracekitError like `read_binary`."""
     try:
         return stream.read(size)
     except OSError as error:
@@ -52,7 +58,7 @@ def read_block(stream: IO[bytes], size: int, path: Path) -> bytes:
 def size_of(path: Path) -> tuple[int, bool]:
     """Returns the size of a file without its hole, and whether it is compressed.
 
-    Raises like `read_bytes`.
+    Raises like `read_binary`.
     """
     try:
         with path.open("rb") as file:

@@ -10,7 +10,6 @@ only what the full parser would read in the same way, and leave the rest to it.
 from __future__ import annotations
 
 import io
-from codecs import BOM_UTF8
 from collections.abc import Callable, Iterable, Iterator
 from itertools import chain, pairwise
 from pathlib import Path
@@ -23,9 +22,14 @@ from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.threads import processors
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.compression import limit_in_memory
-from tracekit.inputs.open.encodings import LATIN_1, valid_utf8
 from tracekit.inputs.open.files import open_binary, read_block, size_of
-from tracekit.inputs.open.text import MAX_FIRST_LINE, limit_lines, open_stream
+from tracekit.inputs.open.text import (
+    MAX_FIRST_LINE,
+    Decoder,
+    decoder_of_stream,
+    limit_lines,
+    open_stream,
+)
 from tracekit.inputs.parse.lines import after_last_line, offsets_of, slices
 from tracekit.trace.memory import release_freed
 
@@ -35,7 +39,7 @@ depends on it."""
 
 
 class Piece(NamedTuple):
-    """Whole lines of a text, as valid UTF-8.
+    """Whole lines of a file, as clean text.
 
     Attributes
     ----------
@@ -66,7 +70,7 @@ class Piece(NamedTuple):
 
 
 class Text:
-    """A file with the contents that `read_bytes` gives.
+    """A file with the contents that `read_text` gives.
 
     It is read once, and then again only where a line is needed.
 
@@ -80,7 +84,7 @@ class Text:
     def __init__(
         self, path: Path, contents: bytes | None = None, *, is_partial: bool = False
     ) -> None:
-        """contents: what to read in place of the file's own.
+        """contents: clean text to read in place of the file's own.
 
         is_partial: the file is of a bounded size already, so pieces are needed only to share the
             work.
@@ -89,7 +93,8 @@ class Text:
         self._contents = contents
         self._at_once = is_partial and processors() == 1
         self.size = self.lines = 0
-        self.ends_with_feed = self._is_marked = False
+        self.ends_with_feed = False
+        self._decoder = Decoder(keeps_escapes=True)
         self._sizes: list[int] = []
         self._first_lines: list[int] = []
         self._kept: dict[int, Piece] = {}
@@ -98,7 +103,7 @@ class Text:
     def pieces(
         self, cut: Callable[[bytes], int] = after_last_line, *, is_document: bool = False
     ) -> Iterator[Piece]:
-        """Yields the pieces, at least one. Raises TracekitError like `read_bytes`.
+        """Yields the pieces, at least one. Raises TracekitError like `read_text`.
 
         cut: given text from the start of a piece, returns the start of a line before which it may
             end, or 0.
@@ -109,7 +114,8 @@ class Text:
             self._sizes.append(len(raw))
             self._first_lines.append(piece.line)
             self.lines = self.lines + piece.lines
-            self.ends_with_feed = raw.endswith(b"\n")
+            if piece.data:
+                self.ends_with_feed = piece.data.endswith(b"\n")
             if number == 0:
                 self.keep(piece)
             yield piece
@@ -117,8 +123,7 @@ class Text:
     def _blocks(self, cut: Callable[[bytes], int], may_be_too_long: bool) -> Iterator[bytes]:
         if self._contents is None:
             self.size, is_compressed = size_of(self.path)
-            with open_binary(self.path) as stream:
-                self._is_marked = read_block(stream, len(BOM_UTF8), self.path) == BOM_UTF8
+            self._decoder = decoder_of_stream(self.path)
         else:
             self.size = len(self._contents)
             is_compressed = may_be_too_long = False
@@ -156,9 +161,7 @@ class Text:
         return open_stream(self.path) if self._contents is None else io.BytesIO(self._contents)
 
     def _piece(self, number: int, line: int, raw: bytes) -> Piece:
-        """Decodes the bytes as `as_utf8` decodes a whole file."""
-        data = valid_utf8(raw, "replace" if self._is_marked else LATIN_1)
-        data = data.removeprefix(BOM_UTF8) if self._is_marked and number == 0 else data
+        data = self._decoder.decode(raw, is_start=number == 0)
         return Piece(number, line, data, offsets_of(b"\n", data))
 
     def keep(self, piece: Piece) -> None:

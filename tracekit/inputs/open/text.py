@@ -1,15 +1,26 @@
-"""What the readers of files share: contents, encodings, lines, and the record of skipped input."""
+"""Opens a file as clean text: UTF-8, without a byte order mark or escape sequences.
+
+Whole files, their starts, their pieces and the chunks of a growing log all pass through `Decoder`.
+"""
 
 from __future__ import annotations
 
 import codecs
 import io
 from pathlib import Path
-from typing import IO
+from typing import IO, NamedTuple
 
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.encodings import LATIN_1, UTF_16_MARKS, _as_latin_1, as_utf8
+from tracekit.inputs.open.encodings import (
+    SAMPLE,
+    as_utf8,
+    convert,
+    detect_encoding,
+    is_wide,
+    without_mark,
+)
+from tracekit.inputs.open.escape_codes import are_data, remove_escapes
 from tracekit.inputs.open.files import open_binary, read_binary, read_block
 
 HEAD = 1 << 16
@@ -20,23 +31,60 @@ MAX_LINE = 2_000_000_000
 """The limit on the bytes of a line, in a format with one record per line. An Arrow string holds
 little more."""
 
-# Contents
+
+class Decoder(NamedTuple):
+    """How the bytes of one file become clean text.
+
+    encoding: see `detect_encoding`.
+    """
+
+    encoding: str = ""
+    keeps_escapes: bool = False
+
+    @classmethod
+    def of(cls, start: bytes, encoding: str = "", *, keep_escapes: bool = False) -> Decoder:
+        """Returns the decoder for a file, given its start and what a mapping says about it."""
+        return cls(detect_encoding(start, encoding), keep_escapes or are_data(start))
+
+    def decode(self, lines: bytes, *, is_start: bool = True) -> bytes:
+        """Returns some lines of the file as clean text."""
+        text = convert(lines, self.encoding)
+        if is_start:
+            text = without_mark(text)
+        return text if self.keeps_escapes else remove_escapes(text)
 
 
-def read_bytes(path: Path, encoding: str = "") -> bytes:
-    """Returns the file's decompressed contents as valid UTF-8 without a byte-order mark.
+class Start(NamedTuple):
+    """The clean text at the start of a file. Unless that is all, it may end within a line."""
 
-    See `as_utf8`.
+    text: bytes
+    is_all: bool
 
-    Raises
-    ------
-    TracekitError: TK101 if the file cannot be read, TK202 if its compressed data are damaged, TK114
-        or TK117 if they are huge, TK117 if a line is too long.
+
+def clean_text(data: bytes) -> bytes:
+    """Returns bytes that are already in memory as clean text."""
+    return Decoder.of(data).decode(data)
+
+
+def read_text(path: Path, encoding: str = "", *, keep_escapes: bool = False) -> bytes:
+    """Returns a whole file as clean text.
+
+    Raises TracekitError like `read_binary`, or TK117 if a line is too long.
     """
     data = read_binary(path)
     if len(data) > MAX_LINE:
         limit_lines(io.BytesIO(data), path)
-    return as_utf8(data, encoding)
+    return Decoder.of(data, encoding, keep_escapes=keep_escapes).decode(data)
+
+
+def read_start(path: Path, size: int, *, finish_line: bool = False) -> Start:
+    """Reads the first `size` decompressed bytes. Raises TracekitError like `read_binary`."""
+    with open_binary(path) as stream:
+        data = read_block(stream, size, path)
+        is_all = len(data) < size
+        if finish_line and not is_all:
+            data += stream.readline(MAX_FIRST_LINE)
+    return Start(clean_text(data), is_all)
 
 
 def limit_lines(stream: IO[bytes], path: Path) -> None:
@@ -65,32 +113,35 @@ def limit_lines(stream: IO[bytes], path: Path) -> None:
 def head_of(path: Path) -> bytes:
     """Returns a file's first `HEAD` decompressed bytes, or its whole first line if that is longer.
 
-    Raises TracekitError like `read_bytes`.
+    The file may be binary, so only a wide encoding is converted. Raises like `read_binary`.
     """
     with open_binary(path) as stream:
         head = stream.read(HEAD)
-        if head.startswith(UTF_16_MARKS):
+        if is_wide(head):
             return as_utf8(head)
         return head if b"\n" in head else head + stream.readline(MAX_FIRST_LINE)
 
 
 def open_stream(path: Path) -> IO[bytes]:
-    """Does the same without a byte-order mark. UTF-16, which is rare, is converted all at once."""
+    """Opens a text so that it can be split into lines, which are then decoded one piece at a time.
+
+    It has no byte order mark. A wide encoding, which is rare, is converted all at once.
+    """
     with open_binary(path) as stream:
-        start = stream.read(len(codecs.BOM_UTF8))
-    if start.startswith(UTF_16_MARKS):
-        return io.BytesIO(read_bytes(path))
+        start = read_block(stream, SAMPLE, path)
+    if is_wide(start):
+        return io.BytesIO(read_text(path))
     stream = open_binary(path)
-    stream.read(len(start) if start == codecs.BOM_UTF8 else 0)
+    if start.startswith(codecs.BOM_UTF8):
+        stream.read(len(codecs.BOM_UTF8))
     return stream
 
 
-codecs.register_error(LATIN_1, _as_latin_1)
-
-# Lines
-
-
-# Input that cannot be read
+def decoder_of_stream(path: Path) -> Decoder:
+    """Returns the decoder for the pieces of `open_stream`."""
+    with open_binary(path) as stream:
+        start = read_block(stream, SAMPLE, path)
+    return Decoder(keeps_escapes=True) if is_wide(start) else Decoder.of(start)
 
 
 def first_line(data: bytes) -> str:
@@ -108,6 +159,3 @@ def is_binary(data: bytes) -> bool:
 
 def _first_filled_line(data: bytes) -> str:
     return data[:4096].lstrip().partition(b"\n")[0].rstrip().decode("utf-8", "replace")
-
-
-# Building a trace

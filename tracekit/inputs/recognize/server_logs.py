@@ -13,10 +13,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.encodings import as_utf8
-from tracekit.inputs.open.files import open_binary, read_block
 from tracekit.inputs.open.pieces import Text
-from tracekit.inputs.open.text import is_binary
+from tracekit.inputs.open.text import is_binary, read_start
 from tracekit.inputs.parse.words import WORDS, split_words, word_list
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
@@ -102,8 +100,8 @@ def _wordings(log: Path) -> list[bytes]:
 
 def start_of(path: Path) -> bytes:
     """Returns the first megabyte of a log in UTF-8, or nothing if it cannot be read."""
-    with suppress(TracekitError), open_binary(path) as stream:
-        return as_utf8(read_block(stream, START, path))
+    with suppress(TracekitError):
+        return read_start(path, START).text
     return b""
 
 

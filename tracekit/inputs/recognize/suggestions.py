@@ -9,10 +9,8 @@ from textwrap import indent
 from tracekit.base import shell
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.encodings import as_utf8
-from tracekit.inputs.open.files import open_binary, read_block
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.open.text import HEAD, is_binary
+from tracekit.inputs.open.text import HEAD, is_binary, read_start
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 from tracekit.inputs.read.drafts.line_shapes import VALUE, LineShape, find_shapes, is_sentence
@@ -48,11 +46,8 @@ class LogShapes:
         self.shapes = find_shapes(self.lines)
 
     def _add(self, log: Path, files: int) -> None:
-        size = MAX_BYTES // files
-        with open_binary(log) as stream:
-            block = read_block(stream, size, log)
-        data = as_utf8(block)
-        if len(block) == size:
+        data, is_all = read_start(log, MAX_BYTES // files)
+        if not is_all:
             self.is_whole = False
             data = data.rpartition(b"\n")[0] or data
         if is_wrapped(data[:HEAD]):

@@ -15,8 +15,7 @@ from tracekit.base.arrays import order_by
 from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.linking import finish_run
 from tracekit.inputs.find.process_names import name_files, rename_by_content
-from tracekit.inputs.open.encodings import as_utf8
-from tracekit.inputs.open.files import open_binary, read_block
+from tracekit.inputs.open.text import read_start
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
 from tracekit.inputs.read.drafts.translation import implied_names, translate
@@ -74,12 +73,12 @@ def read_if_small(logs: Sequence[Path]) -> bytes | None:
     parts = []
     room = MAX_BYTES
     for log in logs:
-        with open_binary(log) as stream:
-            parts.append(read_block(stream, room + 1, log))
-        room -= len(parts[-1])
-        if room < 0:
+        text, is_all = read_start(log, room + 1)
+        room -= len(text)
+        if not is_all or room < 0:
             return None
-    return b"\n".join(map(as_utf8, parts))
+        parts.append(text)
+    return b"\n".join(parts)
 
 
 def have_same_events(drafted: Trace, described: Trace) -> bool:

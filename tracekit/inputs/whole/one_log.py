@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.open.text import head_of, is_binary, read_bytes
+from tracekit.inputs.open.text import head_of, is_binary, read_text
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.recognize.binaries import refuse_container, refuse_known_binary
@@ -74,7 +74,7 @@ def read_known(log: Path, format: Format) -> list[Trace]:
 
     # Only the plugin could say which of the other lines matter.
     return [
-        Ledger(log.name, format.name, read_bytes(log)).close(traces[0], Clues(by_likeness=False))
+        Ledger(log.name, format.name, read_text(log)).close(traces[0], Clues(by_likeness=False))
     ]
 
 

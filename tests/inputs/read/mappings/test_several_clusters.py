@@ -20,6 +20,7 @@ from tests.inputs.read.mappings.library.system_logs import (
     lines,
     outcome,
 )
+from tracekit.inputs.recognize.choice import INFER
 
 pytestmark = pytest.mark.slow
 
@@ -103,7 +104,7 @@ def test_followed_tests_get_no_other_verdict(
     Path("run.out").write_text(
         f"=== RUN   TestA\n{election(1)}=== RUN   TestB\n{election(2)}{more}"
     )
-    result, _ = follow(at_random_paces([Path("run.out")], random.Random(1), 3), from_=("infer",))
+    result, _ = follow(at_random_paces([Path("run.out")], random.Random(1), 3), from_=(INFER,))
     assert result.exit_code in allowed
 
 

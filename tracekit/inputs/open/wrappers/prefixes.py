@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from itertools import pairwise
 
 from tracekit.base.immutable import immutable
+from tracekit.inputs.open.escape_codes import has_escapes
 from tracekit.inputs.open.text import HEAD
 
 SAMPLE = 400
@@ -258,7 +259,7 @@ def is_pasted(data: bytes) -> bool:
 
 
 def is_wrapped(head: bytes) -> bool:
-    """Whether the lines of a file have a wrapper, colors or no-break spaces.
+    """Whether the lines of a file have a wrapper, escape sequences or no-break spaces.
 
     This looks at a few lines only.
     """
@@ -266,4 +267,4 @@ def is_wrapped(head: bytes) -> bool:
         return is_export(head)
     text = head[:HEAD].removeprefix(codecs.BOM_UTF8).decode("utf-8", "replace")
     lines = [line.rstrip("\r") for line in text.split("\n", SAMPLE)[:SAMPLE] if line.strip()]
-    return "\x1b[" in text or is_pasted(head) or wrapper_of(lines) is not None
+    return has_escapes(head[:HEAD]) or is_pasted(head) or wrapper_of(lines) is not None

@@ -21,10 +21,10 @@ from tracekit.base.arrays import Int64, isin
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.encodings import as_utf8
-from tracekit.inputs.open.escape_codes import strip_colours
+from tracekit.inputs.open.escape_codes import IN_SYSLOG, SEQUENCE, has_escapes
 from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
-from tracekit.inputs.open.text import head_of, read_bytes
+from tracekit.inputs.open.text import clean_text, head_of, read_text
 from tracekit.inputs.open.wrappers import journal
 from tracekit.inputs.open.wrappers.docker_json import read_docker_json
 from tracekit.inputs.open.wrappers.lines import (
@@ -50,7 +50,8 @@ from tracekit.inputs.open.wrappers.prefixes import (
     is_pasted,
     wrapper_of,
 )
-from tracekit.inputs.parse.lines import joined_lines, split_lines
+from tracekit.inputs.parse.lines import count_of, joined_lines, split_lines
+from tracekit.inputs.parse.regex.captures import bytes_of
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import WITHHELD, SetAsides
 
@@ -73,11 +74,12 @@ class Unwrapped:
         # each with some lines of its sources, if they are known
         self._losses: list[tuple[Loss, Int64 | None]] = []
         data = _read_text(path, encoding)
-        self.removed = ["colours"] if b"\x1b[" in data else []
+        self.removed = ["colours"] if has_escapes(data) else []
         if is_pasted(data):
             data = data.replace(NO_BREAK_SPACE.encode(), b" ")
             self.removed.append("no-break spaces")
-        numbers, texts = split_lines(strip_colours(data))
+        data = clean_text(data)
+        numbers, texts = split_lines(data)
 
         # A JSON wrapper that can be read shows that its line is whole.
         is_unended = np.zeros(len(numbers), np.bool_)
@@ -134,6 +136,7 @@ class Unwrapped:
             withheld = lines.numbers[numbers_of(lines.texts.is_null())].tolist()
             self._losses += [(Loss(line, 1, WITHHELD, ""), np.array([line])) for line in withheld]
             lines = replace(lines, texts=lines.texts.fill_null(""))
+        lines = replace(lines, texts=_without_escapes(lines.texts, is_syslog="pid" in fields))
         return _split_messages(lines) if wrapper in (DOCKER_JSON, JOURNAL_JSON) else lines
 
     def losses_of(self, sources: Sequence[str]) -> SetAsides:
@@ -198,7 +201,7 @@ class Unwrapped:
 def _read_text(path: Path, encoding: str) -> bytes:
     if is_export(head_of(path)):
         return as_utf8(journal.spell_out_binary_fields(read_binary(path)), encoding)
-    return read_bytes(path, encoding)
+    return read_text(path, encoding, keep_escapes=True)
 
 
 def _read_fields(wrapper: Wrapper, texts: pa.Array) -> Fields:
@@ -277,11 +280,19 @@ def _as_file_names(sources: Sequence[str]) -> list[str]:
     return [f"{name}-{k}" for k, name in enumerate(names, 1)]
 
 
+def _without_escapes(texts: pa.Array, *, is_syslog: bool) -> pa.Array:
+    """Removes the escape sequences that a wrapper had quoted, or cut in two."""
+    contents, _ = bytes_of(texts)
+    if count_of(b"\x1b", contents.data):
+        texts = pc.replace_substring_regex(texts, SEQUENCE, "")
+    if is_syslog and count_of(b"#", contents.data):
+        texts = pc.replace_substring_regex(texts, IN_SYSLOG, "")
+    return texts
+
+
 def _split_messages(lines: Lines) -> Lines:
-    """Turns strings from JSON into lines without colors."""
-    pieces = pc.split_pattern(
-        pc.replace_substring_regex(lines.texts, r"\x1b\[[0-9;]*m|\r?\n$", ""), "\n"
-    )
+    """Turns strings from JSON into lines."""
+    pieces = pc.split_pattern(pc.replace_substring_regex(lines.texts, r"\r?\n$", ""), "\n")
     return replace(lines.take(numbers_of(pc.list_parent_indices(pieces))), texts=pieces.flatten())
 
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
+from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -22,6 +23,8 @@ from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.arrow_functions import match_regex
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
+from tracekit.errors import TracekitError
+from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
 from tracekit.inputs.open.pieces import Text
 from tracekit.inputs.open.wrappers.losses import LOSS, list_losses, may_report_loss, parse_loss
 from tracekit.inputs.parse.lines import all_lines, count_of, offsets_of, slices
@@ -39,9 +42,10 @@ Numbers = Int64 | Sequence[int]
 
 UNEXPLAINED, USED, PASSED_OVER, UNREADABLE, TORN = range(5)
 """What is known about a line."""
-AS_SKIPPED, DISMISSED, HARMLESS, REPORTS_LOSS = range(4)
+AS_SKIPPED, DISMISSED, HARMLESS, LISTED_APART = range(4)
 """What its shape changes about a line that was skipped."""
 NO_CLUES = Clues()
+NOT_DECODED = "the line cannot be decoded; convert the log to UTF-8"
 SAMPLE = 4000
 """How many used lines the others are compared with."""
 MAX_SHAPES = 200
@@ -345,9 +349,10 @@ class Ledger(Rejects):
 
         notices, lost = self._find_losses()
         self.status[notices] = PASSED_OVER
+        self.status[self.undecoded] = UNREADABLE
         groups = list(self._groups(clues, trace))
         relabelled = np.zeros(len(self.status) + 1, np.int8)
-        relabelled[notices] = REPORTS_LOSS
+        relabelled[notices] = LISTED_APART
         if clues.dismissed:
             from tracekit.inputs.read.accounts.leftovers import is_dismissed
 
@@ -356,6 +361,8 @@ class Ledger(Rejects):
                     self.status[group.lines] = PASSED_OVER
                     relabelled[group.lines] = DISMISSED
             groups = [group for group in groups if not relabelled[group.lines[0]]]
+        undecoded = self.undecoded[relabelled[self.undecoded] != DISMISSED]
+        relabelled[undecoded] = LISTED_APART
 
         if trace is not None:
             for group in groups:
@@ -378,7 +385,36 @@ class Ledger(Rejects):
             self._shapes(groups, clues, trace),
             tuple(self.notes),
         )
-        return account, lost + self._set_aside(relabelled)
+        return account, lost + self._list_undecoded(undecoded) + self._set_aside(relabelled)
+
+    @cached_property
+    def undecoded(self) -> Int64:
+        """The lines that are not text and would go unnoticed, counting from 0.
+
+        They may hold any event. A reader that knows which words it looks for may set them itself.
+        """
+        places = np.flatnonzero((self.status == UNEXPLAINED) | (self.status == PASSED_OVER))
+        if not len(places) or not (self._lazy_text or may_be_undecoded(self.data)):
+            return places[:0]
+        undecoded: Int64 = places[numbers_of(match_regex(self.take(places), UNDECODED))]
+        return undecoded
+
+    def refuse_undecoded(self, path: Path) -> None:
+        """Raises TracekitError TK202 if a log that seems to have no events cannot be decoded."""
+        if len(self.undecoded):
+            raise TracekitError(
+                "TK202",
+                "the text cannot be decoded",
+                at=f"{path}, line {self.line_of(self.undecoded + self.offset)[0]}",
+                help="convert the log to UTF-8, or name its `encoding` in a mapping",
+            )
+
+    def _list_undecoded(self, places: Int64) -> SetAsides:
+        new = places[self._are_new(places)]
+        lines = self.line_of(new + self.offset).tolist()
+        rejects = Rejects(self.source)
+        rejects.add_many(lines, NOT_DECODED, lambda k: self.take(new[k : k + 1])[0].as_py().strip())
+        return rejects.result()
 
     def _find_losses(self) -> tuple[Int64, SetAsides]:
         """Returns the lines that report losses, counting from 0, and the losses.

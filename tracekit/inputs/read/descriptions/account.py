@@ -12,7 +12,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.words import shorten
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.values import Values
@@ -107,7 +107,8 @@ class Accountant:
         self.log = log
         self.ledger = ledger
         self.matches = matches
-        self.others = np.flatnonzero(is_free & ~is_near)
+        is_undecoded = isin(log.numbers - 1, ledger.undecoded)
+        self.others = np.flatnonzero(is_free & ~is_near & ~is_undecoded)
         ledger.use(log.numbers[~is_free])
         for some in matches:
             if some.line.has(IGNORE):

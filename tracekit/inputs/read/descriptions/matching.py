@@ -11,12 +11,18 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
+from tracekit.inputs.open.encodings import MISREAD, UNDECODED
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import sample
 from tracekit.inputs.read.descriptions.log import Log, with_strings
-from tracekit.inputs.read.descriptions.templates import Expressions, compile_line, fixed_words
+from tracekit.inputs.read.descriptions.templates import (
+    Expressions,
+    as_misread,
+    compile_line,
+    fixed_words,
+)
 from tracekit.inputs.read.language.description import TIME_FIELD, Description
 from tracekit.inputs.read.language.line import Line
 from tracekit.inputs.read.language.verbs import IGNORE
@@ -92,6 +98,18 @@ class Matcher:
                     Matches(line, rows[fits], _as_values(line, groups), behind, rows[:0])
                 )
         return is_near, mistyped
+
+    def find_undecoded(self, among: Bool) -> Int64:
+        """Returns the rows that are not text, or that may match a template in another encoding."""
+        rows = np.flatnonzero(among & matching(self.log.texts, MISREAD))
+        texts = self.log.texts_at(rows)
+        is_undecoded = matching(texts, UNDECODED)
+        for line, _ in self.compiled:
+            words = fixed_words(line)
+            if words and not line.has(IGNORE):
+                are_intact = matching(texts, f"(?i){'.*'.join(words)}")
+                is_undecoded = is_undecoded | (matching(texts, as_misread(words)) & ~are_intact)
+        return rows[is_undecoded]
 
     def _normalize_free_rows(self) -> tuple[Int64, pa.Array]:
         """Returns the free rows that are not ASCII, and their normalized texts.

@@ -13,8 +13,8 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, order_by, unique
 from tracekit.base.statements import Assumed
-from tracekit.inputs.open.escape_codes import strip_colours
-from tracekit.inputs.open.text import read_bytes
+from tracekit.inputs.open.encodings import may_be_undecoded
+from tracekit.inputs.open.text import read_text
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.documents import split_documents
 from tracekit.inputs.parse.json.steps import first_names
@@ -54,15 +54,16 @@ def read_described(
 ) -> list[Trace]:
     """Returns an unlinked trace for each run in a file, or a single one without events.
 
-    data: replaces the file's contents. writers: the container or host of each line, if the file has
-        several.
+    data: clean text that replaces the file's contents.
+    writers: the container or host of each line, if the file has several.
 
     Raises
     ------
     TracekitError: TK213 if a line contradicts its meaning.
     """
     scope = scope or ChunkScope()
-    data = strip_colours(read_bytes(path, mapping.layout.encoding) if data is None else data)
+    if data is None:
+        data = read_text(path, mapping.layout.encoding)
     if writers is None and _uses_columns_of_documents(mapping, data):
         data = _with_one_record_per_line(data, mapping, path, scope)
     log = _split(path, data, mapping, scope, writers)
@@ -86,6 +87,9 @@ def _read(path: Path, log: Log, ledger: Ledger, mapping: MappingFile, reread: Re
     if columns.header == 0:
         matcher.is_free[0] = False
     is_near, mistyped = matcher.near_matches()
+    ledger.undecoded = np.empty(0, np.int64)
+    if may_be_undecoded(ledger.data):
+        ledger.undecoded = log.numbers[matcher.find_undecoded(matcher.is_free & ~is_near)] - 1
 
     fields = Fields(log, description, matches, columns)
     batches = list(fields.batches(matches))

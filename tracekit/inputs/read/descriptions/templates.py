@@ -6,14 +6,21 @@ RE2 matches them, so no template can take more than linear time.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from tracekit.base.immutable import immutable_value
+from tracekit.inputs.open.encodings import MISREAD
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.read.descriptions.times import TIMESTAMP
 from tracekit.inputs.read.language.description import TIME_FIELD, Description
 from tracekit.inputs.read.language.line import EVERY_LINE, PART, Line
-from tracekit.inputs.read.language.message_templates import DURATION, MARKS, WORD
+from tracekit.inputs.read.language.message_templates import (
+    DURATION,
+    MARKS,
+    MORE_WORDS,
+    PHRASE,
+    WORD,
+)
 from tracekit.inputs.read.language.verbs import HEADER
 from tracekit.trace.schema import Type
 from tracekit.trace.vectors import VECTORS
@@ -36,7 +43,8 @@ BRACKETED = "|".join(
     [_nested("[", "]", 3), _nested("{", "}", 3), _nested("(", ")", 2), _nested("<", ">", 1)]
 )
 QUOTED = r""""[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\n]*'"""
-VALUE = f"{DURATION}|{WORD}|{QUOTED}|{BRACKETED}"
+FULL_WIDTH_BRACKETED = r"（[^）\n]*）|［[^］\n]*］|｛[^｝\n]*｝|＜[^＞\n]*＞|＂[^＂\n]*＂"
+VALUE = f"{DURATION}|{WORD}|{QUOTED}|{BRACKETED}|{FULL_WIDTH_BRACKETED}"
 NUMBER = r"""-?\d+(?:\.\d+)?|["'\[(<]-?\d+["'\])>]"""
 MEASURE = r"-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?(?: ?(?:ns|us|µs|μs|ms|s)\b)?"
 VECTOR = (
@@ -99,6 +107,20 @@ def fixed_words(line: Line) -> list[str]:
     return list(dict.fromkeys(re.findall(r"[^\W\d_]{2,}", text.lower())))
 
 
+def as_misread(words: Sequence[str]) -> str:
+    """Returns an expression for some words after damage, or in an encoding that was not known."""
+
+    def spell(letters: re.Match[str]) -> str:
+        if letters[0].isascii():
+            return f"(?:{letters[0]}|{MISREAD}){MISREAD}*"
+        # Some of their bytes may happen to be ASCII, or valid UTF-8.
+        remains = MISREAD if len(letters[0]) == 1 else rf"{MISREAD}\S?{MISREAD}"
+        return rf"\S*(?-i:{remains})\S*"
+
+    spellings = (re.sub(r"[a-z]|[^a-z]+", spell, word) for word in words)
+    return f"(?i)(?:^|[^a-z]){'.*'.join(spellings)}(?:[^a-z]|$)"
+
+
 def _form_of(name: str, line: Line, description: Description) -> str:
     """Returns what a placeholder matches.
 
@@ -141,9 +163,8 @@ def _translate(parts: list[Part], forms: Mapping[str, str]) -> str:
     for position, part in enumerate(parts):
         neighbors = parts[max(position - 1, 0) : position + 2]
         if part["slot"] is not None:
-            pieces.append(
-                _placeholder(part, forms, is_last=part is parts[-1] or bool(neighbors[-1]["feed"]))
-            )
+            is_last = part is parts[-1] or bool(neighbors[-1]["feed"])
+            pieces.append(_placeholder(part, forms, is_first=position == 0, is_last=is_last))
         elif part["feed"]:
             pieces.append(rf"(?:{EDGE}.*|)\n(?:|.*?{EDGE})")
         elif part["gap"]:
@@ -166,12 +187,14 @@ def _up_to(character: Part) -> str:
     return f"{others}(?:{_escape(character)}{others})*?{boundary}"
 
 
-def _placeholder(part: Part, forms: Mapping[str, str], *, is_last: bool) -> str:
+def _placeholder(part: Part, forms: Mapping[str, str], *, is_first: bool, is_last: bool) -> str:
     form = forms.get(part["slot"], VALUE)
     if part["many"] == "...":
         form = r"\S.*" if is_last else ".+?"
     elif part["many"]:
-        form = f"(?:{VALUE})(?:, ?{WORD})*"
+        form = f"(?:{VALUE}){MORE_WORDS}"
+    elif form == VALUE and not is_first and not is_last:
+        form = f"{VALUE}|{PHRASE}"
     return f"(?P<_{list(forms).index(part['slot'])}>{form})" if part["slot"] else f"(?:{form})"
 
 

@@ -23,9 +23,7 @@ from tracekit.base.arrays import difference
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.open.encodings import as_utf8
-from tracekit.inputs.open.files import open_binary, read_block
-from tracekit.inputs.open.text import first_line, is_binary
+from tracekit.inputs.open.text import first_line, is_binary, read_start
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.lines import offsets_of
@@ -248,8 +246,7 @@ def _start_of(path: Path) -> bytes:
 
     It may be larger than memory.
     """
-    with open_binary(path) as stream:
-        return as_utf8(read_block(stream, 2 * MAX_BYTES + 8, path))
+    return read_start(path, 2 * MAX_BYTES + 8).text
 
 
 def _sample(data: bytes, size: int) -> bytes:

@@ -25,7 +25,7 @@ from typing import Any, NamedTuple
 import orjson
 
 from tracekit.base.statements import Assumed
-from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.fields import MALFORMED, natural, typed
 from tracekit.inputs.parse.lines import numbered_lines
@@ -154,7 +154,7 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if no line is a trace event.
     """
-    data = read_bytes(path)
+    data = read_text(path)
     rejects = Ledger(path.name, NAME, data)
     with collector_paused():
         events = list(_events(data, rejects))

@@ -27,7 +27,7 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Assumed
 from tracekit.base.threads import Task
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import MAX_FIRST_LINE, first_line, read_bytes
+from tracekit.inputs.open.text import MAX_FIRST_LINE, first_line, read_text
 from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.parse.lines import offsets_of, with_line_feeds
 from tracekit.inputs.parse.regex.expressions import Expression, compile_expression
@@ -105,7 +105,7 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if the expression finds no event, TK203 if it cannot be used.
     """
-    data = with_line_feeds(read_bytes(path))
+    data = with_line_feeds(read_text(path))
     allowed = SEARCH_LIMIT_S + len(data) / MIN_BYTES_PER_S
     try:
         expression, stretches, inferred = Task(lambda: _search(path, data)).result(allowed)

@@ -19,7 +19,7 @@ import orjson
 import pyarrow as pa
 
 from tracekit.history.canonical import json_text
-from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.parse.lines import first_lines, numbered_lines
 from tracekit.inputs.parse.vector_clocks import Clocks, order_by_clocks
@@ -58,7 +58,7 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if no line is an event.
     """
-    data = read_bytes(path)
+    data = read_text(path)
     rejects = Ledger(path.name, NAME, data)
     events: list[dict[str, Any]] = []
     lines: list[int] = []

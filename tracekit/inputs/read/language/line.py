@@ -10,6 +10,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.line_options import OPTION
 from tracekit.base.words import clean, shorten
 from tracekit.errors import TracekitError, nearest
+from tracekit.inputs.open.escape_codes import SEQUENCE
 from tracekit.inputs.read.language.verbs import (
     DIRECTIVES,
     IGNORE,
@@ -107,6 +108,7 @@ def parse_line(text: str, at: str = "") -> Line:
     """Parses the value of ``--line``. Raises TracekitError TK211."""
     at = at or clean(f"{OPTION} {shell.quoted(shorten(text, 200))}")
     template, arrow, meaning = text.rpartition(ARROW)
+    template = re.sub(SEQUENCE, "", template)  # The log loses them too.
     if not arrow or not template.strip() or not meaning.strip():
         example = "'{process} leads term {term} => leader'"
         raise invalid_line(

@@ -16,6 +16,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable_value
 from tracekit.base.threads import parallel_map
+from tracekit.inputs.open.escape_codes import SEQUENCE
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
 from tracekit.inputs.parse.regex.expressions import compile_expression
 from tracekit.inputs.parse.values import Values
@@ -27,9 +28,14 @@ UNFITTED = "@unfitted"
 """The column that holds the messages that match no template."""
 DURATION = r"\d+(?:\.\d+)? ?(?:ns|us|µs|ms|s)\b"
 QUOTED = r""""[^"]*"|'[^']*'"""
-MARKS = r"""\s,;=()\[\]{}<>"'|#→"""
-WORD = rf"[^{MARKS}]*[^{MARKS}.:!?-]"
-_VALUE = rf"{DURATION}|{QUOTED}|\[[^\]]*\]|\{{[^}}]*\}}|\([^)]*\)|<[^>]*>|{WORD}"
+_NARROW_MARKS = r"""\s,;=()\[\]{}<>"'|#→"""
+MARKS = _NARROW_MARKS + "\u3000，；＝（）［］｛｝＜＞＂＇｜＃、。"
+"""The characters that end a value, and their full-width forms."""
+WORD = rf"[^{MARKS}]*[^{MARKS}．：！？－.:!?-]"
+MORE_WORDS = rf"(?:[,，、] ?{WORD})*"
+PHRASE = rf"[^{_NARROW_MARKS}]*[^{_NARROW_MARKS}.:!?-]"
+"""Matches a value with full-width punctuation in it. It is for templates that say where it ends."""
+_VALUE = rf"{DURATION}|{QUOTED}|\[[^\]]*\]|\{{[^}}]*\}}|\([^)]*\)|<[^>]*>|{WORD}|{PHRASE}"
 _PART = re.compile(
     r"\{(?P<slot>[A-Za-z_]\w*|)(?P<many>,?\.\.\.)?\}|(?P<any>\s*\.\.\.\s*)|(?P<space>\s+)|.",
     re.DOTALL,
@@ -55,10 +61,11 @@ def compile_template(text: str, meaning: str, at: str = "") -> Template:
     ------
     TracekitError: TK203 if two slots have the same name or the template is too long.
     """
+    text = re.sub(SEQUENCE, "", text)  # The log loses them too.
 
     def translate(part: re.Match[str]) -> str:
         if part["slot"] is not None:
-            value = {",...": f"(?:{_VALUE})(?:, ?{WORD})*", "...": ".+?"}.get(part["many"], _VALUE)
+            value = {",...": f"(?:{_VALUE}){MORE_WORDS}", "...": ".+?"}.get(part["many"], _VALUE)
             return f"(?<{part['slot']}>{value})" if part["slot"] else f"(?:{value})"
         if part["any"]:  # never split a word: "locked ..." does not match "lockedOut"
             if part.end() == len(text):

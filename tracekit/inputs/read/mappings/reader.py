@@ -14,8 +14,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.errors import ErrorKind, TracekitError, nearest
-from tracekit.inputs.open.escape_codes import strip_colours
-from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import USED, Ledger
@@ -77,14 +76,15 @@ def read_with(
 ) -> Trace:
     """Does what `read_mapped` does with a loaded mapping.
 
-    `data` can replace the file's contents.
+    `data`, as clean text or a table, can replace the file's contents.
     """
     if mapping.layout.kind == "spans":
         return read_spans_with([path], mapping)
     with collector_paused():
-        data = read_bytes(path, mapping.layout.encoding) if data is None else data
+        if data is None:
+            layout = mapping.layout
+            data = read_text(path, layout.encoding, keep_escapes=layout.keeps_escapes)
         plain = data if isinstance(data, bytes) else b""
-        plain = plain if mapping.layout.keeps_escapes else strip_colours(plain)
         plain, test_headers = strip_headers(plain) if mapping.tests else (plain, [])
         rejects = Ledger(
             path.name, "drafted" if mapping.drafted else mapping.name, plain, scope=scope
@@ -109,6 +109,7 @@ def read_with(
 
             table = Servers(table, path, rejects, guesses).assign(mapped_columns)
         if not len(table) and set(map(skip_kind, rejects.counts)) == {SkipKind.IGNORED}:
+            rejects.refuse_undecoded(path)
             raise TracekitError(
                 "TK201",
                 "the mapping ignores every line of the file",

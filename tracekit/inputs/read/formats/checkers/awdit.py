@@ -13,7 +13,7 @@ from pathlib import Path
 import numpy as np
 
 from tracekit.base.arrays import isin
-from tracekit.inputs.open.text import read_bytes
+from tracekit.inputs.open.text import read_text
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.checkers.sessions import (
     Accesses,
@@ -32,7 +32,7 @@ def read(path: Path) -> list[Trace]:
 
     O(n log n). Raises TracekitError like `parse_lines` and `Accesses.trace`.
     """
-    data = read_bytes(path)
+    data = read_text(path)
     marks, at, (key, value) = parse_lines(
         path, data, False, "r KEY VALUE, w KEY VALUE, ----- or ====="
     )

@@ -22,9 +22,8 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64
 from tracekit.base.words import shorten
-from tracekit.inputs.open.encodings import as_utf8
 from tracekit.inputs.open.files import read_binary
-from tracekit.inputs.open.text import read_bytes
+from tracekit.inputs.open.text import clean_text, read_text
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.checkers.sessions import (
@@ -54,13 +53,13 @@ EVENT = 18
 LENGTH = struct.Struct("<Q")
 
 
-def read_text(path: Path) -> list[Trace]:
+def read_as_text(path: Path) -> list[Trace]:
     """Reads the history in a ``*.hist`` file.
 
     O(n log n). Raises TracekitError like `Text` and `Accesses.trace`.
     """
     line = rf"(?:\[\s*{STEP}(?:\s+{STEP})*\s*\]!?\s*)+|-+"
-    data = read_bytes(path)
+    data = read_text(path)
     text = Text.of_lines(
         path, re.sub(rb"//.*", b"", data), line, f"transactions such as {TEXT}, or ---"
     )
@@ -100,7 +99,7 @@ def read_json(path: Path) -> list[Trace]:
     # Keep only the numbers, the brackets, and one letter each of Read, Write, null, "committed" and
     # false.
     others = bytes(set(range(256)) - set(b"0123456789:[]RW?cf"))
-    data = as_utf8(read_binary(path))  # One line may hold all the transactions.
+    data = clean_text(read_binary(path))  # One line may hold all the transactions.
     text = Text(_json_sessions(path, data).replace(b"null", b"?").translate(None, others))
     at = text.find(b"RW")
     opens = text.find(b"[")
@@ -258,7 +257,7 @@ FORMATS = (
         name="dbcop-text",
         summary="dbcop's transaction histories, as text (*.hist)",
         can_read=lambda path, head: starts_with_match(rf"(?://.*+|[-\s])*+\[ *+{STEP}[\s\]]", head),
-        read=read_text,
+        read=read_as_text,
         example=TEXT,
     ),
     Format("dbcop-json", "dbcop's transaction histories, as JSON", _is_json, read_json, JSON),

@@ -16,7 +16,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, isin, order_by
-from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.lines import numbered_lines
 from tracekit.inputs.read.accounts.ledger import Ledger
@@ -56,7 +56,7 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if the first line does not name a known type.
     """
-    data = read_bytes(path)
+    data = read_text(path)
     header = _HEADER.match(data)
     if header is None:
         raise wrong_format(

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Int64, combine_codes, factorize, order_by
-from tracekit.inputs.open.text import read_bytes
+from tracekit.inputs.open.text import read_text
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.checkers.sessions import (
     Accesses,
@@ -36,7 +36,7 @@ def read(path: Path) -> list[Trace]:
     their first lines. Nothing says which aborted accesses belong together, so each becomes its own
     transaction.
     """
-    data = read_bytes(path)
+    data = read_text(path)
     want = "r(KEY,VALUE,SESSION,TRANSACTION) or w(...), with integers"
     marks, at, (key, value, session, number) = parse_lines(path, data, True, want)
     aborted = number.values == (ABORTED if number.texts is None else number.code(str(ABORTED)))

@@ -20,7 +20,7 @@ import orjson
 
 from tracekit.base import shell
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.fields import MALFORMED, natural, typed
 from tracekit.inputs.read.accounts.ledger import Ledger
@@ -103,7 +103,7 @@ def read(path: Path) -> list[Trace]:
     """
     builder = TraceBuilder(run=Run().inferring("cas-register"))
     requests: list[Request] = []
-    texts = {file: read_bytes(file) for file in (_files(path) if path.is_dir() else [path])}
+    texts = {file: read_text(file) for file in (_files(path) if path.is_dir() else [path])}
 
     # Old reports lack the flag, and new ones leave it out where it is false.
     flags_creation = any(b'"IsCreate"' in data for data in texts.values())
@@ -116,7 +116,7 @@ def read(path: Path) -> list[Trace]:
             builder.add(row)
 
     if not requests and not len(builder):
-        found = "no usable record" if path.is_dir() else first_line(read_bytes(path))
+        found = "no usable record" if path.is_dir() else first_line(read_text(path))
         raise wrong_format(path, NAME, found, f"records such as  {EXAMPLE}")
     if requests and path.is_file() and path.absolute().parent.name.startswith("client-"):
         raise TracekitError(

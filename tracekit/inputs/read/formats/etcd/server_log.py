@@ -17,7 +17,7 @@ import numpy as np
 from tracekit.base.arrays import order_by
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.parse.times.dates import iso_time, scale
 from tracekit.inputs.read.accounts.ledger import Ledger
@@ -165,7 +165,7 @@ def read_logs(path: Path) -> list[ServerLog]:
     ------
     TracekitError: TK233 if no line is about Raft.
     """
-    data = read_bytes(path)
+    data = read_text(path)
     rejects = Ledger(path.name, "etcd-server-log", data)
     members: dict[str, list[Step]] = {}
     for member, step in _in_time_order(list(_steps(path, data, rejects))):

@@ -28,7 +28,7 @@ import orjson
 from tracekit.base.nesting import TOO_DEEP, too_deep
 from tracekit.base.statements import Assumed
 from tracekit.base.words import count
-from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.lines import first_lines, numbered_lines
 from tracekit.inputs.parse.times.dates import scale
@@ -102,7 +102,7 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK201 if no line is a trace event.
     """
-    data = read_bytes(path)
+    data = read_text(path)
     logs = defaultdict[str, list[Event]](list)
     rejects = Ledger(path.name, NAME, data)
     with collector_paused():

@@ -18,7 +18,7 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.pieces import Text
-from tracekit.inputs.open.text import first_line, head_of, read_bytes
+from tracekit.inputs.open.text import first_line, head_of, read_text
 from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.json.columns import JsonColumn
 from tracekit.inputs.parse.lines import all_lines
@@ -164,7 +164,7 @@ def read_chunk(path: Path, scope: ChunkScope, apart: bool = False) -> Trace:
     ellipses = find_ellipses(rejects, lines)
     trace = real_time(rejects.close(trace, CLUES, rows=lines))
     if pasted and not are_cited and not scope.is_chunked:
-        trace = with_logger_times(trace, all_lines(read_bytes(path)).view(pa.large_string()))
+        trace = with_logger_times(trace, all_lines(read_text(path)).view(pa.large_string()))
 
     text = maps.whole_text
     del maps, rows, rejects  # What follows may need as much memory as an analysis.
@@ -198,7 +198,7 @@ def _no_operations(path: Path, maps: Maps) -> TracekitError:
         return TracekitError(
             "TK117", REASONS[TOO_MANY], at=str(path), help="move rare keys into one nested map"
         )
-    found = first_line(with_plain_spaces(read_bytes(path)))
+    found = first_line(with_plain_spaces(read_text(path)))
     return wrong_format(path, NAME, found, f"operations such as  {EXAMPLE}")
 
 
@@ -210,7 +210,7 @@ def _scan(path: Path) -> tuple[Maps, Pasted | None]:
     if maps.source.json or is_operation.all() or maps.whole_text.size > MAX_GROWTH * MAX_BYTES:
         return maps, None
 
-    data = with_plain_spaces(read_bytes(path))
+    data = with_plain_spaces(read_text(path))
     pasted = find_pasted(path, data, CLUES.suspect)
     if pasted is None:
         return maps, None

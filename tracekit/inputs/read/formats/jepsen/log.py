@@ -14,7 +14,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, difference, isin, union
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.json.columns import BYTES_PER_STEP, Source
 from tracekit.inputs.parse.lines import offsets_of, slices, with_line_feeds
@@ -97,7 +97,7 @@ def read(path: Path) -> list[Trace]:
 
 def read_chunk(path: Path, scope: ChunkScope) -> list[Trace]:
     """Reads a file that holds some lines of a log. Raises TracekitError like `read`."""
-    data = with_line_feeds(with_plain_spaces(read_bytes(path)))
+    data = with_line_feeds(with_plain_spaces(read_text(path)))
     spans = find_all(LINE, data, 0, len(data))
     if not len(spans) and SETUP.search(data):
         raise TracekitError(

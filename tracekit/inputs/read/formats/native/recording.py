@@ -28,7 +28,7 @@ from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import value_columns
 from tracekit.inputs.open.pieces import Piece, Text
-from tracekit.inputs.open.text import HEAD, first_line, head_of, read_bytes
+from tracekit.inputs.open.text import HEAD, first_line, head_of, read_text
 from tracekit.inputs.parse.columns import collector_paused, constant
 from tracekit.inputs.parse.json import cells as json_cells
 from tracekit.inputs.parse.json.columns import BYTES_PER_STEP
@@ -142,7 +142,7 @@ def _open(path: Path, scope: ChunkScope) -> tuple[Text, Ledger]:
     if DOCUMENT.match(head_of(path).removeprefix(BOM_UTF8)):
         from tracekit.inputs.parse.json.documents import one_per_line, split_documents
 
-        records = split_documents(*split_lines(read_bytes(path)), REQUIRED, str(path))
+        records = split_documents(*split_lines(read_text(path)), REQUIRED, str(path))
         if records:
             scope.require_whole("JSON that is not one object per line", "write one object per line")
             text = Text(path, one_per_line(records[1]))

@@ -20,10 +20,8 @@ from tracekit.base.arrays import Int64
 from tracekit.base.spelling import letters_of
 from tracekit.base.threads import parallel_map, parallel_stream
 from tracekit.errors import TracekitError
-from tracekit.inputs.open.encodings import as_utf8
-from tracekit.inputs.open.files import open_binary, read_block
 from tracekit.inputs.open.pieces import Piece, Text
-from tracekit.inputs.open.text import MAX_FIRST_LINE, first_line, read_bytes
+from tracekit.inputs.open.text import first_line, read_start, read_text
 from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.parse.json import cells as json_cells
 from tracekit.inputs.parse.json.cells import Cells
@@ -191,17 +189,13 @@ def _open(path: Path) -> tuple[Header, Text]:
 
     Raises TracekitError TK201 if there is no header, or it repeats a name.
     """
-    with open_binary(path) as stream:
-        start = read_block(stream, MAX_HEADER, path)
-        head = as_utf8(
-            start + stream.readline(MAX_FIRST_LINE) if len(start) == MAX_HEADER else start
-        )
+    head = read_start(path, MAX_HEADER, finish_line=True).text
     header = find_header(with_line_feeds(head), len(head))
     if header is None:
         raise wrong_format(path, NAME, first_line(head), f"a table such as\n{EXAMPLE}")
     validate_columns(_column_names(header), f"{path}, line {header.line}", "TK201")
     has_only_returns = b"\n" not in head and b"\r" in head
-    return header, Text(path, with_line_feeds(read_bytes(path)) if has_only_returns else None)
+    return header, Text(path, with_line_feeds(read_text(path)) if has_only_returns else None)
 
 
 def _column_names(header: Header) -> list[str]:

@@ -19,8 +19,7 @@ from typing import IO, TYPE_CHECKING, Any
 
 import numpy as np
 
-from tracekit.inputs.open.files import read_block
-from tracekit.inputs.open.text import open_stream
+from tracekit.inputs.open.files import open_binary, read_block
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import Format
@@ -72,7 +71,7 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK101 or TK202 if the file cannot be read, TK201 if it has no span.
     """
     spans = Spans(Rejects(path.name))
-    with closing(open_stream(path)) as stream, collector_paused():
+    with closing(open_binary(path)) as stream, collector_paused():
         _Reader(stream, path, spans).read()
     if not spans.count:
         raise no_spans(path, NAME, EXAMPLE)

@@ -18,8 +18,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.statements import Assumed
-from tracekit.inputs.open.escape_codes import strip_colours
-from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import coded
 from tracekit.inputs.parse.lines import split_lines
 from tracekit.inputs.parse.regex.captures import extract_groups
@@ -86,7 +85,7 @@ def read(path: Path) -> list[Trace]:
     ------
     TracekitError: TK101 or TK202 if the file cannot be read, TK201 if no line has a traceparent.
     """
-    data = strip_colours(read_bytes(path))
+    data = read_text(path)
     rejects = Ledger(path.name, NAME, data)
     numbers, all_lines = split_lines(data)
     context = _find(all_lines, CONTEXT)

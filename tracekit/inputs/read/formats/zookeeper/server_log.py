@@ -14,7 +14,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, unique
-from tracekit.inputs.open.text import first_line, read_bytes
+from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.parse.times.dates import iso_time
@@ -85,7 +85,7 @@ def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
     ------
     TracekitError: TK201 if the file is not a server log.
     """
-    data = read_bytes(path)
+    data = read_text(path)
     builder = TraceBuilder()
     rejects = Ledger(path.name, NAME, data)
     rows = sorted(_rows(data, rejects), key=lambda row: row["line"])

@@ -12,7 +12,6 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.exact_json import NUMBER
-from tracekit.inputs.open.escape_codes import strip_colours
 from tracekit.inputs.parse.json.documents import split_documents
 from tracekit.inputs.parse.json.records import REPEATED_KEY, is_start_of_object
 from tracekit.inputs.parse.json.steps import first_names
@@ -48,7 +47,7 @@ def read_table(
     needs = needs._replace(paths=[*needs.paths, *layout.templates, *filtered])
     if isinstance(data, bytes):
         read = {"jsonl": _read_json, "csv": _read_csv, "text": _read_text}[layout.kind]
-        table = read(data if layout.keeps_escapes else strip_colours(data), layout, needs, rejects)
+        table = read(data, layout, needs, rejects)
     else:
         table = _read_arrow(data, layout, needs, rejects)
     return select_rows(table, layout, file, rejects)
