@@ -167,6 +167,39 @@ def test_one_module_runs_a_users_file() -> None:
     assert loaders == {"tracekit.base.usercode"}
 
 
+def test_only_binary_formats_and_containers_get_around_the_decoder() -> None:
+    opens_bytes = re.compile(r"\b(read_binary|open_binary|remove_escapes)\(")
+    users = {
+        name.removeprefix("tracekit.inputs.")
+        for name, path in MODULES.items()
+        if ".inputs.open." not in name and opens_bytes.search(path.read_text("utf-8"))
+    }
+    assert users == {
+        "chunked.reader",  # It counts bytes, and each chunk is decoded like a file.
+        "find.archives",
+        "find.rotation",
+        "read.formats.checkers.cobra",
+        "read.formats.checkers.dbcop",
+        "read.formats.etcd.wal",
+        "read.formats.tracing.otlp_protobuf",
+        "read.formats.zookeeper.txnlog",
+        "whole.user_function",
+    }
+
+
+def test_each_folder_of_inputs_is_small_and_says_what_it_is_for() -> None:
+    for init in (ROOT / "tracekit/inputs").rglob("__init__.py"):
+        assert ast.get_docstring(syntax_of(init)), init
+        is_list = init.parent.name == "formats"
+        assert is_list or len(list(init.parent.glob("[a-z]*"))) <= 16, init.parent
+
+
+def test_the_page_names_only_files_that_exist() -> None:
+    folders = (ROOT, ROOT / "tracekit", ROOT / "tracekit/inputs")
+    for name in re.findall(r"`([\w/]+\.py)`", PAGE):
+        assert any((folder / name).is_file() for folder in folders), name
+
+
 def test_commands_and_functions_do_not_join_logs_themselves() -> None:
     assert not users_of(
         r"^tracekit\.trace\.join$", "api", "explain.queries", "cli", "testing", "report"

@@ -19,6 +19,7 @@ class ErrorKind(StrEnum):
     UNKNOWN_FORMAT = "unknown-format"
     FOREIGN_BINARY = "foreign-binary"
     """A kind of file that tracekit knows and cannot read, such as a spreadsheet."""
+    NOT_DECODED = "not-decoded"
     EMPTY_FILE = "empty-file"
     ALL_IGNORED = "all-lines-ignored"
     """The mapping ignores every line, as it does in the log of an idle process."""

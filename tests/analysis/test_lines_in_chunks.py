@@ -8,7 +8,6 @@ from pathlib import Path
 
 import pytest
 
-import tracekit
 from tests.analysis.follow.compare import Script, at_random_paces, follow
 from tests.analysis.parts.forcing import analyze, force_parts, verdicts
 from tests.inputs.chunked.support import doubts, events, every_line, feed, random_cuts
@@ -19,6 +18,7 @@ from tracekit.analysis.parts.rows import stack
 from tracekit.base import shell
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import ByLines, as_options
+from tracekit.inputs.whole.one_file import read_file
 
 LEADER = "leads term {term} => leader"
 VOTE = "votes for {candidate} in {term} => vote"
@@ -184,7 +184,7 @@ def counts(trace):
 def test_resumed_pieces_have_the_events_and_counts_of_the_whole_log(system, seed=0):
     path = write(system, True, seed)[0]
     formats = [ByLines(tuple(LINES[system]), {str(path): "named"})]
-    whole = tracekit.read_trace(path, formats)
+    (whole,) = read_file(path, formats)
     cuts = sorted([*every_line(path)[:2], *random_cuts(path, seed, 6)])
     rows = as_one_log(stack(feed(path, formats, cuts, resume=True)))
     assert not doubts(rows)
@@ -229,7 +229,7 @@ def test_a_template_need_not_match_in_every_run(monkeypatch, capsys):
     Path("b.log").write_text("n1 leads term 1\nn1 votes for n1 in 2\n")
     Path("c.log").write_text("idle\n")
     lines = ByLines(tuple(f"{{process}} {line}" for line in (LEADER, VOTE)))
-    arguments = [*shell.inputs(["a.log", "b.log", "c.log"], [lines]), "--separate"]
+    arguments = ["a.log", "b.log", "c.log", *as_options([lines]), "--separate"]
     _, whole, _ = analyze(capsys, *arguments)
     force_parts(monkeypatch, 10)
     monkeypatch.setattr(LargeInput, "_is_small", lambda self, sample: True)

@@ -97,6 +97,10 @@ NAMELESS: dict[str, Callable[[str, int, str], str]] = {
     ),
     "timestamps": lambda line, k, _: f"{collected(k)} {line}",
     "colours": lambda line, k, _: f"\x1b[32m{line[:1]}\x1b[0m{line[1:]}",
+    "grep": lambda line, k, _: f"\x1b[01;31m\x1b[K{line[:9]}\x1b[m\x1b[K{line[9:]}\x1b(B",
+    "docker-tty": lambda line, k, _: json.dumps(
+        {"log": f"\x1b[2K{line}\x1b[?25h\r\n", "stream": "stdout", "time": collected(k)}
+    ),
     "cat-n": lambda line, k, _: f"{k + 1:6}\t{line}",
 }
 
@@ -128,6 +132,9 @@ FORMS: dict[str, Callable[[bytes], Files]] = {
     "zip": lambda data: {"logs.zip": zipped({"run.log": data, "__MACOSX/._run.log": b"\0\5\26\7"})},
     "rotated": _rotated,
     "windows": lambda data: {"run.txt": data.decode().replace("\n", "\r\n").encode("utf-16")},
+    "utf-16-le": lambda data: {"run.log": data.decode().encode("utf-16-le")},
+    "utf-16-be": lambda data: {"run.log.gz": gzip.compress(data.decode().encode("utf-16-be"))},
+    "utf-32": lambda data: {"run.log": data.decode().encode("utf-32")},
     **{wrapper: _in_wrapper(wrapper) for wrapper in WRAPPERS | NAMELESS},
 }
 

@@ -22,7 +22,7 @@ from tracekit.history.models.choice import parse_model
 from tracekit.inputs.config import READING, REQUIREMENTS, Config, Section
 from tracekit.inputs.find.paths import relative
 from tracekit.inputs.recognize.choice import ByFunction, ByMapping, Choice, parse_choice, with_lines
-from tracekit.inputs.recognize.choosing import validate_choice
+from tracekit.inputs.recognize.choose_reader import validate_choice
 from tracekit.inputs.settings import Settings
 from tracekit.registry import check_names, monitor_checks, select_checks
 from tracekit.trace.run import Run

@@ -28,7 +28,7 @@ from tracekit.base.words import clean, count, listed
 from tracekit.cli.output import emit
 from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
-from tracekit.inputs.chunked.choice import choices_by_file
+from tracekit.inputs.chunked.choose_adapter import choices_by_file
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.archives import is_pipe
 from tracekit.inputs.find.paths import expand_glob

@@ -15,7 +15,7 @@ NATIVE = {
     "summary": "tracekit's own trace format (tracekit explain trace-format)",
     "example": "",
 }
-"""The native format has no module in `tracekit.formats`."""
+"""The native format has no module in `tracekit.inputs.read.formats`."""
 
 
 @click.command(

@@ -13,6 +13,7 @@ from tracekit.base.statements import facts_of
 DRAFTED = "drafted"
 UNREAD = "an unknown format"
 NEAR = "the line nearly matches a template"
+NOT_DECODED = "the line cannot be decoded; convert the log to UTF-8"
 GLUED = "templates match two parts of the line"
 """The reasons for which a line of a described log is skipped."""
 UNMATCHED = "unmatched"

@@ -23,7 +23,7 @@ from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.follow.sources import Chunk
 from tracekit.analysis.parts.rows import without_columns
 from tracekit.exports.jsonl import write
-from tracekit.inputs.chunked.choice import choices_by_file
+from tracekit.inputs.chunked.choose_adapter import choices_by_file
 from tracekit.inputs.config import Config
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict

@@ -11,7 +11,7 @@ from typing import Any
 
 import orjson
 
-from tracekit.inputs.open.text import read_bytes
+from tracekit.inputs.open.text import read_text
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import Trace
 
@@ -36,7 +36,7 @@ PYSYNCOBJ_MESSAGES = {
 def etcd(path: Path) -> Trace:
     """A recording of the etcd library (``raft/etcd-raft-*.jsonl.gz``)."""
     builder = TraceBuilder()
-    for number, line in enumerate(read_bytes(path).splitlines(), 1):
+    for number, line in enumerate(read_text(path).splitlines(), 1):
         e = orjson.loads(line)
         row = _row(e["name"], str(e["nid"]), path, number) | {
             "index": e["seq"], "raft.term": e["term"], "raft.role": ROLES[e["role"]], "raft.commit": e["commit"],
@@ -67,7 +67,7 @@ def etcd(path: Path) -> Trace:
 def pysyncobj(path: Path) -> Trace:
     """A recording of PySyncObj (``pysyncobj/*.jsonl``)."""
     builder = TraceBuilder()
-    for number, line in enumerate(read_bytes(path).splitlines(), 1):
+    for number, line in enumerate(read_text(path).splitlines(), 1):
         e = orjson.loads(line)
         row = _row(e["name"], e["node"], path, number) | {
             "index": e["seq"], "time_ns": e["ts"], "raft.term": e["term"], "raft.role": ROLES[e["role"]],

@@ -16,14 +16,22 @@ import pytest
 import tracekit
 from tests.case_manifests import CASES
 from tests.docs.mapping_examples import EXAMPLES
-from tests.inputs.chunked.support import doubts, events, every_line, feed, metadata, random_cuts
+from tests.inputs.chunked.support import (
+    as_choices,
+    doubts,
+    events,
+    every_line,
+    feed,
+    metadata,
+    random_cuts,
+)
 from tests.inputs.read.mappings.tables import HEADER, mapping
 from tracekit.cli.main import main
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.chunked import LogReader, jepsen, read_in_chunks
 from tracekit.inputs.recognize.choice import INFER, ByDraft, ByMapping, parse_choices
 from tracekit.inputs.recognize.drafting import draft_by_kind
-from tracekit.inputs.whole.one_file import read_traces
+from tracekit.inputs.whole.one_file import read_file, read_traces
 from tracekit.results import Verdict
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.run import UNLINKED
@@ -58,7 +66,7 @@ def save(name: str, lines: Sequence[object] | str) -> Path:
 
 
 def assert_same(path: Path, formats: Sequence[str], pieces: Sequence[Trace]) -> None:
-    (whole,) = read_traces(path, formats)
+    (whole,) = read_file(path, as_choices(formats))
     assert events(pieces) == events([whole])
     assert metadata(pieces[-1]) == metadata(whole)
     assert not any(

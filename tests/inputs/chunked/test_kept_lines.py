@@ -15,7 +15,7 @@ from tests.inputs.read.mappings.library.system_logs import REAL, real
 from tracekit.inputs.chunked import kept_lines
 from tracekit.inputs.chunked.kept_lines import KeptLines, read_sifted
 from tracekit.inputs.recognize.choice import parse_choices
-from tracekit.inputs.whole.one_file import read_traces
+from tracekit.inputs.whole.one_file import read_file, read_traces
 from tracekit.trace.guesses import guesses_among
 
 MAPPED = sorted(
@@ -94,8 +94,8 @@ def test_large_logs_that_are_rotated_and_compressed(capsys, monkeypatch):
     force_parts(monkeypatch, 1000)
     monkeypatch.setattr(
         kept_lines,
-        "read_traces",
-        lambda *a: sizes.append(len(a[0].read_bytes())) or read_traces(*a),
+        "read_file",
+        lambda *a: sizes.append(len(a[0].read_bytes())) or read_file(*a),
     )
     again, (sifted,), _ = analyze(capsys, *arguments)
     assert code == again == 1 and 0 < max(sizes) < len(second) / 8

@@ -35,7 +35,7 @@ BINARY = {"cobra", "dbcop-bincode", "dbcop-json", "etcd-wal", "otlp-protobuf", "
 SERVERS = {"hashicorp-raft", "kubernetes-leader-election", "mongodb", "patroni", "redis-sentinel"}
 SERVERS |= {"elasticsearch", "etcd-raft-log", "ratis", "redis-cluster", "redpanda", "sofa-jraft"}
 """The formats in which few lines name their server. They are read like raft-rs, and tested in
-tests/mappings."""
+tests/inputs/read/mappings."""
 SESSIONS: list[sessions.Session] = [[(True, [("w", 1, 1), ("r", 1, 1)])], [(True, [("r", 1, 1)])]]
 
 

@@ -84,7 +84,7 @@ def variations(sample: bytes, random: Random) -> Iterator[bytes]:
 def test_the_table_lists_every_reader() -> None:
     defined = {
         format.name: format
-        for module in _import_all("tracekit.formats")
+        for module in _import_all("tracekit.inputs.read.formats")
         for format in (
             *getattr(module, "FORMATS", ()),
             *filter(None, [getattr(module, "FORMAT", None)]),

@@ -33,7 +33,7 @@ from tracekit.base.usercode import names_file
 from tracekit.base.words import size
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.execution import Execution, Options
-from tracekit.inputs.chunked.choice import choices_by_file
+from tracekit.inputs.chunked.choose_adapter import choices_by_file
 from tracekit.inputs.chunked.kept_lines import read_sifted
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files, existing

@@ -2,7 +2,7 @@
 
 Each raw chunk of new lines goes to the format's ordinary reader, after a few earlier lines
 (`context.py`). These make the reader decide as it did before. If it now reads them differently, a
-guess says so, and verdicts become UNKNOWN.
+guess says so, and verdicts become UNKNOWN. Start with `reader.py`.
 """
 
 from tracekit.inputs.chunked.reader import LogReader, read_in_chunks

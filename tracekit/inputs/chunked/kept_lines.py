@@ -20,7 +20,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
-from tracekit.inputs.chunked.choice import choose_from_start, mapping_of
+from tracekit.inputs.chunked.choose_adapter import choose_from_start, mapping_of
 from tracekit.inputs.chunked.reader import SAMPLE, bytes_in_chunks
 from tracekit.inputs.find.rotation import JoinedPath
 from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded

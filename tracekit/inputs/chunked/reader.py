@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.chunked.choice import adapter_for, as_saved, choose_from_start
+from tracekit.inputs.chunked.choose_adapter import adapter_for, as_saved, choose_from_start
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.chunked.stream import Stream
 from tracekit.inputs.find.rotation import JoinedPath

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.compression import compression_of
+from tracekit.inputs.open.text import is_binary
 
 TAR = rb"(?s).{257}ustar[\0 ]"
 ZIP = rb"PK(?:\x03\x04|\x05\x06)"
@@ -41,6 +42,11 @@ def is_office(path: Path, start: bytes) -> bool:
     return bool(
         re.match(OFFICE, start) or (re.match(ZIP, start) and path.suffix.lower() in OFFICE_SUFFIXES)
     )
+
+
+def is_data_file(head: bytes) -> bool:
+    """Whether a file is certainly not text. No encoding gives this many zeros in a row."""
+    return is_binary(head) and bytes(8) in head
 
 
 def refuse_container(path: Path, head: bytes) -> None:

@@ -28,7 +28,7 @@ class Signature(NamedTuple):
 
     Attributes
     ----------
-    module: the module below `tracekit.formats` that has it as ``FORMAT``, or among its ``FORMATS``.
+    module: the module in ``read/formats`` that has it as ``FORMAT``, or among its ``FORMATS``.
     fits: tests the start of a file.
     in_folder: if the format reads whole folders, such a folder has a match of one of these globs.
     """

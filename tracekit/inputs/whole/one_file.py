@@ -30,7 +30,7 @@ from tracekit.inputs.recognize.choice import (
     has_lines,
     parse_choices,
 )
-from tracekit.inputs.recognize.choosing import mapping_for, validate_choice
+from tracekit.inputs.recognize.choose_reader import mapping_for, validate_choice
 from tracekit.inputs.recognize.detection import is_trace
 from tracekit.inputs.whole.one_log import (
     read_log,
@@ -38,7 +38,7 @@ from tracekit.inputs.whole.one_log import (
     skipped_rows,
     try_each,
 )
-from tracekit.trace.accounts import DRAFTED, TemplateUse
+from tracekit.trace.accounts import DRAFTED, NOT_DECODED, TemplateUse
 from tracekit.trace.parquet import MAGIC, Progress, read_encoded_table, read_parquet
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.run import UNLINKED
@@ -150,7 +150,8 @@ def _beside_described(file: Path, empty: Trace) -> list[Trace]:
 
     It may be the clients' history.
     """
-    if empty.set_aside.count or any(account.used for account in empty.accounts):
+    nearly_matches = empty.set_aside.counts.keys() - {NOT_DECODED}
+    if nearly_matches or any(account.used for account in empty.accounts):
         return [empty]
     with suppress(TracekitError):
         uses = tuple(use for account in empty.accounts for use in account.templates)

@@ -15,7 +15,7 @@ from tracekit.inputs.read.format import Format
 from tracekit.inputs.recognize.binaries import refuse_container, refuse_known_binary
 from tracekit.inputs.recognize.catalog import format_named, is_built_in
 from tracekit.inputs.recognize.choice import Choice
-from tracekit.inputs.recognize.choosing import choose_reader, mapping_for
+from tracekit.inputs.recognize.choose_reader import choose_reader, mapping_for
 from tracekit.trace.trace import SkipKind, Trace
 
 if TYPE_CHECKING:

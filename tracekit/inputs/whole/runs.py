@@ -17,12 +17,15 @@ from tracekit.base.statements import facts_of
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files, existing, find_files
+from tracekit.inputs.open.text import head_of
+from tracekit.inputs.recognize.binaries import is_data_file
 from tracekit.inputs.recognize.choice import Choice, find_function, has_lines
 from tracekit.inputs.recognize.detection import late_start
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs, Origins
 from tracekit.inputs.whole.one_file import Reader, read_file
 from tracekit.inputs.whole.one_log import MISFITS
+from tracekit.trace.accounts import NOT_DECODED
 from tracekit.trace.fingerprints import take_fingerprint
 from tracekit.trace.output import same_file
 from tracekit.trace.run import EXCERPT, UNLINKED
@@ -90,6 +93,9 @@ def read_runs(
     for paths in sections.values() or [[]]:
         join = config.settings(*paths[:1]).join
         logs, failed = _read_logs(paths, files, config, read, join, in_parallel)
+        data_files = _find_data_files(logs, failed, files)
+        inputs.skipped |= dict.fromkeys(sorted(data_files), "the file is not text")
+        logs = {log: own for log, own in logs.items() if data_files.isdisjoint(own)}
         logs = dict.fromkeys(loaded, ()) | logs
         inputs.skipped |= _skip_strays(failed, files, logs, join)
         unread |= failed
@@ -115,6 +121,17 @@ def read_runs(
         _with_files(run, own, inputs.skipped, files): own for run, own in inputs.runs.items()
     }
     return inputs
+
+
+def _find_data_files(logs: Origins, failed: Mapping[str, TracekitError], files: Files) -> set[str]:
+    """Returns the databases and programs that lie in a folder of logs, and were tried as text."""
+    if not any(map(len, logs)):
+        return set()
+    undecoded = {path for path, error in failed.items() if error.kind is ErrorKind.NOT_DECODED}
+    for log, own in logs.items():
+        if not len(log) and len(own) == 1 and NOT_DECODED in log.set_aside.counts:
+            undecoded.update(own)
+    return {path for path in undecoded - files.named if is_data_file(head_of(files.paths[path]))}
 
 
 def _skip_strays(

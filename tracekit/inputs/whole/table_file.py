@@ -16,7 +16,7 @@ from tracekit.inputs.open.text import head_of
 from tracekit.inputs.read.mappings.reader import read_with
 from tracekit.inputs.read.tables.as_text import as_json_lines, first_rows
 from tracekit.inputs.recognize.choice import Choice, WithMapping
-from tracekit.inputs.recognize.choosing import choose_reader, mapping_for
+from tracekit.inputs.recognize.choose_reader import choose_reader, mapping_for
 from tracekit.inputs.whole.one_log import read_log
 from tracekit.trace.trace import Trace
 

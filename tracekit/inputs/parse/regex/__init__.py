@@ -1,0 +1,1 @@
+"""Matches regular expressions in linear time, in bulk. Start with `expressions.py`."""

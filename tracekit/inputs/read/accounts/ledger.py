@@ -23,14 +23,14 @@ from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.arrow_functions import match_regex
 from tracekit.base.immutable import immutable
 from tracekit.base.words import shorten
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
 from tracekit.inputs.open.pieces import Text
 from tracekit.inputs.open.wrappers.losses import LOSS, list_losses, may_report_loss, parse_loss
 from tracekit.inputs.parse.lines import all_lines, count_of, offsets_of, slices
 from tracekit.inputs.read.accounts.rejects import Clues, Rejects
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.trace.accounts import DRAFTED, Account, Shape
+from tracekit.trace.accounts import DRAFTED, NOT_DECODED, Account, Shape
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.trace import IGNORED, NO_EVENT, SetAsides, SkipKind, Trace, skip_kind
@@ -45,7 +45,6 @@ UNEXPLAINED, USED, PASSED_OVER, UNREADABLE, TORN = range(5)
 AS_SKIPPED, DISMISSED, HARMLESS, LISTED_APART = range(4)
 """What its shape changes about a line that was skipped."""
 NO_CLUES = Clues()
-NOT_DECODED = "the line cannot be decoded; convert the log to UTF-8"
 SAMPLE = 4000
 """How many used lines the others are compared with."""
 MAX_SHAPES = 200
@@ -407,6 +406,7 @@ class Ledger(Rejects):
                 "the text cannot be decoded",
                 at=f"{path}, line {self.line_of(self.undecoded + self.offset)[0]}",
                 help="convert the log to UTF-8, or name its `encoding` in a mapping",
+                kind=ErrorKind.NOT_DECODED,
             )
 
     def _list_undecoded(self, places: Int64) -> SetAsides:

@@ -1,11 +1,11 @@
 """Reads a log whose author says what its lines mean: ``{process} leads term {term} => leader``.
 
-    expressions, matching           which template each line matches
-    fields, columns, times          the fields of each verb, from the line and its surroundings
-    events, calls                   the columns of a trace
-    reader, traces, account         one trace for each run in a file, and what became of every line
-    records                         the same for the dictionaries of a reader function
-    linking                         what needs all logs of a run: names, vectors, snapshots, single_process
+    templates, matching         which template each line matches
+    fields, columns, times      the fields of each verb, from the line and its surroundings
+    events, calls               the columns of a trace
+    traces, account             one trace for each run in a file, and what became of every line
+    records                     the same for the dictionaries of a reader function
+    linking                     what needs all logs of a run
 
-None of it knows any English. docs/guides/lines.md describes the language.
+None of it knows any English. docs/guides/lines.md describes the language. Start with `reader.py`.
 """

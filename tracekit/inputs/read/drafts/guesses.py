@@ -1,6 +1,6 @@
 """Guesses what a log's columns and values mean from their names.
 
-The words are in ``formats/words.toml``.
+The words are in ``parse/words.toml``.
 """
 
 from __future__ import annotations

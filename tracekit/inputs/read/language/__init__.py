@@ -1,4 +1,4 @@
-"""What the user says that lines mean, parsed and validated.
+"""Parses and validates what users write about their logs. Nothing here reads a log.
 
-`tracekit.inputs.read.descriptions` applies it to logs.
+Start with `mapping.py` for mapping files, and with `line.py` for ``TEMPLATE => VERB``.
 """

@@ -1,5 +1,4 @@
 """Splits CSV, JSON and Arrow into rows and columns, for tracekit's own formats and all mappings.
 
-`csv_rows` and `json_rows` decide what a row is. `cells` gives a column of strings its type. A
-mapping sees a `LogTable`.
+`cells` gives a column of strings its type. Start with `table.py`, which is what a mapping sees.
 """

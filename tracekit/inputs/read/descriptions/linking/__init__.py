@@ -1,0 +1,1 @@
+"""Settles what needs all the described logs of a run. Start with `run.py`."""

@@ -1,0 +1,1 @@
+"""Guesses what a log's sentences mean. Start with `sentences.py`."""

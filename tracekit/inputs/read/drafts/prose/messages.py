@@ -1,6 +1,6 @@
 """Interprets log messages about sends, receives, clocks and snapshots.
 
-`readers` does the same for other subjects.
+`protocols` does the same for other subjects.
 """
 
 from __future__ import annotations

@@ -1,0 +1,1 @@
+"""Guesses which columns record calls, messages, clocks or protocols. Start with `meanings.py`."""

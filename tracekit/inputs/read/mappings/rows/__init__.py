@@ -1,0 +1,1 @@
+"""Splits a log into the rows that a mapping's layout describes. Start with `table.py`."""

@@ -29,7 +29,7 @@ from tracekit.inputs.recognize.choice import (
     restore_choice,
     with_file_names,
 )
-from tracekit.inputs.recognize.choosing import choose_reader, validate_choice
+from tracekit.inputs.recognize.choose_reader import choose_reader, validate_choice
 from tracekit.inputs.whole.one_file import (
     read_with_best_choice,
 )
