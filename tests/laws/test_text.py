@@ -176,11 +176,11 @@ def test_a_database_is_skipped_unless_it_is_named():
     assert tracekit.analyze(["logs/a.log", "logs/raft.db"], lines=LEADER).exit_code == 3
 
 
-def test_a_servers_mapping_does_not_ignore_undecoded_text():
+@pytest.mark.parametrize("command", ["analyze logs", "analyze logs --from hashicorp-raft"])
+def test_a_servers_mapping_does_not_ignore_undecoded_text(command):
     shutil.copytree(REAL / "consul", "logs")
     log = min(Path("logs").iterdir())
     text = read_text(log)
-    command = "analyze logs --from hashicorp-raft"
     save({"logs/raft.db": DATABASE})
     assert run(command)[0] == 0
 

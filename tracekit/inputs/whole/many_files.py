@@ -180,6 +180,11 @@ class Logs:
                 if server.name in readers_of(log)
             ]
             alike |= self._find_idle(rest, server, siblings)
+            # A file that is named like the logs and cannot be decoded is not a stray one.
+            suffixes = {sibling.suffix for sibling in siblings}
+            for paths, file in rest.items():
+                if file.suffix in suffixes and _is_undecoded(again[paths]):
+                    alike[paths] = again[paths]
         return alike
 
     def _find_idle(
@@ -456,6 +461,10 @@ def _is_misfit(outcome: Outcome) -> bool:
 
 def _is_idle(outcome: Outcome) -> bool:
     return isinstance(outcome, TracekitError) and outcome.kind is ErrorKind.ALL_IGNORED
+
+
+def _is_undecoded(outcome: Outcome) -> bool:
+    return isinstance(outcome, TracekitError) and outcome.kind is ErrorKind.NOT_DECODED
 
 
 def _with_note(log: Trace, note: str) -> Trace:

@@ -111,6 +111,7 @@ class Servers:
         """Returns the rows that have a meaning, with the columns that [servers] adds."""
         meaning = self.table.column(MEANING)
         if not (meaning.present & ~meaning.among((RUNS, BOOT))).any():
+            self.ledger.refuse_undecoded(self.path)
             raise self._no_events()
         self._cut()
         self._keep_last_signs_of_life()
