@@ -97,7 +97,7 @@ NAMELESS: dict[str, Callable[[str, int, str], str]] = {
     ),
     "timestamps": lambda line, k, _: f"{collected(k)} {line}",
     "colours": lambda line, k, _: f"\x1b[32m{line[:1]}\x1b[0m{line[1:]}",
-    "grep": lambda line, k, _: f"\x1b[01;31m\x1b[K{line[:9]}\x1b[m\x1b[K{line[9:]}\x1b(B",
+    "grep-colours": lambda line, k, _: f"\x1b[01;31m\x1b[K{line[:9]}\x1b[m\x1b[K{line[9:]}\x1b(B",
     "docker-tty": lambda line, k, _: json.dumps(
         {"log": f"\x1b[2K{line}\x1b[?25h\r\n", "stream": "stdout", "time": collected(k)}
     ),

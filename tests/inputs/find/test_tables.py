@@ -261,7 +261,7 @@ def test_levels_by_their_usual_names(usual: str, own: str) -> None:
 
 @pytest.mark.slow
 def test_a_draft_sees_an_operation_that_first_appears_late_in_a_table(monkeypatch) -> None:
-    monkeypatch.setattr("tracekit.inputs.find.table_parts.SAMPLE", 20)
+    monkeypatch.setattr("tracekit.inputs.read.tables.as_text.SAMPLE", 20)
     operations = ["put"] * 100 + ["fetch"]
     times = [10 * row for row in range(101)]
     columns = {
