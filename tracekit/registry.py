@@ -15,6 +15,7 @@ from types import ModuleType
 
 from tracekit.base.pages import page_names
 from tracekit.base.plugins import installed, named
+from tracekit.checks import IMPORTED_FOR
 from tracekit.checks.rules.check import REGISTERED, Check, check
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Options
@@ -29,15 +30,15 @@ __all__ = [
     "monitor_checks", "select_checks",
 ]  # fmt: skip
 
-IMPORTED_ON_USE = (
-    "tracekit.checks.rules.",
-    "tracekit.checks.isolation.",
-    "tracekit.checks.durability.",
-    "tracekit.checks.consistency.causal.",
-    "tracekit.checks.consistency.sessions.",
-    "tracekit.checks.consistency.linearizability.containers.",
-    "tracekit.checks.consistency.linearizability.repeated.",
-)
+IMPORTED_ON_USE = {
+    "tracekit.checks.rules",
+    "tracekit.checks.isolation",
+    "tracekit.checks.durability",
+    "tracekit.checks.consistency.causal",
+    "tracekit.checks.consistency.sessions",
+    "tracekit.checks.consistency.linearizability.containers",
+    "tracekit.checks.consistency.linearizability.repeated",
+}
 """The packages that are not scanned for checks. Most runs need few of their modules."""
 
 
@@ -46,7 +47,7 @@ def checks() -> Mapping[str, Check]:
 
     This imports all of them: see `check_names` and `checks_about`.
     """
-    return _checks_outside(())
+    return _checks_outside(frozenset())
 
 
 def checks_about(topics: Set[str]) -> Mapping[str, Check]:
@@ -54,10 +55,12 @@ def checks_about(topics: Set[str]) -> Mapping[str, Check]:
 
     No others are imported.
     """
-    from tracekit.checks import IMPORTED_FOR
-
-    unrelated = [name for name, needed in IMPORTED_FOR.items() if topics.isdisjoint(needed)]
-    return _checks_outside(tuple(f"tracekit.checks.{name}." for name in unrelated))
+    unrelated = frozenset(
+        module
+        for module, needed in _topics_by_module().items()
+        if needed is not None and topics.isdisjoint(needed)
+    )
+    return _checks_outside(unrelated)
 
 
 def check_names() -> list[str]:
@@ -74,16 +77,34 @@ def find_check(name: str) -> Check | None:
 
 
 @cache
-def _checks_outside(skipped: tuple[str, ...]) -> Mapping[str, Check]:
-    _import_all("tracekit.checks", (*skipped, *IMPORTED_ON_USE))
-    _import_all("tracekit.checks.isolation.checks", skipped)
-    _import_all("tracekit.checks.durability.checks", skipped)
-    # Leave out skipped checks even if they were imported, so that an analysis does not depend on
-    # earlier ones.
-    own = {
-        name: c for name, c in REGISTERED.items() if not f"{c.run.__module__}.".startswith(skipped)
+def _topics_by_module() -> dict[str, tuple[str, ...] | None]:
+    """`IMPORTED_FOR` by full module name, along with the families that it does not list."""
+    package = importlib.import_module("tracekit.checks")
+    families = {
+        family.name: (family.name,)
+        for family in pkgutil.iter_modules(package.__path__)
+        if f"tracekit.checks.{family.name}" not in IMPORTED_ON_USE
     }
+    return {f"tracekit.checks.{name}": topics for name, topics in (families | IMPORTED_FOR).items()}
+
+
+@cache
+def _checks_outside(unrelated: frozenset[str]) -> Mapping[str, Check]:
+    for module in _topics_by_module():
+        if module not in unrelated:
+            _import_all(module, unrelated | IMPORTED_ON_USE)
+    # Leave out unrelated checks even if they were imported, so that an analysis does not depend on
+    # earlier ones.
+    own = {name: c for name, c in REGISTERED.items() if _listed_module(c) not in unrelated}
     return dict(sorted((own | _plugged_checks()).items()))
+
+
+def _listed_module(check: Check) -> str:
+    """The innermost module of `_topics_by_module` that contains a check, or an empty string."""
+    module = check.run.__module__
+    while module and module not in _topics_by_module():
+        module = module.rpartition(".")[0]
+    return module
 
 
 @cache
@@ -214,9 +235,9 @@ def exports() -> Mapping[str, Export]:
     return {e.name: e for e in sorted(available, key=lambda e: e.name)}
 
 
-def _import_all(name: str, skipped: tuple[str, ...] = ()) -> list[ModuleType]:
-    """Imports a module and all its submodules, except those under one of the `skipped` prefixes."""
-    if f"{name}.".startswith(skipped):
+def _import_all(name: str, skipped: Set[str] = frozenset()) -> list[ModuleType]:
+    """Imports a module and all its submodules, without entering those that are `skipped`."""
+    if name in skipped:
         return []
     module = importlib.import_module(name)
     below = pkgutil.iter_modules(getattr(module, "__path__", []), f"{name}.")

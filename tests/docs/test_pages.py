@@ -7,10 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.examples import found, recording
+from tests.examples import found, options, recording
 from tracekit.analysis.whole import analyze
 from tracekit.base.pages import HEADINGS, pages
-from tracekit.registry import checks
+from tracekit.execution import Execution
+from tracekit.registry import checks, checks_about
 
 
 @pytest.mark.parametrize("name", checks())
@@ -30,6 +31,13 @@ def test_the_example_shows_what_the_check_finds(name: str) -> None:
     assert finding and found(name, events) == finding, (
         "python -m tests.examples writes what is found today"
     )
+
+
+def test_every_check_is_imported_for_its_example() -> None:
+    for name, check in checks().items():
+        events = check.page["Example"].partition("\n\n")[0]
+        execution = Execution(recording(events), options(events))
+        assert name in checks_about(execution.topics), "list its topics in IMPORTED_FOR"
 
 
 def test_every_error_code_is_explained() -> None:

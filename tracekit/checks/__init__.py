@@ -6,43 +6,28 @@
 MESSAGES = ("send", "receive")
 CALLS = ("invoke", "ok", "fail", "info")
 
-IMPORTED_FOR = {
+IMPORTED_FOR: dict[str, tuple[str, ...] | None] = {
     "atomic_commit": ("commit",),
-    "broadcast": ("broadcast",),
-    "broadcast_causal": ("broadcast",),
     "cap": ("name",),
     "channel": MESSAGES,
-    "channel_causal": MESSAGES,
-    "clock.hybrid": ("hlc",),
     "clock": ("hlc", "lamport", "vclock"),
-    "clock_physical": (*MESSAGES, "vclock"),
-    "consensus": ("consensus",),
+    "clock.hybrid": ("hlc",),
+    "clock.physical": (*MESSAGES, "vclock"),
     "consistency": (*CALLS, "f", "model", "replica"),
     "consistency.convergence.strong_eventual": ("replica",),
-    "dht": ("dht",),
-    "durability": (*CALLS, "f", "model", "replica"),
-    "generals": ("generals",),
-    "leaders.failover": ("raft",),
+    "durability.checks": (*CALLS, "f", "model", "replica"),
+    "isolation.checks": None,
     "leaders": ("raft", "zab", "paxos", "pbft", "lock"),
+    "leaders.failover": ("raft",),
     "lock": ("lock", "unlock", "acquire", "release"),
-    "partition": ("partition",),
-    "partition_strict": ("partition",),
-    "paxos": ("paxos",),
-    "pbft": ("pbft",),
     "predicates": ("expression",),
-    "raft": ("raft",),
     "request": ("span",),
-    "smr": ("smr",),
-    "snapshot": ("snapshot",),
     "system_model": ("crash", "fault"),
     "timing": MESSAGES,
-    "watch": ("watch",),
-    "watch_contents": ("watch",),
-    "zab": ("zab",),
 }
-"""For each module, the `Execution.topics` that its checks need. It is imported only for runs that
-have one.
+"""The `Execution.topics` for which a module is imported, or None if every run imports it.
 
-Importing all modules takes longer than checking a small trace. A module that is not listed is
-always imported.
+Importing all modules takes longer than checking a small trace. A family that is not listed is
+imported for the topic of its own name: ``raft`` for runs with ``raft.*`` events or fields. A module
+inside a family follows the family, unless it has an entry of its own.
 """

@@ -15,7 +15,7 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clock_reading, count, duration
-from tracekit.checks.channel import Channels, Receipts, is_content, messages_recorded
+from tracekit.checks.channel.rules import Channels, Receipts, is_content, messages_recorded
 from tracekit.checks.rules.gaps import earlier_receipts
 from tracekit.checks.rules.rows import Codes
 from tracekit.checks.rules.rule import Finding, rule, together

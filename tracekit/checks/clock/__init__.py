@@ -1,1 +1,5 @@
-"""Checks recorded Lamport, vector and hybrid clocks against program order and messages."""
+"""The ``clock.*`` checks, which compare recorded clocks with program order and messages.
+
+Each of `lamport`, `vector`, `hybrid` and `physical` checks one kind of clock. Runs without logical
+clocks import only `physical`.
+"""

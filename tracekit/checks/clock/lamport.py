@@ -11,7 +11,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.threads import parallel_map, slices
 from tracekit.base.words import count
-from tracekit.checks.channel import Channels
+from tracekit.checks.channel.rules import Channels
 from tracekit.checks.clock.convention import MIN_EVIDENCE, Convention
 from tracekit.checks.clock.logical import (
     NOT_AFTER_SEND,

@@ -22,7 +22,7 @@ from tracekit.analysis.parts.splitter import (
 )
 from tracekit.analysis.parts.splitters.choosing import columns, has_ids
 from tracekit.base.arrays import Bool, Int64, order_by
-from tracekit.checks.channel import Channels
+from tracekit.checks.channel.rules import Channels
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

@@ -12,7 +12,7 @@ from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.rule import Finding, never, rule
-from tracekit.checks.watch import EVENTS, NEEDS, Changes, Watches
+from tracekit.checks.watch.rules import EVENTS, NEEDS, Changes, Watches
 from tracekit.execution import Execution
 from tracekit.history.canonical import json_text
 from tracekit.results import Violation

@@ -14,7 +14,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.statements import Link, Statement, Why
-from tracekit.checks.broadcast import Broadcasts, MessageEvents
+from tracekit.checks.broadcast.rules import Broadcasts, MessageEvents
 from tracekit.checks.rules import witness
 from tracekit.checks.rules.causal_order import NEVER, Deliveries, find_awaited
 from tracekit.checks.rules.facts import Facts

@@ -11,7 +11,7 @@ import numpy as np
 
 from tracekit.base.arrays import order_by
 from tracekit.base.statements import Statement, Why
-from tracekit.checks.partition import Partitions, Records
+from tracekit.checks.partition.rules import Partitions, Records
 from tracekit.checks.rules.rule import Finding, never, one, rule, together
 from tracekit.execution import Execution
 from tracekit.results import Violation

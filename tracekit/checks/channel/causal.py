@@ -11,7 +11,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, difference, factorize, order_by
 from tracekit.base.statements import Statement, Why
-from tracekit.checks.channel import Channels, channel_rule
+from tracekit.checks.channel.rules import Channels, channel_rule
 from tracekit.checks.rules.causal_order import Deliveries, find_awaited
 from tracekit.checks.rules.gaps import earlier_receipts
 from tracekit.checks.rules.rule import Finding, never, together
