@@ -20,7 +20,7 @@ import pytest
 
 from tests.platforms import needs_unix
 from tracekit.kernels import engine, order
-from tracekit.kernels.compiled import cache, compiler, linker, machine_code, self_test
+from tracekit.kernels.compiled import cache, compiler, machine_code, self_test
 from tracekit.kernels.compiled.signatures import signature
 from tracekit.kernels.compiled.symbols import ENTRY, undefined_symbols
 
@@ -45,18 +45,6 @@ def nothing_compiled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
     engine._has_llvm.cache_clear()
 
 
-@pytest.fixture
-def without_linker(monkeypatch):
-    """As on the platforms where LLVM loads the code."""
-    monkeypatch.setattr(linker, "is_supported", lambda: False)
-
-
-with_llvm = pytest.mark.usefixtures("without_linker")
-needs_linker = pytest.mark.skipif(
-    not linker.is_supported(), reason="LLVM loads the code on this platform"
-)
-
-
 def runs_compiled(work: int) -> bool:
     """As in a run of its own."""
     engine._loaded.clear()
@@ -65,7 +53,6 @@ def runs_compiled(work: int) -> bool:
     return any(isinstance(kernel, machine_code.MachineCode) for kernel in engine._loaded.values())
 
 
-@with_llvm
 def test_kernels_are_compiled_where_that_pays() -> None:
     assert [runs_compiled(work) for work in (MUCH - 1, MUCH, MUCH - 1)] == [False, True, False]
 
@@ -91,7 +78,6 @@ def test_one_threshold_forces_either_way_whatever_the_cache_holds(monkeypatch):
     assert not runs_compiled(MUCH)
 
 
-@with_llvm
 def test_after_the_first_kernel_little_work_is_compiled_too_but_never_waits() -> None:
     little = engine.kernels("order", LITTLE)
     out = np.empty(4, np.int64)
@@ -121,43 +107,18 @@ def test_a_later_run_loads_what_the_first_has_compiled() -> None:
     assert runs == ["0 1 3 True", "0 1 3 False"]
 
 
-@pytest.mark.slow
-@needs_linker
-def test_a_later_run_does_not_start_llvm_and_so_loads_for_little_work():
-    script = LATER.replace("tracekit.kernels.compiled.translator", "llvmlite.binding")
-    runs = [
-        subprocess.check_output([sys.executable, "-c", script], text=True).strip() for _ in range(2)
-    ]
-    assert runs == ["0 1 3 True", "0 1 3 False"]
-    works = (LITTLE, MUCH, LITTLE, LITTLE - 1)
-    assert [runs_compiled(work) for work in works] == [False, True, True, False]
-
-
-@needs_linker
-def test_the_linker_resolves_constants_and_calls_and_leaves_no_writable_code(monkeypatch):
-    monkeypatch.delattr(compiler, "load")
+def test_loaded_code_finds_its_constants_and_calls_and_is_not_writable():
     assert self_test.passes()
-    image = linker.link(compiler.compile_kernel(order.extent, signature((VALUES, ALL))))
-    spans = [line.split()[:2] for line in Path("/proc/self/maps").read_text().splitlines()]
-    modes = [
-        mode
-        for span, mode in spans
-        if image.address in range(*(int(end, 16) for end in span.split("-")))
-    ]
-    assert modes == ["r-xp"]
-
-
-@needs_linker
-def test_llvm_loads_what_the_linker_cannot(monkeypatch):
-    monkeypatch.setattr(linker, "R_X86_64_64", -1)
-    assert self_test.passes()
-
-
-@needs_linker
-def test_the_linker_runs_no_code_for_another_processor(tmp_path, monkeypatch):
-    assert runs_compiled(MUCH)
-    monkeypatch.setattr(linker, "processor", lambda: ("another",))
-    assert not runs_compiled(MUCH - 1)
+    code = compiler.compile_kernel(order.extent, signature((VALUES, ALL)))
+    address, _owner = compiler.load(code)
+    if sys.platform == "linux":
+        spans = [line.split()[:2] for line in Path("/proc/self/maps").read_text().splitlines()]
+        modes = [
+            mode
+            for span, mode in spans
+            if address in range(*(int(end, 16) for end in span.split("-")))
+        ]
+        assert modes == ["r-xp"]
 
 
 @pytest.mark.parametrize("kept", [0, 40, -1])
@@ -169,7 +130,6 @@ def test_a_damaged_file_is_made_again(tmp_path: Path, kept: int) -> None:
     assert runs_compiled(MUCH) and file.read_bytes() == whole
 
 
-@with_llvm
 def test_code_for_another_processor_is_not_run(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -233,7 +193,6 @@ def test_code_that_cannot_be_loaded_is_compiled_again_or_interpreted(
 
 
 @pytest.mark.parametrize("step", ["parse_assembly", "check_jit_execution"])
-@with_llvm
 def test_if_llvm_fails_kernels_are_interpreted(
     step: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -246,7 +205,6 @@ def test_if_llvm_fails_kernels_are_interpreted(
 
 @pytest.mark.slow
 @pytest.mark.parametrize("tested", ["TESTED_PLATFORMS", "TESTED_VERSIONS"])
-@with_llvm
 def test_elsewhere_a_child_process_tries_machine_code_first(
     tested: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:

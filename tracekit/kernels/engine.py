@@ -24,7 +24,7 @@ COMPILE_FROM = 50_000
 """The work (events, or search steps) from which it pays to compile a kernel, or to start LLVM to
 load one."""
 LOAD_SPEEDUP = 1000
-"""Loading a compiled kernel is this many times faster, if LLVM is not needed or has started."""
+"""Loading a compiled kernel is this many times faster, once LLVM has started."""
 COMPILE_AFTER_MS = 250
 """A kernel is compiled once interpreting it has taken about as long as compiling it would."""
 
@@ -97,8 +97,8 @@ class Kernels:
         if key in _loaded:
             return _loaded[key]
         may_compile = self._work >= COMPILE_FROM or _time_interpreted(function) >= COMPILE_AFTER_MS
-        may_load = key not in _cache_misses and (bool(_loaded) or _loads_without_llvm())
-        if not (may_compile or may_load) or not (_loads_without_llvm() or _has_llvm()):
+        may_load = key not in _cache_misses and bool(_loaded)
+        if not (may_compile or may_load) or not _has_llvm():
             return function
 
         try:
@@ -141,6 +141,7 @@ def _tally_name(function: FunctionType) -> str:
 def _load(function: FunctionType, types: Any, may_compile: bool) -> Callable[..., Any] | None:
     """The machine code from the cache, or else from the compiler."""
     from tracekit.kernels.compiled import cache
+    from tracekit.kernels.compiled.compiler import compile_kernel
     from tracekit.kernels.compiled.machine_code import MachineCode, cache_name
 
     name = cache_name(function, types)
@@ -149,22 +150,12 @@ def _load(function: FunctionType, types: Any, may_compile: bool) -> Callable[...
             return MachineCode(function, code)
     if not may_compile:
         return None
-    if not _has_llvm():
-        return function
-
-    from tracekit.kernels.compiled.compiler import compile_kernel
 
     require_memory(LLVM_BYTES)
     code = compile_kernel(function, types)
     compiled = MachineCode(function, code)
     cache.write(name, code)
     return compiled
-
-
-def _loads_without_llvm() -> bool:
-    from tracekit.kernels.compiled import linker
-
-    return linker.is_supported()
 
 
 @cache

@@ -1,7 +1,4 @@
-"""Everything that needs LLVM.
-
-That is compiling a kernel to an object file, and loading one where `linker` cannot.
-"""
+"""Everything that needs LLVM: compiling a kernel to an object file, and loading one."""
 
 from __future__ import annotations
 

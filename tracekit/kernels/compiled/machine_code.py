@@ -6,14 +6,13 @@ import ctypes
 import hashlib
 import operator
 import weakref
-from contextlib import suppress
 from types import FunctionType
 from typing import Any
 
 import llvmlite
 import numpy as np
 
-from tracekit.kernels.compiled import linker
+from tracekit.kernels.compiled import compiler
 from tracekit.kernels.compiled.failures import Failure
 from tracekit.kernels.compiled.signatures import Types, as_array, checks_indices, result_types
 
@@ -25,7 +24,7 @@ class MachineCode:
     """
 
     def __init__(self, function: FunctionType, object_file: bytes) -> None:
-        address, self._owner = _load(object_file)
+        address, self._owner = compiler.load(object_file)
         self._entry = ctypes.CFUNCTYPE(ctypes.c_int64)(address)
         self._name = f"{function.__module__}.{function.__name__}"
         self._result_types = result_types(function)
@@ -68,29 +67,12 @@ class MachineCode:
         return inputs
 
 
-def _load(object_file: bytes) -> tuple[int, object]:
-    """The address of the kernel, and the object that owns its memory."""
-    if linker.is_supported():
-        with suppress(linker.Unlinkable):
-            return linker.link(object_file)
-    from tracekit.kernels.compiled import compiler
-
-    return compiler.load(object_file)
-
-
 def cache_name(function: FunctionType, types: Types) -> str:
     """A file name that covers everything but the sources.
 
     That is the types, the checks, the processor and LLVM's version.
     """
-    described = function.__module__, types, checks_indices(types), _platform(), llvmlite.__version__
+    processor = compiler.processor()
+    described = function.__module__, types, checks_indices(types), processor, llvmlite.__version__
     key = hashlib.sha256(repr(described).encode())
     return f"{function.__name__}-{key.hexdigest()[:24]}.kernel"
-
-
-def _platform() -> object:
-    if linker.is_supported():
-        return linker.processor()
-    from tracekit.kernels.compiled import compiler
-
-    return compiler.processor()
