@@ -16,7 +16,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from tests import checkout, costs, selection
+from tests import checkout, costs, selection, unpacking
 from tests.corpora import CORPORA
 from tests.strategies import EXAMPLES
 
@@ -57,6 +57,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(checkout)
     config.pluginmanager.register(costs)
     config.pluginmanager.register(selection)
+    config.pluginmanager.register(unpacking)
 
 
 @pytest.fixture

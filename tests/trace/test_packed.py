@@ -116,11 +116,6 @@ def test_a_damaged_row_group_is_reported_from_its_thread(tmp_path, monkeypatch):
         read_parquet(path)
 
 
-def as_tracekit(column):
-    """Reads the values in the way that tracekit's own modules do."""
-    return eval("column.values", {"__name__": "tracekit.checks", "column": column})
-
-
 def test_an_expansion_lives_as_long_as_its_users_unless_it_is_often_needed():
     column = pack(from_values([None] * 9 + [127]), narrow=True)
     stored = column.stored_values
@@ -132,11 +127,11 @@ def test_an_expansion_lives_as_long_as_its_users_unless_it_is_often_needed():
         10,
         0,
     )
-    held = as_tracekit(column)
-    assert held is as_tracekit(column) and (held + 1)[9] == 128
+    held = column.array
+    assert held is column.array and (held + 1)[9] == 128
     del held
     assert stored._latest() is None
-    assert sum(as_tracekit(column)[9] for _ in range(1000)) == 127_000
+    assert sum(column.array[9] for _ in range(1000)) == 127_000
     assert stored._expansions == MAX_EXPANSIONS
     assert replace(column, valid=None).at(9) == 127
 
@@ -167,7 +162,15 @@ def test_only_transient_results_are_released():
 def test_a_change_to_a_packed_column_is_never_lost() -> None:
     column = pack(Column(np.arange(100), np.arange(100) == 7), narrow=True)
     with pytest.raises(ValueError, match="read-only"):
-        as_tracekit(column)[7] = 0
+        column.array[7] = 0
     assert column.at(7) == 7
     column.values[7] = 0
-    assert column.at(7) == as_tracekit(column)[7] == 0
+    assert column.at(7) == column.array[7] == 0
+
+
+@pytest.mark.parametrize("access", ["c.values", "c.valid", "c.present", "replace(c, texts=None)"])
+def test_the_suite_notices_if_tracekit_reads_a_writable_array(access):
+    names = {"c": Column(np.arange(3)), "replace": replace}
+    eval(access, {"__name__": "user", **names})
+    with pytest.raises(pytest.fail.Exception, match="tracekit must read"):
+        eval(access, {"__name__": "tracekit.checks.new", **names})

@@ -232,7 +232,7 @@ def _goes_on(before: Trace, after: Trace, field: str) -> bool:
     """Whether a field has grown in one log, and is no lower in the next."""
     columns = [log.get(field) for log in (before, after)]
     numbers = [
-        column.values[column.present]
+        column.array[column.filled]
         for column in columns
         if column is not None and column.texts is None
     ]

@@ -54,7 +54,7 @@ def _mistyped_columns(execution: Execution) -> list[str]:
     return [
         name
         for name, column in execution.trace.columns.items()
-        if execution.unusable(name) and column.present.any()
+        if execution.unusable(name) and column.filled.any()
     ]
 
 

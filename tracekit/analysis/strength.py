@@ -117,11 +117,11 @@ def _count_unchecked(
     unknown = unknown_functions(operations) - {"txn"}
     if not unknown:
         return 0
-    is_unknown = f.present & isin(f.values, [f.code(name) for name in unknown])
+    is_unknown = f.filled & isin(f.array, [f.code(name) for name in unknown])
     steps = execution.trace.lists("txn")
     if steps is not None:  # A transaction is checked whatever its name is.
         last_row = np.maximum(operations.invoke, operations.completion)
-        is_unknown &= ~steps.present[operations.row] & ~steps.present[last_row]
+        is_unknown &= ~steps.filled[operations.row] & ~steps.filled[last_row]
     return int(np.count_nonzero(is_unknown))
 
 

@@ -221,7 +221,7 @@ class Partitions(Timeline):
         if f is None:
             may_fail = np.zeros(len(operations), np.bool_)
         else:
-            may_fail = np.array([*by_rule, False])[f.values]
+            may_fail = np.array([*by_rule, False])[f.array]
         refused: Bool = (operations.outcome == Outcome.FAIL) & ~may_fail
         return refused
 

@@ -64,14 +64,14 @@ class Delays(Channels):
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
         true = self.trace.get("true_time_ns")
-        self.clock = "true_time_ns" if true is not None and bool(true.present.any()) else "time_ns"
+        self.clock = "true_time_ns" if true is not None and bool(true.filled.any()) else "time_ns"
         column = self.trace.get(self.clock)
-        if column is None or column.values.dtype != np.int64:
+        if column is None or column.array.dtype != np.int64:
             column = Column(
                 np.zeros(len(self.trace), np.int64), np.zeros(len(self.trace), np.bool_)
             )
-        self.time = column.values
-        self.timed = column.present
+        self.time = column.array
+        self.timed = column.filled
 
     def text(self, row: int) -> str:
         """What an event did, with the clock's reading."""
@@ -319,7 +319,7 @@ def _unexplained(d: Delays, sends: Int64) -> Int64:
     drops = trace.named("fault.drop")
     faults = np.flatnonzero(trace.is_kind(*FAULTS) & d.timed)
     if ids is not None:
-        sends = sends[~isin(ids.values[sends], ids.values[drops & ids.present])]
+        sends = sends[~isin(ids.array[sends], ids.array[drops & ids.filled])]
     if not len(sends):
         return sends
 
@@ -397,5 +397,5 @@ def _differing(contents: Sequence[AnyColumn], before: Int64, after: Int64) -> In
     """The rows of `after` that differ in some column from their counterparts in `before`."""
     differ = np.zeros(len(after), np.bool_)
     for column in contents:
-        differ |= (column.present[after] != column.present[before]) | column.differs(after, before)
+        differ |= (column.filled[after] != column.filled[before]) | column.differs(after, before)
     return after[differ]

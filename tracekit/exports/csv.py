@@ -130,7 +130,7 @@ def _nested(name: str, column: AnyColumn, trace: Trace) -> Texts | None:
         and field.type is Type.TEXTS
     ):
         strings = column.items.to_arrow().cast(pa.string())  # The reader goes by the field's type.
-        column = ListColumn(column.offsets, cast(Column, from_arrow(strings)), column.valid)
+        column = ListColumn(column.bounds, cast(Column, from_arrow(strings)), column.mask)
     return json_texts(column) if isinstance(column, ListColumn) else None
 
 
@@ -138,9 +138,9 @@ def clock_texts(clocks: ListColumn, trace: Trace) -> Texts:
     """Formats vector clocks as JSON objects keyed by process."""
     assert isinstance(clocks.items, Column), "the schema's type was checked on read"
     names = enclose("", quote_all(trace.processes[: trace.components]), ":")
-    offsets = clocks.offsets
-    values = clocks.items.values
-    present = clocks.present
+    offsets = clocks.bounds
+    values = clocks.items.array
+    present = clocks.filled
 
     def texts(start: int, end: int) -> pa.Array:
         low = int(offsets[start])

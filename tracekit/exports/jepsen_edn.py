@@ -116,7 +116,7 @@ def _members(
     # After an error, clients list only the steps that they finished. Elle needs all the writes.
     if steps is not None:
         asked, finished = (
-            np.where(at >= 0, steps.offsets[at + 1] - steps.offsets[at], 0)
+            np.where(at >= 0, steps.bounds[at + 1] - steps.bounds[at], 0)
             for at in (invoke, reported)
         )
         reported = np.where((outcome != Outcome.OK) & (finished < asked), invoke, completion)
@@ -205,7 +205,7 @@ def _left_out(trace: Trace, operations: Operations, *, split: bool) -> tuple[str
     fields = [
         name
         for name, column in trace.columns.items()
-        if name not in WRITTEN and column.present[rows].any()
+        if name not in WRITTEN and column.filled[rows].any()
     ]
     lacks_lines = (
         trace.set_aside.describe_relevant(lambda field: True) or trace.set_aside.losses.count
@@ -233,10 +233,10 @@ def _unknown_to_elle(steps: ListColumn | None, operations: Operations) -> Iterat
     names = pc.unique(steps.items["f"].to_arrow().cast(pa.string())).drop_null().to_pylist()
     if others := sorted(name for name in names if meaning_of(name) not in ELLE):
         yield f"the meaning of {listed(others)} (Elle knows only reads, writes and appends)"
-    has_steps = np.append(steps.present, False)
+    has_steps = np.append(steps.filled, False)
     if plain := int((~has_steps[operations.invoke] & ~has_steps[operations.completion]).sum()):
         yield f"the steps of {count(plain, 'operation')} outside transactions (Elle reads only transactions)"
-    if "version" in steps.items and steps.items["version"].present.any():
+    if "version" in steps.items and steps.items["version"].filled.any():
         yield "the versions of values (Elle infers their order, and may find fewer anomalies)"
 
 

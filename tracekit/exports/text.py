@@ -35,8 +35,8 @@ def json_texts(column: AnyColumn, embedded: bool = False) -> Texts:
     """Returns a formatter for a column. `embedded` means that its strings are already JSON."""
     if isinstance(column, Column):
         return _scalars(column, embedded)
-    offsets = column.offsets
-    present = column.present
+    offsets = column.bounds
+    present = column.filled
     if isinstance(column.items, Column):
         inside = _scalars(column.items, False)
     else:
@@ -59,8 +59,8 @@ def json_texts(column: AnyColumn, embedded: bool = False) -> Texts:
 
 
 def _scalars(column: Column, embedded: bool) -> Texts:
-    values = column.values
-    valid = column.valid
+    values = column.array
+    valid = column.mask
     if column.texts is not None:
         words = column.texts if embedded else quote_all(column.texts.to_pylist())
         return lambda start, end: pc.take(words, _to_arrow(column, start, end))
@@ -90,8 +90,8 @@ def _scalars(column: Column, embedded: bool) -> Texts:
 
 
 def _to_arrow(column: Column, start: int, end: int) -> pa.Array:
-    mask = None if column.valid is None else ~column.valid[start:end]
-    return pa.array(column.values[start:end], mask=mask)
+    mask = None if column.mask is None else ~column.mask[start:end]
+    return pa.array(column.array[start:end], mask=mask)
 
 
 def json_objects(members: Mapping[str, Texts]) -> Texts:

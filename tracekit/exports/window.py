@@ -90,15 +90,15 @@ class Window:
     def _clock(self) -> Rows:
         for name in ("true_time_ns", "time_ns"):
             column = self.trace.get(name)
-            if column is not None and column.present[self.rows].all():
-                return column.values
+            if column is not None and column.filled[self.rows].all():
+                return column.array
         index = self.trace.get("index")
-        if index is not None and index.present[self.rows].all() and not len(self.sends):
+        if index is not None and index.filled[self.rows].all() and not len(self.sends):
             self.left_out.append(
                 "real times, which not all events have (each step of `index` is shown as a "
                 "millisecond)"
             )
-            return np.asarray(index.values * 10**6)
+            return np.asarray(index.array * 10**6)
         self.left_out.append(
             "real times, which not all events have (each step of Lamport time is shown as a "
             "millisecond)"

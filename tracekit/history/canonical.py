@@ -89,7 +89,7 @@ def canonical(column: Column) -> Column:
     for code, text in written.items():
         table[code] = codes.setdefault(text, code)
         texts[code] = text
-    return Column(table[column.values], column.valid, pa.array(texts, pa.string()))
+    return Column(table[column.array], column.mask, pa.array(texts, pa.string()))
 
 
 def _bytes_of(texts: pa.Array) -> tuple[bytes, Int64]:

@@ -36,12 +36,12 @@ def drop_empty_columns(trace: Trace) -> Trace:
 
 def is_empty(column: AnyColumn, blank: str = "") -> bool:
     """Whether every cell is null or the string `blank`."""
-    present = column.present
+    present = column.filled
     if not present.any():
         return True
     if not isinstance(column, Column) or column.at(int(present.argmax())) != blank:
         return False
-    codes = column.values[present]
+    codes = column.array[present]
     return bool((codes == codes[0]).all())
 
 
@@ -60,10 +60,10 @@ def _records_nothing(trace: Trace, name: str) -> bool:
     domain, dot, _ = name.partition(".")
     vocabulary = find_vocabulary(domain) if dot else None
     if vocabulary is not None and name in vocabulary.empty_means_none:
-        return not column.present.any()
+        return not column.filled.any()
     # Values are JSON, and "" may really be written and read. It is a filler if even the invocation
     # of a read has it.
-    if name == "value" and is_empty(column, '""') and column.present[_invokes_read(trace)].any():
+    if name == "value" and is_empty(column, '""') and column.filled[_invokes_read(trace)].any():
         return True
     return is_empty(column)
 
@@ -72,7 +72,7 @@ def _invokes_read(trace: Trace) -> Bool:
     f = trace.get("f")
     if f is None or f.texts is None:
         return np.zeros(len(trace), np.bool_)
-    return trace.is_kind(Kind.INVOKE) & f.present & isin(f.values, [f.code(name) for name in READS])
+    return trace.is_kind(Kind.INVOKE) & f.filled & isin(f.array, [f.code(name) for name in READS])
 
 
 def _without(trace: Trace, names: set[str]) -> Trace:

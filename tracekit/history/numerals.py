@@ -95,9 +95,7 @@ def _with_values(trace: Trace, steps: ListColumn | None, new: Mapping[str, Colum
     if steps is not None and isinstance(steps.items, dict):
         recorded = steps.items.get("value") if "txn" in columns else None
         if value := new.get("txn") or recorded:
-            columns["txn"] = replace(
-                steps, items=steps.items | {"value": _canonical_numbers(value)}
-            )
+            columns["txn"] = steps.replace(items=steps.items | {"value": _canonical_numbers(value)})
     return replace(trace, columns=columns)
 
 
@@ -124,8 +122,8 @@ class Spellings:
         self.is_whole_run = is_whole_run
         self.texts: pa.Array = uses.value.texts
 
-        rows = np.flatnonzero(uses.value.present & ~_is_arithmetic(uses))
-        by_row = _find_rivals(self.texts).take(uses.value.values[rows])
+        rows = np.flatnonzero(uses.value.filled & ~_is_arithmetic(uses))
+        by_row = _find_rivals(self.texts).take(uses.value.array[rows])
         rivals = by_row.flatten()
         self.row = rows[numbers_of(pc.list_parent_indices(by_row))]
         self.key = uses.key[self.row]
@@ -163,7 +161,7 @@ class Spellings:
         uses = self.uses
         is_data = uses.of_calls(WRITES) & uses.is_argument
         is_data |= uses.of_calls(READS) & uses.is_result
-        is_text = np.append(~matching(self.texts, NOT_TEXT), False)[uses.value.values]
+        is_text = np.append(~matching(self.texts, NOT_TEXT), False)[uses.value.array]
         return unique(uses.key[is_data & is_text])
 
     @property
@@ -190,19 +188,19 @@ class Spellings:
             return None
 
         # Each distinct value of a key is rewritten once.
-        pairs = combine_codes(self.uses.key[rows], column.values[rows])
+        pairs = combine_codes(self.uses.key[rows], column.array[rows])
         _, first, variant = np.unique(pairs, return_index=True, return_inverse=True)
         rewritten = []
         for row in rows[first]:
             own = slice(*np.searchsorted(self.row, [row, row + 1]))
             rivals = self.numeral[own].to_pylist()
             quoted = set(compress(rivals, is_text[own]))
-            rewritten.append(_rewrite(self.texts[column.values[row]].as_py(), set(rivals), quoted))
+            rewritten.append(_rewrite(self.texts[column.array[row]].as_py(), set(rivals), quoted))
 
-        codes = column.values.copy()
+        codes = column.array.copy()
         codes[rows] = len(self.texts) + variant
         texts = pa.concat_arrays([self.texts, pa.array(rewritten, self.texts.type)])
-        return Column(codes, column.valid, texts)
+        return Column(codes, column.mask, texts)
 
 
 def _is_arithmetic(uses: Uses) -> Bool:

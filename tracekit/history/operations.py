@@ -164,8 +164,8 @@ class Operations:
 def _keys(column: Column | None, n: int) -> tuple[Int64, list[str | int | None]]:
     if column is None or not n:
         return np.zeros(n, np.int64), [None]
-    present = column.present
-    distinct, key = factorize(column.values if present.all() else column.values[present])
+    present = column.filled
+    distinct, key = factorize(column.array if present.all() else column.array[present])
     if len(key) < n:
         recorded_key = key
         key = np.full(n, len(distinct))
@@ -234,8 +234,8 @@ def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
         return None
 
     op = trace.get("op")
-    if op is not None and (numbered := op.present[is_client]).any():
-        numbers = op.values[invoke].astype(np.int64, copy=False)
+    if op is not None and (numbered := op.filled[is_client]).any():
+        numbers = op.array[invoke].astype(np.int64, copy=False)
         if not numbered.all() or not advances(trace.process[invoke], numbers, numbers):
             return None
     return invoke, completion, np.zeros(count, np.bool_), {}
@@ -327,7 +327,7 @@ def _group_by_op(trace: Trace, rows: Int64) -> tuple[Int64, Bool, Bool]:
         number = np.full(len(rows), -1, np.int64)
     else:
         with_op = op.has(rows)
-        number = np.where(with_op, op.values[rows], -1)
+        number = np.where(with_op, op.array[rows], -1)
 
     # Most histories are in this order already, and then need no sorting.
     same_process = process[1:] == process[:-1]
@@ -358,7 +358,7 @@ def _same_call(
     for name in fields:
         column = trace.get(name)
         if column is not None and len(ordered) > distance:
-            values = column.values[ordered]
+            values = column.array[ordered]
             present = column.has(ordered)
             both_present = present[distance:] & present[:-distance]
             same[distance:] &= (values[distance:] == values[:-distance]) | ~both_present
@@ -489,7 +489,7 @@ def _operations(
 
 def _take(column: Column, rows: Int64) -> Column:
     """The column's values at some rows. Row -1 gives a missing value."""
-    return Column(column.values[rows], column.has(rows) & (rows >= 0), column.texts)
+    return Column(column.array[rows], column.has(rows) & (rows >= 0), column.texts)
 
 
 def _either(column: Column, invoke: Int64, completion: Int64) -> Column:
@@ -582,7 +582,7 @@ def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensB
         if column is not None and column.has(rows).any()
     ]
     whole = [
-        (name, c) for name, c in recorded if c.valid is None or c.valid[client_rows(trace)].all()
+        (name, c) for name, c in recorded if c.mask is None or c.mask[client_rows(trace)].all()
     ]
     if not recorded:
         source = TimeSource(None, "file order (assumed to come from one recorder)", assumed=True)
@@ -590,12 +590,12 @@ def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensB
 
     name, column = (whole or recorded)[0]
     assert column is not None
-    known = None if whole else column.present
+    known = None if whole else column.filled
     if name == "index":
-        return TimeSource(name, "index (one recorder)"), column.values, known
+        return TimeSource(name, "index (one recorder)"), column.array, known
     if name == "true_time_ns":
-        return TimeSource(name, "the simulator's clock"), column.values, known
-    return _client_clocks(trace, unique(trace.process[rows]), skew_ns, order), column.values, known
+        return TimeSource(name, "the simulator's clock"), column.array, known
+    return _client_clocks(trace, unique(trace.process[rows]), skew_ns, order), column.array, known
 
 
 def _client_clocks(

@@ -59,7 +59,7 @@ def restate_workload(trace: Trace, model: str) -> Trace:
         return trace
     of_transactions = workload.promises.startswith("isolation.")
     if "txn" in trace and not of_transactions:
-        raise _foreign_call_error(trace, int(trace.columns["txn"].present.argmax()), workload)
+        raise _foreign_call_error(trace, int(trace.columns["txn"].filled.argmax()), workload)
     if "txn" in trace or not of_transactions:
         return trace
 

@@ -132,7 +132,7 @@ class _Calls:
             [operations.row[abandoned], operations.row[answered], operations.completion[answered]]
         )
         if time is not None and time.texts is None and time.has(rows.ravel()).all():
-            first_call, second_call, response = time.values[rows]
+            first_call, second_call, response = time.array[rows]
             waited: Bool = (second_call - first_call >= response - second_call) & (
                 second_call > first_call
             )

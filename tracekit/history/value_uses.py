@@ -40,7 +40,7 @@ class Uses(NamedTuple):
         if self.f is None or self.f.texts is None:
             return np.zeros(len(self.key), np.bool_)
         is_named = matching(self.f.texts, f"(?i)^:?(?:{names})$")
-        return np.append(is_named, False).take(self.f.values)
+        return np.append(is_named, False).take(self.f.array)
 
 
 def uses_by_column(trace: Trace, steps: ListColumn | None) -> dict[str, Uses]:
@@ -52,11 +52,11 @@ def uses_by_column(trace: Trace, steps: ListColumn | None) -> dict[str, Uses]:
             value,
             _from_either_end(trace.get("f"), partner),
             _key_numbers(_from_either_end(trace.get("key"), partner), len(trace)),
-            _are_arguments(trace, value.present, partner),
+            _are_arguments(trace, value.filled, partner),
             trace.is_kind(Kind.OK),
         )
     if steps is not None and isinstance(steps.items, dict) and "value" in steps.items:
-        sizes = np.diff(steps.offsets)
+        sizes = np.diff(steps.bounds)
         uses["txn"] = Uses(
             steps.items["value"],
             steps.items.get("f"),
@@ -92,7 +92,7 @@ def _from_either_end(column: Column | None, partner: Int64) -> Column | None:
     """A response may leave out its function and key."""
     if column is None:
         return None
-    return column.take(np.where(column.present, np.arange(len(partner)), partner))
+    return column.take(np.where(column.filled, np.arange(len(partner)), partner))
 
 
 def _are_arguments(trace: Trace, has_value: Bool, partner: Int64) -> Bool:
@@ -104,4 +104,4 @@ def _are_arguments(trace: Trace, has_value: Bool, partner: Int64) -> Bool:
 def _key_numbers(key: Column | None, rows: int) -> Int64:
     if key is None:
         return np.zeros(rows, np.int64)
-    return np.where(key.present, key.values, -1).astype(np.int64)
+    return np.where(key.filled, key.array, -1).astype(np.int64)

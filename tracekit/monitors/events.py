@@ -62,7 +62,7 @@ class Pattern:
                     any(text == n or fnmatchcase(text, n) for n in self.names)
                     for text in texts_of(column)
                 ]
-                matches |= np.array([*fits, False])[column.values] & column.present
+                matches |= np.array([*fits, False])[column.array] & column.filled
         return matches
 
 
@@ -160,7 +160,7 @@ class EventTable:
             name
             for name, column in self.trace.columns.items()
             if field in (name, name.rpartition(".")[2])
-            and (column.present[self.first].any() or column.present[self.last].any())
+            and (column.filled[self.first].any() or column.filled[self.last].any())
         ]
         if field in names or not names:
             return field
@@ -177,7 +177,7 @@ class EventTable:
             return [None] * len(rows)
         if isinstance(column, ListColumn):
             return [frozen(column.at(row)) for row in rows.tolist()]
-        values = zip(column.values[rows].tolist(), column.present[rows].tolist(), strict=True)
+        values = zip(column.array[rows].tolist(), column.filled[rows].tolist(), strict=True)
         if column.texts is None:
             return [value if present else None for value, present in values]
         texts = [decoded(text) if name == "value" else text for text in texts_of(column)]

@@ -112,9 +112,9 @@ def _comparison(one: AnyColumn | None, other: AnyColumn | None) -> Differs:
 
 
 def _has(column: AnyColumn | None, rows: Rows) -> Bool:
-    if column is None or column.valid is None:
+    if column is None or column.mask is None:
         return np.full(len(rows), column is not None)
-    return column.valid[rows]
+    return column.mask[rows]
 
 
 def _value_comparison(one: Column, other: Column) -> Differs:
@@ -124,13 +124,9 @@ def _value_comparison(one: Column, other: Column) -> Differs:
     """
     if one.texts is not None and other.texts is not None:
         our_code = numbers_of(pc.index_in(other.texts, one.texts).fill_null(-1))
-        return lambda here, there: one.values[here] != our_code[other.values[there]]
-    if (
-        one.texts is None
-        and other.texts is None
-        and one.values.dtype.kind == other.values.dtype.kind
-    ):
-        return lambda here, there: _numbers_differ(one.values[here], other.values[there])
+        return lambda here, there: one.array[here] != our_code[other.array[there]]
+    if one.texts is None and other.texts is None and one.array.dtype.kind == other.array.dtype.kind:
+        return lambda here, there: _numbers_differ(one.array[here], other.array[there])
     return lambda here, there: numbers_of(pc.not_equal(_strings(one, here), _strings(other, there)))
 
 
@@ -141,7 +137,7 @@ def _numbers_differ(one: NDArray[Any], other: NDArray[Any]) -> Bool:
 
 
 def _strings(column: Column, rows: Rows) -> pa.Array:
-    values = pa.array(column.values[rows])
+    values = pa.array(column.array[rows])
     return values.cast(pa.string()) if column.texts is None else column.texts.take(values)
 
 
@@ -156,12 +152,12 @@ def _list_comparison(one: ListColumn, other: ListColumn) -> Differs:
     ]
 
     def differs(here: Rows, there: Rows) -> Bool:
-        sizes = one.offsets[here + 1] - one.offsets[here]
-        differ: Bool = sizes != other.offsets[there + 1] - other.offsets[there]
+        sizes = one.bounds[here + 1] - one.bounds[here]
+        differ: Bool = sizes != other.bounds[there + 1] - other.bounds[there]
         sizes[differ] = 0
         owner = np.repeat(np.arange(len(here)), sizes)
         position = np.arange(len(owner)) - (np.cumsum(sizes) - sizes)[owner]
-        members = one.offsets[here][owner] + position, other.offsets[there][owner] + position
+        members = one.bounds[here][owner] + position, other.bounds[there][owner] + position
         for members_differ in comparisons:
             differ[owner[members_differ(*members)]] = True
         return differ

@@ -134,7 +134,7 @@ class Binder:
         )
         levels = {}
         for p in codes:
-            if bool(column.present[self.order.program.of_process(p)].any()):
+            if bool(column.filled[self.order.program.of_process(p)].any()):
                 states = self.states(at, p)
                 levels[p] = np.where(states.known, states.values, 0).astype(np.int64)
         return levels
@@ -158,7 +158,7 @@ class Binder:
         amount = np.ones(len(known.sends), np.int64)
         if term.field is not None:
             column = self._numeric(FieldOf(term.field, None, term.at))
-            amount = np.where(column.present, column.values, 0).astype(np.int64)[known.sends]
+            amount = np.where(column.filled, column.array, 0).astype(np.int64)[known.sends]
         sends = known.sends[chosen]
         receives = known.receives[chosen]
         amount = amount[chosen]
@@ -187,8 +187,8 @@ class Binder:
                 f"{field.name} is {_WORDS[_kind(column)]} and cannot be added",
                 want="a number",
             )
-        if column.values.dtype != np.int64:
-            used = column.values[column.present]
+        if column.array.dtype != np.int64:
+            used = column.array[column.filled]
             is_exact_integer = np.isfinite(used) & (np.floor(used) == used) & (np.abs(used) < 2**53)
             if not is_exact_integer.all():
                 raise_error(
@@ -203,7 +203,7 @@ class Binder:
         parts = []
         for p, process in enumerate(self.trace.processes):
             rows = self.order.program.of_process(p)
-            never = columns and not any(bool(column.present[rows].any()) for column in columns)
+            never = columns and not any(bool(column.filled[rows].any()) for column in columns)
             if process == NEMESIS or never:
                 continue
             local = self._bind(_at(count.body, process), negated=False)
@@ -254,19 +254,17 @@ class Binder:
         """The field's latest value in each state of the process. O(events of the process)."""
         column = self.column(field)
         rows = self.order.program.of_process(process)
-        present = column.present[rows]
+        present = column.filled[rows]
         if len(rows):
             latest = np.maximum.accumulate(np.where(present, np.arange(len(rows)), -1))
         else:
             latest = rows
         known = np.concatenate([[False], latest >= 0])
-        values = np.concatenate(
-            [column.values[:0], [0], column.values[rows[np.maximum(latest, 0)]]]
-        )
+        values = np.concatenate([column.array[:0], [0], column.array[rows[np.maximum(latest, 0)]]])
         if field.name == UP:
             values = values.astype(np.bool_) | ~known
             known = np.ones(len(known), np.bool_)
-        return States(values.astype(column.values.dtype), known)
+        return States(values.astype(column.array.dtype), known)
 
     def _against_literal(self, comparison: Comparison, process: int) -> Truth:
         field = comparison.left
@@ -335,7 +333,7 @@ _WORDS = {"text": "a string", "bool": "true or false", "number": "a number"}
 def _kind(column: Column) -> str:
     if column.texts is not None:
         return "text"
-    return "bool" if column.values.dtype == np.bool_ else "number"
+    return "bool" if column.array.dtype == np.bool_ else "number"
 
 
 def _number(value: object) -> bool:

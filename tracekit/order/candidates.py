@@ -51,7 +51,7 @@ class Candidates:
         peer = trace.get("peer")
         peer_of = np.full(len(trace), NOBODY, np.int64)
         if peer is not None:
-            peer_of[peer.present] = trace.process_codes(peer)[peer.present]
+            peer_of[peer.filled] = trace.process_codes(peer)[peer.filled]
         sends = np.flatnonzero(trace.kind == Kind.SEND)
         receives = np.flatnonzero((trace.kind == Kind.RECEIVE) & present)
         send_stamps = np.where(present[sends], clock[sends], UNSTAMPED)

@@ -50,9 +50,9 @@ def _lamport_codes(trace: Trace) -> tuple[Int64, Int64, Int64] | None:
     carried = trace.get("carried.lamport")
     if own is None or carried is None or carried.texts is not None:
         return None
-    sends, receives = _ends(trace, own.present, carried.present)
-    stamp = own.values.astype(np.int64)
-    stamp[receives] = carried.values[receives]
+    sends, receives = _ends(trace, own.filled, carried.filled)
+    stamp = own.array.astype(np.int64)
+    stamp[receives] = carried.array[receives]
     return sends, receives, stamp
 
 
@@ -62,7 +62,7 @@ def _vector_codes(trace: Trace) -> tuple[Int64, Int64, Int64] | None:
     carried = trace.lists("carried.vclock")
     if own is None or carried is None or not trace.components:
         return None
-    sends, receives = _ends(trace, own.present, carried.present)
+    sends, receives = _ends(trace, own.filled, carried.filled)
     vectors = np.concatenate(
         [as_matrix(own, sends, trace.components), as_matrix(carried, receives, trace.components)]
     )

@@ -48,14 +48,14 @@ class Readings:
         """Collects the readings; there are none if `time_ns` is not recorded. O(edges)."""
         edges = order.edges()
         time = trace.get("time_ns")
-        if time is None or time.values.dtype != np.int64:
+        if time is None or time.array.dtype != np.int64:
             none = np.empty(0, np.int64)
             return cls(trace, none, none, none, none)
-        both = time.present[edges.sources] & time.present[edges.targets]
+        both = time.filled[edges.sources] & time.filled[edges.targets]
         both &= trace.process[edges.sources] != trace.process[edges.targets]
         sources = edges.sources[both]
         targets = edges.targets[both]
-        return cls(trace, sources, targets, time.values[sources], time.values[targets])
+        return cls(trace, sources, targets, time.array[sources], time.array[targets])
 
     def __len__(self) -> int:
         return len(self.sources)

@@ -44,7 +44,7 @@ def fault_periods(trace: Trace, clock: str | None) -> tuple[Int64, Int64]:
     if not is_timed or len(rows) > MAX_FAULTS:
         return none
 
-    times = np.arange(len(trace)) if column is None else column.values
+    times = np.arange(len(trace)) if column is None else column.array
     lasting = _lasting(episodes(trace, rows[order_by(times[rows])].tolist()))
     if not lasting:
         return none

@@ -69,7 +69,7 @@ class Messages:
         ids = whole.get("message") if whole is not self.trace and "message" in self.trace else None
         if ids is None:
             return False
-        return bool((ids.present & whole.is_kind(Kind.SEND, Kind.RECEIVE)).any())
+        return bool((ids.filled & whole.is_kind(Kind.SEND, Kind.RECEIVE)).any())
 
     @cached_property
     def receives(self) -> NDArray[np.int64]:
@@ -220,10 +220,10 @@ def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
     if column is None:
         return np.full(n, -1, np.int64), 0
     if column.texts is not None:
-        return column.values.astype(np.int64), len(column.texts)
-    values = column.values
+        return column.array.astype(np.int64), len(column.texts)
+    values = column.array
     dense = np.empty(n, np.int64)
-    valid = np.empty(0, np.bool_) if column.valid is None else column.valid
+    valid = np.empty(0, np.bool_) if column.mask is None else column.mask
     loops = kernels("order", work=n)
     extents = parallel_map(lambda rows: loops.extent(values[rows], valid[rows]), slices(n))
     low = int(min(low for low, _ in extents))
@@ -238,11 +238,11 @@ def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
     # messages.
     low = max(low, high - 3 * n)
     parallel_map(lambda rows: loops.dense(values[rows], valid[rows], low, dense[rows]), slices(n))
-    far = np.flatnonzero(column.present & (values < low))
-    close = high - low + 1 if 2 * len(far) < np.count_nonzero(column.present) else 0
-    far = far if close else np.flatnonzero(column.present)
+    far = np.flatnonzero(column.filled & (values < low))
+    close = high - low + 1 if 2 * len(far) < np.count_nonzero(column.filled) else 0
+    far = far if close else np.flatnonzero(column.filled)
     distinct, codes = factorize(values[far])
-    np.add(dense, len(distinct), out=dense, where=column.present)
+    np.add(dense, len(distinct), out=dense, where=column.filled)
     dense[far] = codes
     return dense, len(distinct) + close
 

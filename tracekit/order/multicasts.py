@@ -36,7 +36,7 @@ def find_copies(trace: Trace, rows: Int64, before: Int64) -> tuple[Int64, Int64]
     firsts = before[begins]
     multicast = np.cumsum(begins) - 1
     addressed = combine_codes(
-        np.append(np.arange(len(firsts)), multicast), peer.values[np.append(firsts, rows)]
+        np.append(np.arange(len(firsts)), multicast), peer.array[np.append(firsts, rows)]
     )
     is_new = _is_first(addressed)[len(firsts) :]
     return rows[is_new], firsts[multicast[is_new]]

@@ -68,10 +68,10 @@ def offsets_of(order: HappensBefore) -> Offsets | None:
     trace = order.trace
     edges = order.edges()
     time = order.trace.get("time_ns")
-    if time is None or time.values.dtype != np.int64:
+    if time is None or time.array.dtype != np.int64:
         return None
 
-    usable = time.present & (np.abs(time.values) < UNBOUNDED)
+    usable = time.filled & (np.abs(time.array) < UNBOUNDED)
     timed = usable[edges.sources] & usable[edges.targets]
     sources = edges.sources[timed]
     targets = edges.targets[timed]
@@ -83,7 +83,7 @@ def offsets_of(order: HappensBefore) -> Offsets | None:
     np.minimum.at(
         ahead,
         (ends[: len(sources)], ends[len(sources) :]),
-        time.values[targets] - time.values[sources],
+        time.array[targets] - time.array[sources],
     )
     for via in range(len(involved)):
         known = (ahead[:, via, None] < UNBOUNDED) & (ahead[via] < UNBOUNDED)

@@ -100,7 +100,7 @@ class Detection:
             up = not len(turns) or bool(trace.kind[turns[-1]] == Kind.RESTART)
             state: dict[str, Any] = {"event": trace.event(int(rows[-1])) if count else None, UP: up}
             for name, column in trace.columns.items():
-                some = np.flatnonzero(column.present[rows])
+                some = np.flatnonzero(column.filled[rows])
                 if "." in name and len(some):
                     state[name] = column.at(int(rows[some[-1]]))
             out[process] = state

@@ -129,20 +129,20 @@ def _messages_refute_one_clock(order: HappensBefore, processes: Int64) -> bool:
     trace = order.trace
     edges = order.edges()
     time = order.trace.get("time_ns")
-    if time is None or time.values.dtype != np.int64:
+    if time is None or time.array.dtype != np.int64:
         return False
-    timed = time.present[edges.sources] & time.present[edges.targets]
-    backwards = timed & (time.values[edges.targets] < time.values[edges.sources])
+    timed = time.filled[edges.sources] & time.filled[edges.targets]
+    backwards = timed & (time.array[edges.targets] < time.array[edges.sources])
     if timed.all() and not backwards.any():
         return False
     compared = np.zeros(len(trace.processes), np.bool_)
     compared[processes] = True
-    counts = compared[trace.process] & time.present & (trace.kind != Kind.FAULT)
+    counts = compared[trace.process] & time.filled & (trace.kind != Kind.FAULT)
     if (backwards & counts[edges.sources] & counts[edges.targets]).any():
         return True
-    latest = _latest_reading_received(order, edges, time.values, counts)
+    latest = _latest_reading_received(order, edges, time.array, counts)
     rows = np.flatnonzero(counts & (order.last_receive >= 0))
-    return bool((time.values[rows] < latest[order.last_receive[rows]]).any())
+    return bool((time.array[rows] < latest[order.last_receive[rows]]).any())
 
 
 def _latest_reading_received(

@@ -69,8 +69,8 @@ class Contradictions:
         assert column is not None and isinstance(column.items, Column), (
             "asked only where vectors are recorded"
         )
-        offsets = column.offsets
-        values = column.items.values
+        offsets = column.bounds
+        values = column.items.array
         n = len(trace)
         loops = kernels("recovery", work=len(values) + n)
         present = with_vectors(trace)
@@ -170,8 +170,8 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     assert column is not None and isinstance(column.items, Column), (
         "asked only where vectors are recorded"
     )
-    offsets = column.offsets
-    values = column.items.values
+    offsets = column.bounds
+    values = column.items.array
     processes = len(trace.processes)
     n = len(trace)
     loops = kernels("recovery", work=len(values) + n)
@@ -228,7 +228,7 @@ def with_vectors(trace: Trace) -> NDArray[np.bool_]:
     column = trace.lists("vclock")
     assert column is not None, "asked only where vectors are recorded"
     present: NDArray[np.bool_] = (
-        column.present & (trace.kind != Kind.FAULT) & (trace.process < trace.components)
+        column.filled & (trace.kind != Kind.FAULT) & (trace.process < trace.components)
     )
     return present
 
@@ -239,8 +239,8 @@ def own_components(trace: Trace) -> Int64:
     own = np.zeros(len(trace), np.int64)
     if column is None or not isinstance(column.items, Column):
         return own
-    has = column.present & (np.diff(column.offsets) > trace.process)
-    own[has] = column.items.values[column.offsets[:-1][has] + trace.process[has]]
+    has = column.filled & (np.diff(column.bounds) > trace.process)
+    own[has] = column.items.array[column.bounds[:-1][has] + trace.process[has]]
     return own
 
 

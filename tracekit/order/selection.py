@@ -36,8 +36,8 @@ def seconds(trace: Trace) -> Column | None:
     """The time of each event in seconds since the first; None if no times are recorded."""
     for name in ("true_time_ns", "time_ns"):
         column = trace.get(name)
-        if column is not None and column.present.any():
-            return Column((column.values - column.values[column.present].min()) / 1e9, column.valid)
+        if column is not None and column.filled.any():
+            return Column((column.array - column.array[column.filled].min()) / 1e9, column.mask)
     return None
 
 
@@ -65,4 +65,4 @@ class _EventBinder(Binder):
 
     def states(self, field: FieldOf, process: int) -> States:
         column = self.column(field)
-        return States(column.values, column.present)
+        return States(column.array, column.filled)

@@ -163,7 +163,7 @@ def text_codes(trace: Trace, name: str, rows: Int64) -> Int64:
     column = trace.get(name)
     if column is None or column.texts is None:
         return np.full(len(rows), -1)
-    return np.where(column.present[rows], column.values[rows], -1).astype(np.int64)
+    return np.where(column.filled[rows], column.array[rows], -1).astype(np.int64)
 
 
 def combined(*columns: Int64) -> Int64:

@@ -134,10 +134,10 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     trace = order.trace
     clock = "true_time_ns" if skew_ns == 0 and trace.get("true_time_ns") is not None else "time_ns"
     column = trace.get(clock)
-    if column is None or column.values.dtype != np.int64:
+    if column is None or column.array.dtype != np.int64:
         return Statement(Why.FIELD_MISSING, f"the trace has no clock readings ({clock})")
 
-    readings = column.values[column.present]
+    readings = column.array[column.filled]
     is_out_of_range = (readings >= READING_LIMIT) | (readings <= -READING_LIMIT)
     if not 0 <= skew_ns < READING_LIMIT or is_out_of_range.any():
         return Statement(Why.UNSUPPORTED, f"readings of {clock} and the skew must be below 2^62 ns")
@@ -146,8 +146,8 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     times = []
     for p, name in enumerate(trace.processes):
         rows = order.program.of_process(p)[: 0 if name == NEMESIS else None]
-        place = np.flatnonzero(column.present[rows])
-        time = column.values[rows[place]]
+        place = np.flatnonzero(column.filled[rows])
+        time = column.array[rows[place]]
         back = np.flatnonzero(time[1:] < time[:-1])
         if len(back):
             event = trace.event(int(rows[place[back[0] + 1]]))

@@ -30,7 +30,7 @@ def listing(execution: Execution, rows: Rows) -> str:
     if times is None:
         order = execution.happens_before.linearized(first)
     else:
-        order = first[order_by(times.values[first])]
+        order = first[order_by(times.array[first])]
     shown = order[:SHOWN].tolist()
     width = max((len(clean(trace.event(row))) for row in shown), default=0) + 2
 
@@ -46,7 +46,7 @@ def listing(execution: Execution, rows: Rows) -> str:
 def _format_time(times: Column | None, row: int) -> str:
     if times is None:
         return ""
-    return f"{times.values[row]:>10,.3f} s  " if times.present[row] else " " * 14
+    return f"{times.array[row]:>10,.3f} s  " if times.filled[row] else " " * 14
 
 
 def _describe_group(execution: Execution, first: int, last: int) -> str:

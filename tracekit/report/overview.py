@@ -70,7 +70,7 @@ def _axis(execution: Execution, columns: int) -> tuple[NDArray[np.int64], str, s
     trace = execution.trace
     for name in ("true_time_ns", "time_ns"):
         column = trace.get(name)
-        if column is not None and column.present.any() and column.values.dtype == np.int64:
+        if column is not None and column.filled.any() and column.array.dtype == np.int64:
             return _bin(column, name, columns, seconds=True)
     positions = Column(np.arange(len(trace), dtype=np.int64), None)
     return _bin(positions, "file order", columns, seconds=False)
@@ -79,12 +79,12 @@ def _axis(execution: Execution, columns: int) -> tuple[NDArray[np.int64], str, s
 def _bin(
     column: Column, name: str, columns: int, *, seconds: bool
 ) -> tuple[NDArray[np.int64], str, str]:
-    present = column.present
+    present = column.filled
     if not present.any():
         return np.full(len(column), -1, np.int64), name, "no events"
-    low = int(column.values[present].min())
-    high = int(column.values[present].max())
-    share = (column.values.astype(np.float64) - low) / max(high - low, 1)
+    low = int(column.array[present].min())
+    high = int(column.array[present].max())
+    share = (column.array.astype(np.float64) - low) / max(high - low, 1)
     bins = np.where(present, np.clip(share * columns, 0, columns - 1), -1).astype(np.int64)
     if seconds:
         return (

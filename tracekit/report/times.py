@@ -37,12 +37,12 @@ class Times:
         self.present = np.ones(len(trace), np.bool_)
         for name, label, unit in self.COLUMNS:
             column = trace.get(name)
-            if column is not None and column.texts is None and bool(column.present.any()):
+            if column is not None and column.texts is None and bool(column.filled.any()):
                 self.label = label
                 self.unit = unit
                 self.name = name
-                self.values = column.values.astype(np.int64)
-                self.present = column.present
+                self.values = column.array.astype(np.int64)
+                self.present = column.filled
                 break
         known = self.values[self.present]
         self.origin = int(known.min()) if len(known) else 0

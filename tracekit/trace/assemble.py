@@ -98,12 +98,12 @@ def assemble(
     bad |= log.rows(~bad & (kind < 0), UNKNOWN_KIND, columns["kind"])
     seq = columns.get("seq")
     if isinstance(seq, Column):
-        bad |= log.rows(~bad & (~seq.present | (seq.values < 0)), NO_SEQ, seq)
+        bad |= log.rows(~bad & (~seq.filled | (seq.array < 0)), NO_SEQ, seq)
     order, components = process_order(_in_order_of_appearance(process_column), processes)
     place = {name: code for code, name in enumerate(order)}
     table = np.array([place.get(name, -1) for name in names] + [-1], np.int32)
     same = np.array_equal(table[:-1], np.arange(len(names)))
-    process = process_column.values if same else table[process_column.values]
+    process = process_column.array if same else table[process_column.array]
     rest = {k: v for k, v in columns.items() if k not in ("process", "kind", "seq")}
     rest.update(_drop_invalid_clocks(rest, components, log))
     rest.update(_drop_out_of_range(rest, unsigned, log))
@@ -119,7 +119,7 @@ def assemble(
         processes=order,
         components=components,
         process=process,
-        seq=seq.values if isinstance(seq, Column) else file_order(process, len(order)),
+        seq=seq.array if isinstance(seq, Column) else file_order(process, len(order)),
         kind=kind,
         columns=rest,
         run=run or Run(),
@@ -196,8 +196,8 @@ def _with_steps(columns: Mapping[str, AnyColumn]) -> Mapping[str, AnyColumn]:
     texts = columns.get("txn")
     if not isinstance(texts, Column) or texts.texts is None or _empty(texts):
         return columns
-    steps = parse_steps(texts, texts.present)
-    return {**columns, "txn": steps} if np.array_equal(steps.present, texts.present) else columns
+    steps = parse_steps(texts, texts.filled)
+    return {**columns, "txn": steps} if np.array_equal(steps.filled, texts.filled) else columns
 
 
 def _require(columns: Mapping[str, AnyColumn], at: str) -> None:
@@ -271,7 +271,7 @@ def _empty(column: AnyColumn) -> bool:
 
     It then fits any type, since writers often do not know an empty column's.
     """
-    return not column.present.any()
+    return not column.filled.any()
 
 
 def _is_int(column: AnyColumn) -> bool:
@@ -330,15 +330,15 @@ def _texts(column: Column) -> list[str]:
 
 def _blank(column: Column) -> Bool:
     empty = column.code("")
-    blank = np.zeros(len(column), np.bool_) if column.valid is None else ~column.valid
-    return blank | (column.values == empty) if empty >= 0 else blank
+    blank = np.zeros(len(column), np.bool_) if column.mask is None else ~column.mask
+    return blank | (column.array == empty) if empty >= 0 else blank
 
 
 def _in_order_of_appearance(column: Column) -> list[str]:
     texts = _texts(column)
     appeared: dict[str, None] = {}
     for start in range(0, len(column), SLICE):
-        codes, first = np.unique(column.values[start : start + SLICE], return_index=True)
+        codes, first = np.unique(column.array[start : start + SLICE], return_index=True)
         appeared.update((texts[code], None) for code in codes[np.argsort(first)] if code >= 0)
         if len(appeared) == len(texts):
             break
@@ -349,7 +349,7 @@ def _kind_codes(column: Column) -> NDArray[np.int8]:
     table = np.array(
         [KINDS.get(text.strip().lower(), -1) for text in _texts(column)] + [-1], np.int8
     )
-    codes: NDArray[np.int8] = table[column.values]
+    codes: NDArray[np.int8] = table[column.array]
     return codes
 
 
@@ -359,18 +359,18 @@ def _drop_invalid_clocks(
     """Returns the clock columns that change when impossible timestamps are removed."""
     changed: dict[str, AnyColumn] = {}
     lamport = columns.get("lamport")
-    if isinstance(lamport, Column) and _is_int(lamport) and lamport.values.min(initial=0) < 0:
-        bad = lamport.present & (lamport.values < 0)
+    if isinstance(lamport, Column) and _is_int(lamport) and lamport.array.min(initial=0) < 0:
+        bad = lamport.filled & (lamport.array < 0)
         why = "a Lamport timestamp is negative or at least 2^63"
         if log.fields(bad, why, lamport, "lamport").any():
-            changed["lamport"] = Column(lamport.values, lamport.present & ~bad)
+            changed["lamport"] = Column(lamport.array, lamport.filled & ~bad)
     for name in VECTORS:
         vectors = columns.get(name)
         if (
             isinstance(vectors, ListColumn)
             and (bad := _invalid_vectors(name, vectors, components, log)).any()
         ):
-            changed[name] = ListColumn(vectors.offsets, vectors.items, vectors.present & ~bad)
+            changed[name] = ListColumn(vectors.bounds, vectors.items, vectors.filled & ~bad)
     return changed
 
 
@@ -379,16 +379,16 @@ def _invalid_vectors(name: str, vectors: ListColumn, components: int, log: _Skip
     long, negative = np.zeros((2, len(vectors)), np.bool_)
     if not isinstance(vectors.items, Column) or not _is_int(vectors.items):
         return long
-    offsets = vectors.offsets
-    values = vectors.items.values
+    offsets = vectors.bounds
+    values = vectors.items.array
     for start in range(0, len(long), SLICE):  # Small temporary arrays are much faster.
         long[start : start + SLICE] = np.diff(offsets[start : start + SLICE + 1]) > components
 
     log.fields(long, "a vector clock has more entries than there are processes", vectors, name)
     lowest = min(parallel_map(lambda part: int(values[part].min(initial=0)), slices(len(values))))
     wrong = np.flatnonzero(values < 0) if lowest < 0 else np.empty(0, np.int64)
-    if vectors.items.valid is not None:
-        wrong = union(wrong, np.flatnonzero(~vectors.items.valid))
+    if vectors.items.mask is not None:
+        wrong = union(wrong, np.flatnonzero(~vectors.items.mask))
     if len(wrong):
         negative[np.searchsorted(offsets, wrong, side="right") - 1] = True
         log.fields(
@@ -415,19 +415,16 @@ def _drop_out_of_range(
         column = columns.get(name)
         if isinstance(column, Column) and name != "lamport":
             bad = log.fields(
-                column.present & (column.values < 0), f"{name} is 2^63 or above", column, name
+                column.filled & (column.array < 0), f"{name} is 2^63 or above", column, name
             )
-            changed[name] = Column(column.values, column.present & ~bad)
+            changed[name] = Column(column.array, column.filled & ~bad)
     for name in ("time_ns", "true_time_ns"):
         column = changed.get(name, columns.get(name))
         if not isinstance(column, Column) or not _is_int(column):
             continue
-        if (
-            column.values.min(initial=0) > -MAX_TIME_NS
-            and column.values.max(initial=0) < MAX_TIME_NS
-        ):
+        if column.array.min(initial=0) > -MAX_TIME_NS and column.array.max(initial=0) < MAX_TIME_NS:
             continue
-        bad = column.present & ((column.values <= -MAX_TIME_NS) | (column.values >= MAX_TIME_NS))
+        bad = column.filled & ((column.array <= -MAX_TIME_NS) | (column.array >= MAX_TIME_NS))
         log.fields(bad, f"{name} is more than 146 years (2^62 ns) from 0", column, name)
-        changed[name] = Column(column.values, column.present & ~bad)
+        changed[name] = Column(column.array, column.filled & ~bad)
     return changed

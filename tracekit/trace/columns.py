@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import accumulate
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Self
 
 import numpy as np
 import pyarrow as pa
@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.arrow_functions import call_function, cast, match_regex
 from tracekit.base.threads import parallel_map, slices
-from tracekit.trace.packed import Expanding, Packed, full_array, in_runs, indices
+from tracekit.trace.packed import Packed, Writable, expanded, in_runs, indices
 
 
 @dataclass(frozen=True, eq=False)
@@ -33,13 +33,14 @@ class Column:
     valid: shape (n,), true where the row has a value. None if every row has one.
     texts: the distinct strings that the codes refer to, as an Arrow array. None for numbers.
 
-    The arrays may be stored packed (see `pack`). Each access then takes O(n), unless the caller
-    still holds the array. Code outside tracekit gets an array that stays unpacked, and may change
-    it in place.
+    The arrays may be stored packed (see `pack`). Reading `values`, `valid` or `present` unpacks one
+    for good, so that a user may change it in place. tracekit itself reads `array`, `mask` and
+    `filled`, which leave it packed. Each such access takes O(n), unless the caller still holds the
+    array.
     """
 
-    values: Expanding[NDArray[Any]] = Expanding()  # noqa: RUF009
-    valid: Expanding[Bool | None] = Expanding(optional=True)  # noqa: RUF009
+    values: Writable[NDArray[Any]] = Writable()  # noqa: RUF009
+    valid: Writable[Bool | None] = Writable(optional=True)  # noqa: RUF009
     texts: pa.StringArray | None = None
 
     if TYPE_CHECKING:
@@ -60,12 +61,32 @@ class Column:
     @property
     def present(self) -> Bool:
         """Which rows have a value, shape (n,)."""
-        valid: Bool | None = full_array(self, "stored_valid")
-        return np.ones(len(self), np.bool_) if valid is None else valid
+        return self.filled if self.valid is None else self.valid
+
+    @property
+    def filled(self) -> Bool:
+        """`present`, for reading only."""
+        stored = self.stored_valid
+        return np.ones(len(self), np.bool_) if stored is None else expanded(stored)
+
+    @property
+    def mask(self) -> Bool | None:
+        """`valid`, for reading only."""
+        return None if self.stored_valid is None else expanded(self.stored_valid)
+
+    @property
+    def array(self) -> NDArray[Any]:
+        """`values`, for reading only."""
+        return expanded(self.stored_values)
+
+    def replace(self, **changes: Any) -> Self:
+        """Like `dataclasses.replace`, but leaves the arrays packed."""
+        stored = {"values": self.stored_values, "valid": self.stored_valid}
+        return replace(self, **(stored | changes))
 
     def has(self, rows: Int64) -> Bool:
         """Returns which of the given rows have a value."""
-        return np.ones(len(rows), np.bool_) if self.stored_valid is None else self.present[rows]
+        return np.ones(len(rows), np.bool_) if self.stored_valid is None else self.filled[rows]
 
     def gather(self, rows: Int64, kind: type[Any]) -> NDArray[Any]:
         """Returns the numbers in the given rows, with -1 where there is none.
@@ -78,7 +99,7 @@ class Column:
             return values.take(rows).astype(kind, copy=False)
         # Usually few.
         numbers = np.full(len(rows), -1, kind)
-        at = np.flatnonzero(self.present.take(rows))
+        at = np.flatnonzero(self.filled.take(rows))
         numbers[at] = values.take(rows.take(at))
         return numbers
 
@@ -99,8 +120,8 @@ class Column:
 
     def differs(self, first: NDArray[Any], second: NDArray[Any]) -> Bool:
         """Returns which pairs of rows both have a value, and a different one. NaN equals itself."""
-        values = self.values
-        valid = self.valid
+        values = self.array
+        valid = self.mask
         here = values[first]
         there = values[second]
         differ: Bool = here != there
@@ -126,16 +147,16 @@ class Column:
 
         Codes keep their meaning. A slice is not copied.
         """
-        valid = None if self.stored_valid is None else _take(self.present, rows)
-        return Column(_take(self.values, rows), valid, self.texts)
+        valid = None if self.stored_valid is None else _take(self.filled, rows)
+        return Column(_take(self.array, rows), valid, self.texts)
 
     def to_arrow(self) -> pa.Array:
         """Returns the column as an Arrow array. Strings are dictionary-encoded."""
-        mask = None if self.valid is None else ~self.valid
+        mask = None if self.mask is None else ~self.mask
         if self.texts is None:
-            return pa.array(self.values, mask=mask)
+            return pa.array(self.array, mask=mask)
         return pa.DictionaryArray.from_arrays(
-            pa.array(self.values.astype(np.int32), mask=mask), self.texts
+            pa.array(self.array.astype(np.int32), mask=mask), self.texts
         )
 
 
@@ -151,9 +172,9 @@ class ListColumn:
     valid: as in `Column`.
     """
 
-    offsets: Expanding[Int64] = Expanding()  # noqa: RUF009
+    offsets: Writable[Int64] = Writable()  # noqa: RUF009
     items: Column | Mapping[str, Column]  # type: ignore[misc]  # `offsets` has no default either
-    valid: Expanding[Bool | None] = Expanding(optional=True)  # noqa: RUF009
+    valid: Writable[Bool | None] = Writable(optional=True)  # noqa: RUF009
 
     if TYPE_CHECKING:
 
@@ -168,8 +189,28 @@ class ListColumn:
     @property
     def present(self) -> Bool:
         """Which rows have a list, even an empty one, shape (n,)."""
-        valid: Bool | None = full_array(self, "stored_valid")
-        return np.ones(len(self), np.bool_) if valid is None else valid
+        return self.filled if self.valid is None else self.valid
+
+    @property
+    def filled(self) -> Bool:
+        """`present`, for reading only."""
+        stored = self.stored_valid
+        return np.ones(len(self), np.bool_) if stored is None else expanded(stored)
+
+    @property
+    def mask(self) -> Bool | None:
+        """`valid`, for reading only."""
+        return None if self.stored_valid is None else expanded(self.stored_valid)
+
+    @property
+    def bounds(self) -> Int64:
+        """`offsets`, for reading only."""
+        return expanded(self.stored_offsets)
+
+    def replace(self, **changes: Any) -> Self:
+        """Like `dataclasses.replace`, but leaves the arrays packed."""
+        stored = {"offsets": self.stored_offsets, "valid": self.stored_valid}
+        return replace(self, **(stored | changes))
 
     def at(self, row: int) -> list[Any] | None:
         """Returns a row's list, or None."""
@@ -182,8 +223,8 @@ class ListColumn:
 
     def differs(self, first: NDArray[Any], second: NDArray[Any]) -> Bool:
         """Returns which pairs of rows both have a list, and a different one. O(members)."""
-        offsets = self.offsets
-        valid = self.valid
+        offsets = self.bounds
+        valid = self.mask
         sizes = offsets[first + 1] - offsets[first]
         differ: Bool = sizes != offsets[second + 1] - offsets[second]
         columns = [self.items] if isinstance(self.items, Column) else list(self.items.values())
@@ -198,7 +239,7 @@ class ListColumn:
         here = offsets[first[owner]] + place
         there = offsets[second[owner]] + place
         for column in columns:
-            one_lacks = column.present[here] != column.present[there]
+            one_lacks = column.filled[here] != column.filled[there]
             differ[owner[one_lacks | column.differs(here, there)]] = True
         return differ if valid is None else differ & valid[first] & valid[second]
 
@@ -207,7 +248,7 @@ class ListColumn:
 
         A slice needs both ends, and its items are not copied.
         """
-        starts = self.offsets
+        starts = self.bounds
         members: Int64 | slice
         if isinstance(rows, slice):
             offsets = starts[rows.start : rows.stop + 1] - starts[rows.start]
@@ -225,7 +266,7 @@ class ListColumn:
             items = self.items.take(members)
         else:
             items = {name: column.take(members) for name, column in self.items.items()}
-        return ListColumn(offsets, items, None if self.stored_valid is None else self.present[rows])
+        return ListColumn(offsets, items, None if self.stored_valid is None else self.filled[rows])
 
     def to_arrow(self) -> pa.Array:
         """Returns the column as an Arrow list array."""
@@ -240,8 +281,8 @@ class ListColumn:
                 for m in members.values()
             ]
             items = pa.StructArray.from_arrays(decoded, names=list(members))
-        mask = None if self.valid is None else pa.array(~self.valid)
-        return pa.ListArray.from_arrays(pa.array(self.offsets.astype(np.int32)), items, mask=mask)
+        mask = None if self.mask is None else pa.array(~self.mask)
+        return pa.ListArray.from_arrays(pa.array(self.bounds.astype(np.int32)), items, mask=mask)
 
 
 AnyColumn = Column | ListColumn
@@ -252,21 +293,21 @@ def pack(column: AnyColumn, narrow: bool) -> AnyColumn:
 
     narrow: otherwise store its integers or codes in the narrowest type.
     """
-    valid = column.valid
+    valid = column.mask
     length = len(column)
     rows = None if valid is None else indices(valid)
     if rows is None:
         if isinstance(column, ListColumn) or not narrow:
             return column
-        values = column.values
+        values = column.array
         cells = Packed(length, values.dtype, values, None)
         return Column(cells, valid, column.texts) if cells.cells.nbytes < values.nbytes else column
     present = Packed(length, np.dtype(np.bool_), np.broadcast_to(True, len(rows)), rows)
     if isinstance(column, ListColumn):
-        return ListColumn(in_runs(column.offsets), column.items, present)
+        return ListColumn(in_runs(column.bounds), column.items, present)
     fill = 0 if column.texts is None else -1
     return Column(
-        Packed(length, column.dtype, column.values[rows], rows, fill), present, column.texts
+        Packed(length, column.dtype, column.array[rows], rows, fill), present, column.texts
     )
 
 
@@ -441,9 +482,9 @@ def _take(values: NDArray[Any], rows: NDArray[Any] | slice) -> NDArray[Any]:
 
 def concatenate_alike(columns: Sequence[Column]) -> Column:
     """Concatenates columns of one type. O(n)."""
-    values = np.concatenate([column.values for column in columns])
+    values = np.concatenate([column.array for column in columns])
     is_full = all(column.stored_valid is None for column in columns)
-    valid = None if is_full else np.concatenate([column.present for column in columns])
+    valid = None if is_full else np.concatenate([column.filled for column in columns])
     valid = None if valid is None or valid.all() else valid
     texts = columns[0].texts
     if texts is not None and not all(texts.equals(column.texts) for column in columns[1:]):

@@ -45,11 +45,11 @@ def _order(run: Trace, rows: Int64, log: Int64, logs: Sequence[Trace]) -> Int64:
     cuts = np.flatnonzero(np.diff(log)) + 1
     paths = [logs[number].path or "a trace" for number in log[[0, *cuts]]]
     time = run.get("time_ns")
-    if time is None or not time.present[rows].all():
+    if time is None or not time.filled[rows].all():
         raise _unordered(name, paths, "events without a time or a `seq`")
 
     # A clock that steps back must not reorder a log's lines.
-    own_times = [np.maximum.accumulate(times) for times in np.split(time.values[rows], cuts)]
+    own_times = [np.maximum.accumulate(times) for times in np.split(time.array[rows], cuts)]
     times = np.concatenate(own_times)
     middles = np.concatenate(
         [np.full(len(own), own[0] + (own[-1] - own[0]) // 2) for own in own_times]
@@ -77,13 +77,13 @@ def _with_distinct_calls(run: Trace, log_of_row: Int64) -> Trace:
     op = run.get("op")
     if op is None or op.texts is not None:
         return run
-    calls = combine_codes(run.process, factorize(op.values)[1])
+    calls = combine_codes(run.process, factorize(op.array)[1])
     calls_by_log = combine_codes(log_of_row, factorize(calls)[1])
-    begins = op.present & (run.kind == Kind.INVOKE)
+    begins = op.filled & (run.kind == Kind.INVOKE)
     if len(unique(calls[begins])) == len(unique(calls_by_log[begins])):
         return run
     return replace(
-        run, columns={**run.columns, "op": replace(op, values=factorize(calls_by_log)[1])}
+        run, columns={**run.columns, "op": op.replace(values=factorize(calls_by_log)[1])}
     )
 
 

@@ -277,7 +277,7 @@ def in_folder(trace: Trace) -> Trace:
     ]
     return replace(
         trace,
-        columns={**trace.columns, "source": replace(source, texts=pa.array(texts, pa.string()))},
+        columns={**trace.columns, "source": source.replace(texts=pa.array(texts, pa.string()))},
     )
 
 
@@ -298,8 +298,8 @@ def mentioned_processes(trace: Trace) -> dict[str, None]:
     peer = trace.get("peer")
     message = trace.get("message")
     if peer is not None and peer.texts is not None and message is not None:
-        received = (trace.kind == Kind.RECEIVE) & message.present & peer.present
-        named.update(dict.fromkeys(peer.text(code) for code in unique(peer.values[received])))
+        received = (trace.kind == Kind.RECEIVE) & message.filled & peer.filled
+        named.update(dict.fromkeys(peer.text(code) for code in unique(peer.array[received])))
     return named
 
 
@@ -356,7 +356,7 @@ def _column(name: str, traces: Sequence[Trace], codes: Sequence[NDArray[np.int32
         column = trace.columns.get(name)
         if name in VECTORS and isinstance(column, ListColumn):
             column = reorder(column, code[: trace.components].astype(np.int64), trace.path or name)
-        parts.append(column if column is not None and column.present.any() else None)
+        parts.append(column if column is not None and column.filled.any() else None)
     return concatenate(parts, [len(trace) for trace in traces])
 
 
@@ -367,7 +367,7 @@ def concatenate(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyCo
         return concatenate_alike(alike)
 
     # A column without values says nothing about its type, so it counts only if all are empty.
-    with_values = [part if part is not None and part.present.any() else None for part in parts]
+    with_values = [part if part is not None and part.filled.any() else None for part in parts]
     if any(part is not None for part in with_values):
         parts = with_values
     shapes = {
@@ -418,17 +418,14 @@ def _scalars(column: AnyColumn) -> pa.Array:
 
 def _concatenate_lists(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> ListColumn:
     lengths = [
-        np.diff(p.offsets) if isinstance(p, ListColumn) else np.zeros(n, int)
+        np.diff(p.bounds) if isinstance(p, ListColumn) else np.zeros(n, int)
         for p, n in zip(parts, rows, strict=True)
     ]
     present = np.concatenate(
-        [
-            np.zeros(n, np.bool_) if p is None else p.present
-            for p, n in zip(parts, rows, strict=True)
-        ]
+        [np.zeros(n, np.bool_) if p is None else p.filled for p, n in zip(parts, rows, strict=True)]
     )
     some = [part for part in parts if isinstance(part, ListColumn)]
-    sizes = [int(part.offsets[-1]) for part in some]
+    sizes = [int(part.bounds[-1]) for part in some]
     items: Any
     if isinstance(some[0].items, Column):
         items = concatenate([part.items for part in some if isinstance(part.items, Column)], sizes)

@@ -25,10 +25,10 @@ def spell_out_nil(trace: Trace) -> Trace:
     """
     value = trace.get("value")
     f = trace.get("f")
-    if value is None or f is None or f.texts is None or value.present.any():
+    if value is None or f is None or f.texts is None or value.filled.any():
         return trace
     codes = [code for code, name in enumerate(texts_of(f)) if name.lower() in CALLS_OF_NIL]
-    is_nil = trace.is_kind(Kind.OK) & isin(f.values, codes)
+    is_nil = trace.is_kind(Kind.OK) & isin(f.array, codes)
     if not is_nil.any():
         return trace
     nil_or_absent = from_values(["null", None])

@@ -3,20 +3,18 @@
 Most fields of a protocol are small numbers that few events record. In full they would take most of
 a trace's memory.
 
-`Column.values` expands the array for as long as the caller holds it, so take it once, outside any
+`Column.array` expands the array for as long as the caller holds it, so take it once, outside any
 loop. `Column.at` reads one cell without expanding anything.
 
-tracekit never changes a column, but its users may. When their code asks for an array, it is
-expanded for good.
+tracekit never changes a column, but its users may. So the public `Column.values` expands the array
+for good.
 """
 
 from __future__ import annotations
 
-import sys
 import weakref
 from bisect import bisect_right
 from collections.abc import Callable
-from types import FrameType
 from typing import Any, Generic, TypeVar, cast
 
 import numpy as np
@@ -188,35 +186,21 @@ class Expanding(Generic[T]):
         if instance is None and not self._optional:
             # This tells `dataclass` that the field has no default.
             raise AttributeError(self._name)
-        return None if instance is None else full_array(instance, self._name)  # type: ignore[return-value]
+        return None if instance is None else self._read(instance)  # type: ignore[return-value]
+
+    def _read(self, instance: object) -> Any:
+        return expanded(instance.__dict__[self._name])
 
 
-def full_array(instance: object, name: str) -> Any:
-    """Returns the array that is stored in an attribute, or None.
+class Writable(Expanding[T]):
+    """An `Expanding` attribute whose array may be changed in place.
 
-    Only the getter of a public attribute may call this.
-
-    If code outside tracekit has called the getter, a writable array takes the place of a packed or
-    read-only one, so that a change takes effect.
+    Reading it replaces a packed or read-only array with a writable one, so that a change lasts.
     """
-    stored = instance.__dict__[name]
-    if type(stored) is Packed:
-        array = stored.expand()
-    elif isinstance(stored, np.ndarray) and not stored.flags.writeable:
-        array = stored
-    else:
-        return stored
-    if _is_tracekit(sys._getframe(2)):
+
+    def _read(self, instance: object) -> Any:
+        array = super()._read(instance)
+        if isinstance(array, np.ndarray) and not array.flags.writeable:
+            array = array.copy()
+            instance.__dict__[self._name] = array
         return array
-    editable = instance.__dict__[name] = array.copy()
-    return editable
-
-
-def _is_tracekit(frame: FrameType) -> bool:
-    """Whether a frame runs tracekit's own code.
-
-    `dataclasses.replace` reads fields on behalf of its caller.
-    """
-    while frame.f_globals.get("__name__") == "dataclasses" and frame.f_back:
-        frame = frame.f_back
-    return str(frame.f_globals.get("__name__")).startswith("tracekit.")

@@ -594,14 +594,14 @@ def _handle_unsigned(schema: pa.Schema, data: dict[str, AnyColumn]) -> list[str]
 
 
 def _overflowed(kind: pa.DataType, column: Column) -> bool:
-    return bool(kind == pa.uint64() and (column.present & (column.values < 0)).any())
+    return bool(kind == pa.uint64() and (column.filled & (column.array < 0)).any())
 
 
 def _exact(kind: pa.DataType, column: Column) -> Column:
     """Converts a column to strings if it has numbers of 2^63 or above."""
     if not _overflowed(kind, column):
         return column
-    numbers = pa.array(column.values.view("uint64"), mask=~column.present)
+    numbers = pa.array(column.array.view("uint64"), mask=~column.filled)
     texts = from_arrow(numbers.cast(pa.string()))
     assert isinstance(texts, Column), "texts are no lists"
     return texts

@@ -47,8 +47,8 @@ def _without_repetitions(trace: Trace) -> Trace:
     for clock in (time, trace.get("lamport")):
         if (
             clock is not None
-            and clock.valid is None
-            and advances(trace.process, clock.values, clock.values)
+            and clock.mask is None
+            and advances(trace.process, clock.array, clock.array)
         ):
             return trace  # No two rows of a process are equal.
 
@@ -112,10 +112,10 @@ def _recorded_place(trace: Trace) -> Int64 | None:
     if (
         index is not None
         and index.texts is None
-        and index.present.all()
+        and index.filled.all()
         and not _counts_lines(trace)
     ):
-        return index.values
+        return index.array
     return trace.seq if trace.numbered and trace.run.repeats != "unknown" else None
 
 
@@ -149,14 +149,14 @@ def equal_rows(trace: Trace, pairs: Pairs) -> Pairs:
     same &= trace.kind[first] != Kind.FAULT
     line = trace.get("line")
     if line is not None:
-        same &= (line.values[first] != line.values[again]) | ~line.has(first)
+        same &= (line.array[first] != line.array[again]) | ~line.has(first)
     for name in sorted(trace.columns.keys() - _made_up(trace), key=lambda name: "time" not in name):
         first = first[same]
         again = again[same]
         column = trace.columns[name]
         same = ~column.differs(first, again)
-        if column.valid is not None:
-            same &= column.valid[first] == column.valid[again]
+        if column.mask is not None:
+            same &= column.mask[first] == column.mask[again]
     return first[same], again[same]
 
 
@@ -165,7 +165,7 @@ def _made_up(trace: Trace) -> set[str]:
     names = {"line", "index", MAY_BE_TORN} if _counts_lines(trace) else {"line", MAY_BE_TORN}
     op = trace.get("op")
     line = trace.get("line")
-    if op is not None and line is not None and (line.values[1:] == line.values[:-1]).any():
+    if op is not None and line is not None and (line.array[1:] == line.array[:-1]).any():
         names.add("op")  # One line gave both the call and its response.
     return names
 
@@ -181,7 +181,7 @@ def _has_fine_clock(trace: Trace, time: Column, rows: Int64) -> Bool:
     """Which of the rows have a time, from a process that records fractions of a millisecond."""
     if not len(rows):
         return np.empty(0, np.bool_)
-    fine = trace.process[time.present & (time.values % MILLISECOND != 0)]
+    fine = trace.process[time.filled & (time.array % MILLISECOND != 0)]
     return time.has(rows) & isin(trace.process[rows], fine)
 
 
@@ -196,15 +196,15 @@ def _with_distant_repeats(
     that goes back.
     """
     known_originals, known_repeats = pairs
-    times = time.values[order]
+    times = time.array[order]
     process = trace.process[order]
     time_goes_back = ((times[1:] < times[:-1]) & (process[1:] == process[:-1])).any()
     if not time_goes_back:
         return known_repeats, np.ones(len(known_originals), np.bool_)
 
     # Sorting by process, time and contents puts a repeat next to its original.
-    timed = np.flatnonzero(time.present)
-    by_time = timed[order_by(trace.process[timed], time.values[timed], _fingerprints(trace)[timed])]
+    timed = np.flatnonzero(time.filled)
+    by_time = timed[order_by(trace.process[timed], time.array[timed], _fingerprints(trace)[timed])]
     originals, repeats = equal_rows(trace, (by_time[:-1], by_time[1:]))
     is_new = ~isin(repeats, known_repeats)
     originals = np.append(known_originals, originals[is_new])
@@ -213,7 +213,7 @@ def _with_distant_repeats(
     previous_row = np.empty(len(trace), np.int64)
     previous_row[order] = np.roll(order, 1)
     line_column = trace.get("line")
-    line = line_column.values if line_column is not None else np.arange(len(trace))
+    line = line_column.array if line_column is not None else np.arange(len(trace))
 
     # A line may hold several events, so the previous row may be a repeat on the same line.
     previous_line = line[previous_row[repeats]]
@@ -227,8 +227,8 @@ def _fingerprints(trace: Trace) -> Int64:
     mixed = trace.kind.astype(np.int64)
     for name in sorted(trace.columns.keys() - _made_up(trace)):
         column = trace.get(name)
-        if column is not None and column.values.dtype.kind != "f":
-            mixed = mixed * 1_000_003 + np.where(column.present, column.values, -1)
+        if column is not None and column.array.dtype.kind != "f":
+            mixed = mixed * 1_000_003 + np.where(column.filled, column.array, -1)
     return mixed >> 1
 
 
@@ -242,11 +242,11 @@ def _without(trace: Trace, again: Int64) -> Trace:
     ):
         kept = replace(kept, seq=file_order(kept.process, len(kept.processes)))
     if _counts_lines(trace) and (index := kept.get("index")) is not None:
-        ranks = np.unique(index.values, return_inverse=True)[1]
+        ranks = np.unique(index.array, return_inverse=True)[1]
         kept = replace(
-            kept, columns={**kept.columns, "index": Column(ranks.astype(np.int64), index.valid)}
+            kept, columns={**kept.columns, "index": Column(ranks.astype(np.int64), index.mask)}
         )
     line = trace.get("line")
-    lines = len(again) if line is None else len(np.unique(line.values[again]))
+    lines = len(again) if line is None else len(np.unique(line.array[again]))
     note = f"{count(lines, 'duplicate line')} counted once"
     return replace(kept, inferred=(*kept.inferred, note), fragment=trace.fragment)

@@ -57,7 +57,7 @@ def recorded_steps(columns: Mapping[str, AnyColumn]) -> ListColumn | None:
     steps = columns.get("txn")
     f = columns.get("f")
     value = columns.get("value")
-    is_listed = steps is not None and steps.present.any()
+    is_listed = steps is not None and steps.filled.any()
     if (
         not is_listed
         and isinstance(f, Column)
@@ -65,7 +65,7 @@ def recorded_steps(columns: Mapping[str, AnyColumn]) -> ListColumn | None:
         and f.texts
         and value.texts
     ):
-        wanted = value.present & f.present & (f.values == f.code("txn"))
+        wanted = value.filled & f.filled & (f.array == f.code("txn"))
         steps = parse_steps(value, wanted) if wanted.any() else None
     return steps if isinstance(steps, ListColumn) else None
 
@@ -75,7 +75,7 @@ def parse_steps(column: Column, wanted: NDArray[np.bool_]) -> AnyColumn:
 
     A row without a list is absent. O(n).
     """
-    codes = unique(column.values[wanted])
+    codes = unique(column.array[wanted])
     assert column.texts is not None, "JSON is text"
     texts = column.texts.take(codes)
     lists, odd = (
@@ -87,7 +87,7 @@ def parse_steps(column: Column, wanted: NDArray[np.bool_]) -> AnyColumn:
     row[codes] = np.arange(len(codes))
     row[codes[odd]] = len(lists) + np.arange(len(odd))
     lists = pa.concat_arrays([lists, pa.array([*map(_parse, texts.take(odd).to_pylist())], STEPS)])
-    return from_arrow(lists.take(pa.array(row[column.values], mask=~wanted)))
+    return from_arrow(lists.take(pa.array(row[column.array], mask=~wanted)))
 
 
 def _parse_in_bulk(texts: pa.Array) -> tuple[pa.Array, Int64]:

@@ -94,9 +94,7 @@ def with_marks_of(pieces: Sequence[Trace], whole: Trace) -> Trace:
     for piece in pieces:
         for row, name in _marks(piece):
             file, _, number = piece.place(row).rpartition(":")
-            rows = np.flatnonzero(
-                (source.values == source.code(file)) & (line.values == int(number))
-            )
+            rows = np.flatnonzero((source.array == source.code(file)) & (line.array == int(number)))
             marks |= dict.fromkeys(rows[whole.kind[rows] == piece.kind[row]].tolist(), name)
     return _marked(whole, marks) if marks else whole
 
@@ -113,7 +111,7 @@ def _marked(trace: Trace, marks: Mapping[int, str]) -> Trace:
 def _marks(trace: Trace) -> list[tuple[int, str]]:
     """Returns each marked row with the name of its last field."""
     marks = trace.get(MAY_BE_TORN)
-    rows = [] if marks is None else np.flatnonzero(marks.present).tolist()
+    rows = [] if marks is None else np.flatnonzero(marks.filled).tolist()
     return [(row, str(marks and marks.at(row))) for row in rows]
 
 
@@ -142,8 +140,8 @@ def _share_ending_in(name: str, trace: Trace, lines: Int64, texts: Mapping[int, 
     # Similar lines have the field and, if any such line does, the same type as the last line.
     of_same_type = set()
     if event_type:
-        last_type = event_type.values[lines == last_line][0]
-        of_same_type = set(lines[event_type.values == last_type].tolist())
+        last_type = event_type.array[lines == last_line][0]
+        of_same_type = set(lines[event_type.array == last_type].tolist())
     similar = (of_same_type & written.keys()) or written.keys()
 
     ending_in_field = [
@@ -262,7 +260,7 @@ def _completions(trace: Trace, name: str, row: int) -> Iterator[Value]:
     torn = column.at(row)
     seen = set()
     start = _last_atom(name, torn)
-    rows = np.flatnonzero(_of_same_key(trace, name, row) & column.present)
+    rows = np.flatnonzero(_of_same_key(trace, name, row) & column.filled)
     rows = rows[_contain(column, rows, start)]
     for other in rows[order_by(_distances(trace, rows, row))[:MAX_ROWS]].tolist():
         for value in _completed_by(name, torn, column.at(other)):
@@ -275,24 +273,24 @@ def _of_same_key(trace: Trace, name: str, row: int) -> Bool:
     key = trace.get("key")
     if name != "value" or key is None or key.at(row) is None:
         return np.ones(len(trace), np.bool_)
-    same: Bool = (key.values == key.values[row]) | ~key.present
+    same: Bool = (key.array == key.array[row]) | ~key.filled
     return same
 
 
 def _contain(column: Column, rows: Int64, text: str) -> Bool:
     """Returns which rows have a value that may be longer than a text and contain it."""
     if column.texts is None:
-        written = pa.array(column.values[rows]).cast(pa.string())
+        written = pa.array(column.array[rows]).cast(pa.string())
         return numbers_of(pc.and_(pc.starts_with(written, text), pc.not_equal(written, text)))
     is_longer = pc.and_(pc.match_substring(column.texts, text), pc.not_equal(column.texts, text))
-    contain: Bool = numbers_of(is_longer)[column.values[rows]]
+    contain: Bool = numbers_of(is_longer)[column.array[rows]]
     return contain
 
 
 def _distances(trace: Trace, rows: Int64, row: int) -> Int64:
     clocks = (trace.get(name) for name in ("time_ns", "true_time_ns", "index"))
     times = next(
-        (clock.values for clock in clocks if clock is not None and clock.at(row) is not None), None
+        (clock.array for clock in clocks if clock is not None and clock.at(row) is not None), None
     )
     distances: Int64 = np.abs(
         rows - row if times is None else times[rows].astype(np.int64) - int(times[row])
@@ -327,13 +325,13 @@ def _completed(trace: Trace, reading: Sequence[_Completion]) -> Trace:
     for _, name, rows, value in reading:
         column = columns[name]
         assert isinstance(column, Column), "only single values are marked"
-        values = column.values.copy()
-        present = column.present.copy()
+        values = column.array.copy()
+        present = column.filled.copy()
         texts = column.texts
         if texts is not None and column.code(str(value)) < 0:
             texts = pa.concat_arrays([texts, pa.array([value], texts.type)])
         values[list(rows)] = (
-            value if texts is None else replace(column, texts=texts).code(str(value))
+            value if texts is None else column.replace(texts=texts).code(str(value))
         )
         present[list(rows)] = True
         columns[name] = Column(values, None if present.all() else present, texts)

@@ -373,7 +373,7 @@ class Trace:
     def run_seq(self) -> NDArray[np.int64]:
         """The numbers in the events' names. They differ from `seq` only in a part or an excerpt."""
         column = self.get(RUN_SEQ) if self.outline or EXCERPT in self.run.other else None
-        return self.seq if column is None else column.values
+        return self.seq if column is None else column.array
 
     def get(self, name: str) -> Column | None:
         """Returns a column of scalars, or None if it was not recorded."""
@@ -398,7 +398,7 @@ class Trace:
         column = self.get("name")
         if column is None or column.texts is None:
             return np.zeros(len(self), np.bool_)
-        return isin(column.values, [code for code in map(column.code, names) if code >= 0])
+        return isin(column.array, [code for code in map(column.code, names) if code >= 0])
 
     @cached_property
     def names(self) -> frozenset[str]:
@@ -412,7 +412,7 @@ class Trace:
         ours = matching(column.texts, r"^[a-z_]+\.[a-z]")
         if self.kept is not None:  # a selection may use fewer names
             ours = ours & (
-                np.bincount(column.values[column.present], minlength=len(column.texts)) > 0
+                np.bincount(column.array[column.filled], minlength=len(column.texts)) > 0
             )
         return frozenset(column.texts[at].as_py() for at in np.flatnonzero(ours).tolist())
 
@@ -438,7 +438,7 @@ class Trace:
         marks = (
             ()
             if culprit is None
-            else np.flatnonzero(self.named("fault.byzantine") & culprit.present).tolist()
+            else np.flatnonzero(self.named("fault.byzantine") & culprit.filled).tolist()
         )
         return tuple(
             dict.fromkeys(
@@ -461,7 +461,7 @@ class Trace:
         table = np.array(
             [self._codes.get(text, -2) for text in column.texts.to_pylist()] + [-1], np.int32
         )
-        codes: NDArray[np.int32] = table[column.values]
+        codes: NDArray[np.int32] = table[column.array]
         return codes
 
     def event(self, row: int) -> str:
@@ -505,7 +505,7 @@ class Trace:
         if source is None or line is None or source.texts is None:
             return None
         rows = np.flatnonzero(
-            (source.values == source.code(name)) & (line.values == number) & line.present
+            (source.array == source.code(name)) & (line.array == number) & line.filled
         )
         return int(rows[0]) if len(rows) else None
 
@@ -543,7 +543,7 @@ class Trace:
         def cut(trace: Trace) -> Trace:
             values = trace.get(column)
             assert values is not None, "every reading has the same columns of times"
-            inside = values.present & (values.values >= start) & (values.values < end)
+            inside = values.filled & (values.array >= start) & (values.array < end)
             left_out = {name: {"start": False, "end": False} for name in trace.processes}
             run = replace(trace.run, coverage=left_out, byzantine=trace.byzantine)
             return replace(_with_declarations(trace, inside).select(inside), run=run)
@@ -589,9 +589,9 @@ class Trace:
             if isinstance(column, ListColumn):
                 frame[name] = column.to_arrow().to_pandas()
             elif column.texts is not None:
-                frame[name] = pd.Categorical.from_codes(column.values, column.texts.to_pylist())
-            elif column.valid is not None and column.values.dtype == np.int64:
-                frame[name] = pd.arrays.IntegerArray(column.values.copy(), ~column.valid)
+                frame[name] = pd.Categorical.from_codes(column.array, column.texts.to_pylist())
+            elif column.mask is not None and column.array.dtype == np.int64:
+                frame[name] = pd.arrays.IntegerArray(column.array.copy(), ~column.mask)
             else:
                 frame[name] = column.to_arrow().to_pandas()
         table = pd.DataFrame(frame)
@@ -613,7 +613,7 @@ def having(trace: Trace, *names: str) -> NDArray[np.bool_]:
     """The rows with a value in any of these columns."""
     chosen = np.zeros(len(trace), np.bool_)
     for name in trace.columns.keys() & names:
-        chosen |= trace.columns[name].present
+        chosen |= trace.columns[name].filled
     return chosen
 
 
@@ -623,7 +623,7 @@ def _with_declarations(trace: Trace, inside: NDArray[np.bool_]) -> Trace:
     firsts = rows[np.unique(trace.process[rows], return_index=True)[1]]
     columns = dict(trace.columns)
     for name in trace.columns.keys() & DECLARATIONS:
-        declared = np.flatnonzero(columns[name].present)
+        declared = np.flatnonzero(columns[name].filled)
         source = np.arange(len(trace))
         for first in firsts.tolist():
             earlier = declared[

@@ -86,18 +86,18 @@ def reorder(clocks: ListColumn, component: Int64, at: str) -> ListColumn:
     if (component == np.arange(len(component))).all():
         return clocks
     assert isinstance(clocks.items, Column), "the schema's type was checked on read"
-    lengths = np.diff(clocks.offsets)
-    old = np.arange(clocks.offsets[-1]) - np.repeat(clocks.offsets[:-1], lengths)
-    return Entries(lengths, component[old], clocks.items.values, clocks.present).lists(at)
+    lengths = np.diff(clocks.bounds)
+    old = np.arange(clocks.bounds[-1]) - np.repeat(clocks.bounds[:-1], lengths)
+    return Entries(lengths, component[old], clocks.items.array, clocks.filled).lists(at)
 
 
 def as_matrix(clocks: ListColumn, rows: Int64, components: int) -> Int64:
     """Shape (rows, components): the clocks of some rows, padded with zeros."""
     assert isinstance(clocks.items, Column), "the schema's type was checked on read"
-    at = clocks.offsets[rows, None] + np.arange(components)
-    is_listed = at < clocks.offsets[rows + 1, None]
+    at = clocks.bounds[rows, None] + np.arange(components)
+    is_listed = at < clocks.bounds[rows + 1, None]
     matrix = np.zeros(at.shape, np.int64)
-    matrix[is_listed] = clocks.items.values[at[is_listed]]
+    matrix[is_listed] = clocks.items.array[at[is_listed]]
     return matrix
 
 

@@ -44,17 +44,17 @@ def with_texts(column: Column, texts: pa.Array, *, as_integers: bool) -> Column:
     as_integers: if that is what all are.
     """
     if as_integers and matching(texts, INTEGER).all():
-        return Column(np.append(numbers_of(texts.cast(pa.int64())), 0)[column.values], column.valid)
-    return _column_of(replace(column, texts=texts).to_arrow())
+        return Column(np.append(numbers_of(texts.cast(pa.int64())), 0)[column.array], column.mask)
+    return _column_of(column.replace(texts=texts).to_arrow())
 
 
 def set_spelling_aside(value: Column, *, as_integers: bool) -> dict[str, Column]:
     """Returns `value` without zero fractions, and `VALUE_SPELLING` for the rows that had one."""
     texts = without_zero_fractions(value.texts)
-    has_changed = np.append(numbers_of(pc.not_equal(texts, value.texts)), False)[value.values]
+    has_changed = np.append(numbers_of(pc.not_equal(texts, value.texts)), False)[value.array]
     if not has_changed.any():
         return {"value": value}
-    spelling = Column(np.where(has_changed, value.values, -1), has_changed, value.texts)
+    spelling = Column(np.where(has_changed, value.array, -1), has_changed, value.texts)
     return {"value": with_texts(value, texts, as_integers=as_integers), VALUE_SPELLING: spelling}
 
 
@@ -72,17 +72,17 @@ def _respell(value: Column, spelling: Column) -> Column:
     if value.texts is None:
         value = _column_of(value.to_arrow().cast(pa.string()))
     assert value.texts is not None and spelling.texts is not None, "both hold strings"
-    rows = np.flatnonzero(value.present & spelling.present)
-    used, position = factorize(spelling.values[rows])
+    rows = np.flatnonzero(value.filled & spelling.filled)
+    used, position = factorize(spelling.array[rows])
     spelled = spelling.texts.take(used).cast(value.texts.type)
     shortened = without_zero_fractions(spelled).take(position)
-    is_same = numbers_of(pc.equal(shortened, value.texts.take(value.values[rows])))
+    is_same = numbers_of(pc.equal(shortened, value.texts.take(value.array[rows])))
 
-    codes = value.values.copy()
+    codes = value.array.copy()
     codes[rows[is_same]] = len(value.texts) + position[is_same]
     texts = pa.concat_arrays([value.texts, spelled])
-    used, codes[value.present] = factorize(codes[value.present])
-    return Column(codes, value.valid, texts.take(used))
+    used, codes[value.filled] = factorize(codes[value.filled])
+    return Column(codes, value.mask, texts.take(used))
 
 
 def _column_of(texts: pa.Array) -> Column:

@@ -68,9 +68,9 @@ def _misspelled_columns(trace: Trace) -> dict[str, str]:
     for name in strangers:
         known = near_miss(name, fields)
         column = trace.columns[name]
-        if known is None or not column.present.any() or not fits(column, fields[known].type):
+        if known is None or not column.filled.any() or not fits(column, fields[known].type):
             continue
-        if known not in trace or not (column.present & trace.columns[known].present).any():
+        if known not in trace or not (column.filled & trace.columns[known].filled).any():
             meant[name] = known
     return meant
 
@@ -91,17 +91,17 @@ def _corrected(trace: Trace, columns: Mapping[str, str], events: Mapping[str, st
         corrected[known] = _merge(corrected.pop(written), corrected.get(known))
     if events and (names := trace.get("name")) is not None and names.texts is not None:
         texts = pa.array([events.get(text, text) for text in names.texts.to_pylist()], pa.string())
-        corrected["name"] = from_arrow(texts.take(pa.array(names.values, mask=~names.present)))
+        corrected["name"] = from_arrow(texts.take(pa.array(names.array, mask=~names.filled)))
     return replace(trace, columns=corrected)
 
 
 def _merge(column: AnyColumn, other: AnyColumn | None) -> AnyColumn:
     """The values of two columns that share no row."""
-    if other is None or not other.present.any():
+    if other is None or not other.filled.any():
         return column
     arrays = [part.to_arrow() for part in (column, other)]
     if any(isinstance(part, Column) and part.texts is not None for part in (column, other)):
         arrays = [array.cast(pa.string()) for array in arrays]
     rows = np.arange(len(column))
     both = pa.concat_arrays([arrays[0].cast(arrays[1].type), arrays[1]])
-    return from_arrow(both.take(np.where(column.present, rows, rows + len(column))))
+    return from_arrow(both.take(np.where(column.filled, rows, rows + len(column))))

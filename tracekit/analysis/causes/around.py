@@ -77,7 +77,7 @@ def find_surroundings(
         rows = _find_call(violation, execution)
         if not len(rows) or not run.clock.has(rows).all():
             continue
-        start, end = run.clock.values[rows[[0, -1]]].tolist()
+        start, end = run.clock.array[rows[[0, -1]]].tolist()
         chosen = [candidates[at] for at in _choose(times, start, end)]
         surroundings[name] = _describe(chosen, drawn, (start, end), run.is_timed)
 
@@ -100,8 +100,8 @@ def _list_recorded(run: Disturbances) -> list[_Candidate]:
     candidates = []
     for one, end, is_election in run.list_all():
         if run.clock.has(np.array([one.row])).all():
-            until = np.iinfo(np.int64).max if end is None else int(run.clock.values[end])
-            time = int(run.clock.values[one.row])
+            until = np.iinfo(np.int64).max if end is None else int(run.clock.array[end])
+            time = int(run.clock.array[one.row])
             candidates.append(
                 _Candidate(time, until, run.trace.event(one.row), one.clause, is_election)
             )

@@ -137,7 +137,7 @@ class _History:
             else [code for code in map(f.code, READS) if code >= 0]
         )
         self.is_read: Bool = (
-            isin(f.values, reads) if f is not None else np.zeros(len(self.operations), np.bool_)
+            isin(f.array, reads) if f is not None else np.zeros(len(self.operations), np.bool_)
         )
         self.is_write = ~self.is_read & (self.operations.outcome != Outcome.FAIL)
 
@@ -162,11 +162,11 @@ class _History:
         invoked = self.operations.invoked
         if invoked is None:
             return np.empty(0, np.int64)
-        writes = np.flatnonzero(self.is_write & (key == key[operation]) & invoked.present)
+        writes = np.flatnonzero(self.is_write & (key == key[operation]) & invoked.filled)
         if invoked.texts is None:
-            return writes[invoked.values[writes] == value] if isinstance(value, int) else writes[:0]
+            return writes[invoked.array[writes] == value] if isinstance(value, int) else writes[:0]
         text = re.escape(json.dumps(value, ensure_ascii=False, separators=(",", ":"))[:MAX_LENGTH])
-        return writes[matching(invoked.texts.take(invoked.values[writes]), rf"^{text}$|,{text}\]$")]
+        return writes[matching(invoked.texts.take(invoked.array[writes]), rf"^{text}$|,{text}\]$")]
 
     def call(self, number: int) -> Call:
         all_ = self.operations

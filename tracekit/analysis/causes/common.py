@@ -65,7 +65,7 @@ def _servers(execution: Execution, invokes: Int64, completions: Int64) -> tuple[
     trace = execution.trace
     column = trace.get("replica.server")
     if column is not None and column.texts is not None:
-        return column.texts.to_pylist(), column.values[completions].astype(np.int64)
+        return column.texts.to_pylist(), column.array[completions].astype(np.int64)
     order = execution.happens_before
     index = execution.program_order.index
     if not len(order.receives) or order.recovered is not None:
@@ -103,8 +103,8 @@ def _during(
     if run.clock is None or not lasting or not run.clock.has(np.append(invokes, completions)).all():
         return ""
 
-    since = run.clock.values[invokes]
-    until = run.clock.values[completions]
+    since = run.clock.array[invokes]
+    until = run.clock.array[completions]
     worst = lasting[0]
     most = 0
     in_partition = np.zeros(total, np.bool_)

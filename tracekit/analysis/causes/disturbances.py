@@ -70,15 +70,15 @@ class Disturbances:
     def _in_order(self, chosen: Bool) -> list[int]:
         if self.clock is None:
             return []
-        rows = np.flatnonzero(chosen & self.clock.present)[:MAX_EVENTS]
-        ordered: list[int] = rows[order_by(self.clock.values[rows], rows)].tolist()
+        rows = np.flatnonzero(chosen & self.clock.filled)[:MAX_EVENTS]
+        ordered: list[int] = rows[order_by(self.clock.array[rows], rows)].tolist()
         return ordered
 
     def between(self, first: int, last: int, servers: Collection[str]) -> list[Disturbance]:
         """What disturbed some servers between two events."""
         if self.clock is None or not self.clock.has(np.array([first, last])).all():
             return []
-        since, until = self.clock.values[[first, last]]
+        since, until = self.clock.array[[first, last]]
         if since > until:
             return []
         faults = [
@@ -133,14 +133,14 @@ class Disturbances:
     def overlaps(self, episode: Episode, since: Int64, until: Int64) -> Bool:
         """Whether a fault was in force at some time between two times, elementwise."""
         assert self.clock is not None, "without a clock there are no episodes"
-        began: Bool = self.clock.values[episode.start] <= until
-        return began if episode.end is None else began & (self.clock.values[episode.end] >= since)
+        began: Bool = self.clock.array[episode.start] <= until
+        return began if episode.end is None else began & (self.clock.array[episode.end] >= since)
 
     def name(self, episode: Episode) -> str:
         """``the partition at 4.2 s``, or ``the pause of n2 at n2:17`` if there are no times."""
         assert self.clock is not None, "without a clock there are no episodes"
         since_start = int(
-            self.clock.values[episode.start] - self.clock.values[self.clock.present].min()
+            self.clock.array[episode.start] - self.clock.array[self.clock.filled].min()
         )
         when = duration(since_start) if self.is_timed else self.trace.source(episode.start)
         return f"{_noun(episode)} at {when or self.trace.event(episode.start)}"

@@ -71,7 +71,7 @@ class Events:
         own = self.trace.process == self.trace.process_code(server)
         records = self._applies
         if stage is None and (key := self.trace.get("key")) is not None:
-            records = records | (key.present & self.at_server)
+            records = records | (key.filled & self.at_server)
         return bool((own & records).any())
 
     def skew_ns(self, server: str, call: Call) -> int | None:
@@ -146,11 +146,11 @@ class Events:
         update = self.trace.get("replica.update")
         if update is None:
             return np.empty(0, np.int64)
-        delivers = np.flatnonzero(self.trace.named("replica.deliver") & update.present)
+        delivers = np.flatnonzero(self.trace.named("replica.deliver") & update.filled)
         steps = self._handling(write) or [self._rows_between(write.invoke, write.completion)]
         issued = []
         for row in delivers[isin(delivers, np.concatenate(steps))].tolist():
-            same = delivers[update.values[delivers] == update.values[row]]
+            same = delivers[update.array[delivers] == update.array[row]]
             if not self.execution.happens_before.precedes(same, row).any():
                 issued.append(same)
         return issued[0] if len(issued) == 1 else np.empty(0, np.int64)
@@ -168,11 +168,11 @@ class Events:
             ]
             if column is None or not own:
                 continue
-            rows = np.flatnonzero(column.present & (column.values == column.values[own[0]]))
+            rows = np.flatnonzero(column.filled & (column.array == column.array[own[0]]))
             if set(rows[~self.at_server[rows]].tolist()) <= set(own):
                 rows = rows[self.at_server[rows]]
                 clock = clock_of(self.trace)
-                return rows if clock is None else rows[order_by(clock.values[rows], rows)]
+                return rows if clock is None else rows[order_by(clock.array[rows], rows)]
         return np.empty(0, np.int64)
 
     def _with_value(self, write: Call) -> Int64:
@@ -183,8 +183,8 @@ class Events:
         key = self.trace.get("key")
         value = self.trace.get("value")
         if value is not None and value.at(write.invoke) is not None and write.f != "cas":
-            named = value.present & (value.values == value.values[write.invoke])
-            named &= True if key is None else key.values == key.values[write.invoke]
+            named = value.filled & (value.array == value.array[write.invoke])
+            named &= True if key is None else key.array == key.array[write.invoke]
         own = [name for name in self.trace.columns if "." not in name and name not in FIELD]
         for name in (*COMMANDS, *STORED, "name", *own):
             named |= self._has_text(name, write)
@@ -198,19 +198,19 @@ class Events:
         value = write.text or ""
         near = containing(cells.texts, value, *filter(None, [write.key])).tolist()
         hits = isin(
-            cells.values, [code for code in near if names_write(cells.text(code), write.key, value)]
+            cells.array, [code for code in near if names_write(cells.text(code), write.key, value)]
         )
         if not isinstance(column, ListColumn):
             return hits
         before = np.append(0, np.cumsum(hits))
-        has: Bool = before[column.offsets[1:]] > before[column.offsets[:-1]]
+        has: Bool = before[column.bounds[1:]] > before[column.bounds[:-1]]
         return has
 
     @cached_property
     def _applies(self) -> Bool:
         applies = self.trace.named(*APPLIES)
         for column in filter(None, map(self.trace.get, COMMANDS[:2])):
-            applies |= column.present & self.trace.is_kind(Kind.INTERNAL)
+            applies |= column.filled & self.trace.is_kind(Kind.INTERNAL)
         return applies
 
     def _stage(self, row: int) -> Stage:

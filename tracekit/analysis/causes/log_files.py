@@ -54,7 +54,7 @@ class LogFiles:
         of_servers = set()
         if source is not None and source.texts is not None:
             is_server_event = self.trace.is_kind(Kind.INTERNAL, Kind.SEND, Kind.RECEIVE)
-            codes = unique(source.values[is_server_event & source.present]).tolist()
+            codes = unique(source.array[is_server_event & source.filled]).tolist()
             of_servers = {source.text(code) for code in codes}
         used = {
             account.source
@@ -75,7 +75,7 @@ class LogFiles:
             or (code := source.code(self.name(path))) < 0
         ):
             return np.empty(0, np.int64)
-        lines: Int64 = line.values[rows[source.values[rows] == code]]
+        lines: Int64 = line.array[rows[source.array[rows] == code]]
         return lines
 
     def has_changed(self, path: Path) -> bool:

@@ -137,7 +137,7 @@ def _group_by_server(trace: Trace, responses: Int64) -> list[tuple[str, Int64]]:
     column = trace.get("replica.server")
     assert column is not None, "the culprit has a server"
     responses = responses[column.has(responses)]
-    codes = column.values[responses]
+    codes = column.array[responses]
     groups = sorted((responses[codes == code] for code in np.unique(codes)), key=len, reverse=True)
     return [(str(column.at(int(rows[0]))), rows) for rows in groups]
 

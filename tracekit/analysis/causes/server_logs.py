@@ -135,12 +135,12 @@ class ServerLogs:
         numbers, texts = self.files.search(path, r"\S")
         rows = np.flatnonzero(~isin(numbers, self.files.lines_of_calls(path)))
         clock = clock_of(self.trace)
-        if not len(rows) or clock is None or not clock.present.any():
+        if not len(rows) or clock is None or not clock.filled.any():
             return pa.table({}), False
         texts = pc.utf8_slice_codeunits(texts.take(rows), 0, MAX_LINE)
         stamps = read_times(texts)
         times = stamps + self.offset
-        run = clock.values[clock.present]
+        run = clock.array[clock.filled]
         is_timed = (
             (stamps != 0)
             & (times > int(run.min()) - MAX_APART_NS)

@@ -107,7 +107,7 @@ class Backlog:
         _refuse_moved_times(joined, self._read)
         weights = joined.get(WEIGHT)
         assert weights is not None, "samples have weights"
-        self.weights = weights.values
+        self.weights = weights.array
         sample = without_columns(joined, [WEIGHT])
         meanings = find_meanings([log.sample for log in self._read], sample)
         if past.sample is not None:

@@ -124,7 +124,7 @@ class WindowsByKey(Windows):
         lacks_a_half = start == end
         has_unclear_key = (key < 0) | ((labels[end] >= 0) & (labels[end] != key))
         is_recent = np.maximum(start, end) >= len(kept) - max(1, self.horizon)
-        is_open = state.values[end] == OPEN
+        is_open = state.array[end] == OPEN
         busy_keys = key[lacks_a_half | has_unclear_key | is_recent | is_open]
 
         is_idle[start] = is_idle[end] = ~isin(key, busy_keys)

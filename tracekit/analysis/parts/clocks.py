@@ -66,5 +66,5 @@ def arrives_early(messages: Messages, time: Column) -> bool:
     receives = np.flatnonzero(messages.send_of >= 0)
     sends = messages.send_of[receives]
     is_timed = time.has(sends) & time.has(receives)
-    is_early = time.values[receives] < time.values[sends]
+    is_early = time.array[receives] < time.array[sends]
     return bool((~is_timed | is_early).any())

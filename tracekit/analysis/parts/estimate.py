@@ -52,12 +52,12 @@ def analysis_bytes(
 
 
 def _column_bytes(column: AnyColumn, weights: Int64) -> float:
-    values = float(weights.sum(where=column.present))
+    values = float(weights.sum(where=column.filled))
     own = PER_ABSENT_VALUE * float(weights.sum()) + PER_VALUE * values
     if isinstance(column, Column):
         return own + _string_bytes(column, values)
 
-    members = float(np.dot(np.diff(column.offsets), weights))
+    members = float(np.dot(np.diff(column.bounds), weights))
     if not isinstance(column.items, Column):
         return own + PER_STEP * members
     return own + (PER_CLOCK_ENTRY if column.items.dtype == np.int32 else PER_VALUE) * members
@@ -66,7 +66,7 @@ def _column_bytes(column: AnyColumn, weights: Int64) -> float:
 def _string_bytes(column: Column, values: float) -> float:
     """The memory for a column's strings. They count only if most of them are distinct."""
     texts = column.texts
-    if not texts or 2 * len(texts) <= np.count_nonzero(column.present):
+    if not texts or 2 * len(texts) <= np.count_nonzero(column.filled):
         return 0
     size: float = 3 * values * texts.nbytes / len(texts)
     return size

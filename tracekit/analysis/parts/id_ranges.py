@@ -21,10 +21,10 @@ def number_ids(ids: Column, rows: Int64) -> Int64:
     A string gets the hash of its stem, plus the counter at its end.
     """
     if ids.texts is None:
-        return ids.values[rows].astype(np.int64)
+        return ids.array[rows].astype(np.int64)
     import pyarrow.compute as pc
 
-    parts = pc.extract_regex(ids.texts.take(pa.array(ids.values[rows])), COUNTER)
+    parts = pc.extract_regex(ids.texts.take(pa.array(ids.array[rows])), COUNTER)
     digits = pc.utf8_lpad(parts.field("counter"), 1, "0")
     numbers: Int64 = hash_strings(parts.field("stem")) + digits.cast(pa.int64()).to_numpy()
     return numbers

@@ -216,7 +216,7 @@ class LargeInput:
         weights = sample.get(WEIGHT)
         assert weights is not None, "it is a sample"
         return (
-            analysis_bytes(sample, np.where(weights.present, weights.values, 1))
+            analysis_bytes(sample, np.where(weights.filled, weights.array, 1))
             <= self.place.engine.memory
         )
 
@@ -235,7 +235,7 @@ class LargeInput:
         """The run itself, if it fits after all and there are no workers to share it."""
         numbers = sample.get(LOG)
         assert numbers is not None, "it is a sample"
-        is_mixed = not numbers.present.all()
+        is_mixed = not numbers.filled.all()
         if self._can_read_alone(sample) and (is_mixed or not self.place.engine.workers):
             with suppress(MemoryError):
                 return _read_whole(self._own_files(sample), self._config, sample.inferred)
@@ -249,7 +249,7 @@ class LargeInput:
         """Checks the run that a sample stands for, in parts."""
         numbers = sample.get(LOG)
         assert numbers is not None, "it is a sample"
-        logs = [self.logs[number] for number in dict.fromkeys(numbers.values.tolist())]
+        logs = [self.logs[number] for number in dict.fromkeys(numbers.array.tolist())]
         _refuse_moved_times(sample, logs)
         _refuse_shared_processes(sample, logs)
         run = LargeRun.of(sample, logs)

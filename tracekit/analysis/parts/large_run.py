@@ -140,7 +140,7 @@ class LargeRun:
                 shared_name = log.sample.path if names.count(name) > 1 else None
                 sources.append(Source(scan, first_row, own, shared_name, meanings))
             first_row += 0 if log.sample.kept is None else int(log.sample.kept.max(initial=-1)) + 1
-        return cls(outline, weights.values, sources, numbering.in_order)
+        return cls(outline, weights.array, sources, numbering.in_order)
 
 
 def outline_of(
@@ -243,7 +243,7 @@ def has_moved_times(joined: Trace, samples: Sequence[Trace]) -> bool:
 
     def times(traces: Sequence[Trace]) -> Int64:
         own = [
-            time.values[time.present]
+            time.array[time.filled]
             for trace in traces
             if (time := trace.get("time_ns")) is not None
         ]

@@ -92,7 +92,7 @@ def without_open_links(log: Trace) -> Trace:
         *(name for name in log.columns if name.startswith("snapshot.")),
     ]
     peer = log.get("peer")
-    if peer is not None and (peer.present & log.is_kind(Kind.RECEIVE)).any():
+    if peer is not None and (peer.filled & log.is_kind(Kind.RECEIVE)).any():
         dropped += ["peer", "message"]
     if any(name.startswith("snapshot.") for name in log.names):
         names = _strings(log, "name")

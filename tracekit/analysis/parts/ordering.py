@@ -30,7 +30,7 @@ EARLIEST = np.iinfo(np.int64).min
 def best_clock(sample: Trace) -> str | None:
     """The column that orders the events of different processes best, if any does."""
     shares = {
-        name: column.present.mean()
+        name: column.filled.mean()
         for name in (*CLOCKS, "vclock")
         if (column := sample.columns.get(name))
     }
@@ -46,14 +46,14 @@ def readings(trace: Trace, clock: str) -> Int64:
     A vector clock counts as the sum of its entries.
     """
     column = trace.columns.get(clock)
-    if column is None or not column.present.any():
+    if column is None or not column.filled.any():
         return np.full(len(trace), EARLIEST)
     if isinstance(column, Column):
-        return np.where(column.present, column.values, EARLIEST)
+        return np.where(column.filled, column.array, EARLIEST)
     assert isinstance(column.items, Column), "the schema's type was checked on read"
     return np.where(
-        column.present,
-        np.diff(np.append(0, np.cumsum(column.items.values))[column.offsets]),
+        column.filled,
+        np.diff(np.append(0, np.cumsum(column.items.array))[column.bounds]),
         EARLIEST,
     )
 
@@ -161,13 +161,13 @@ def must_wait(rows: Trace, following: Trace, horizon: int) -> Bool:
     if ids is None or later_ids is None:
         return waits
 
-    soon = np.flatnonzero(following.is_kind(Kind.SEND)[:horizon] & later_ids.present[:horizon])
+    soon = np.flatnonzero(following.is_kind(Kind.SEND)[:horizon] & later_ids.filled[:horizon])
     start = max(0, len(rows) - 4 * horizon)
     tail = np.arange(start, len(rows))
     both = concatenate([ids.take(tail), later_ids.take(soon)], [len(tail), len(soon)])
     assert isinstance(both, Column), "ids are no lists"
-    message = both.values[: len(tail)]
-    unsent = both.values[len(tail) :]
+    message = both.array[: len(tail)]
+    unsent = both.array[len(tail) :]
     kind = rows.kind[tail]
     process = rows.process[tail]
     has_id = ids.has(tail)

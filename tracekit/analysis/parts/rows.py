@@ -49,10 +49,10 @@ def blanked(trace: Trace, blank: Mapping[str, Bool]) -> Trace:
     for name, rows in blank.items():
         column = trace.get(name)
         if column is not None and rows.any():
-            values = column.values
+            values = column.array
             if column.texts is not None:
                 values = np.where(rows, np.int32(-1), values)
-            columns[name] = Column(values, column.present & ~rows, column.texts)
+            columns[name] = Column(values, column.filled & ~rows, column.texts)
     return with_columns(trace, **columns)
 
 
@@ -125,7 +125,7 @@ def _with_processes(trace: Trace, processes: tuple[str, ...], components: int) -
 def _like(model: AnyColumn, column: AnyColumn | None, rows: int) -> AnyColumn:
     if column is not None and _type_of(column) == _type_of(model):
         return column
-    if column is not None and column.present.any():
+    if column is not None and column.filled.any():
         return concatenate([model, column], [len(model), rows]).take(len(model) + np.arange(rows))
     absent = np.zeros(rows, np.bool_)
     if isinstance(model, ListColumn):
@@ -169,7 +169,7 @@ def _compact(column: AnyColumn) -> AnyColumn:
 def _compact_strings(column: Column) -> Column:
     if column.texts is None or len(column.texts) <= FEW_STRINGS:
         return column
-    used, codes = factorize(np.append(np.int32(-1), column.values))
+    used, codes = factorize(np.append(np.int32(-1), column.array))
     return Column(
         (codes[1:] - 1).astype(np.int32), column.stored_valid, column.texts.take(used[1:])
     )
@@ -186,5 +186,5 @@ def as_part(rows: Trace, outline: Outline, close_gaps: bool = True) -> Trace:
         return part
     position = ProgramOrder.of(rows).index
     lost = rows.get(LOST)
-    seq = position if lost is None else position + np.where(lost.present, lost.values, 0)
+    seq = position if lost is None else position + np.where(lost.filled, lost.array, 0)
     return replace(with_columns(part, **{RUN_SEQ: Column(rows.seq)}), seq=seq)

@@ -41,7 +41,7 @@ def sample_of(trace: Trace, size: int) -> Trace:
 def _spread(trace: Trace, size: int) -> Int64:
     """Moves the weight of all rows to about `size` of them."""
     given = trace.get(WEIGHT)
-    sums = np.arange(1, len(trace) + 1) if given is None else np.cumsum(given.values)
+    sums = np.arange(1, len(trace) + 1) if given is None else np.cumsum(given.array)
     weight = np.zeros(len(trace), np.int64)
     if len(trace):
         total = int(sums[-1])
@@ -61,11 +61,11 @@ def _examples(trace: Trace) -> Bool:
         chosen |= first_of_each(rows, trace.process) | last_of_each(rows, trace.process)
 
     for name, column in trace.columns.items():
-        present = column.present
+        present = column.filled
         if present.any():
             chosen[[present.argmax(), present.argmin()]] = True
         if isinstance(column, Column) and name in CLOCKS and present.any():
-            times = column.values
+            times = column.array
             if not present.all():
                 times = np.where(present, times, times[present.argmax()])
             chosen[[times.argmin(), times.argmax()]] = True
@@ -74,12 +74,12 @@ def _examples(trace: Trace) -> Bool:
         values = trace.get(name)
         if values is not None and values.texts is not None and len(values.texts):
             chosen |= first_of_each(
-                values.present, values.values, trace.kind, _names(trace) * (name == "fault.process")
+                values.filled, values.array, trace.kind, _names(trace) * (name == "fault.process")
             )
 
     if is_unlinked(trace):
         for names in filter(None, map(trace.get, NAMES)):
-            chosen |= first_of_each(names.present, names.values)
+            chosen |= first_of_each(names.filled, names.array)
     return chosen
 
 
@@ -88,8 +88,8 @@ def _returns_to_term_0(trace: Trace) -> Bool:
     term = trace.get("raft.term")
     if term is None or term.texts is not None:
         return np.zeros(len(trace), np.bool_)
-    first_with_state = first_of_each(term.present & (term.values > 0), trace.process)
-    return first_with_state | last_of_each(term.present & (term.values == 0), trace.process)
+    first_with_state = first_of_each(term.filled & (term.array > 0), trace.process)
+    return first_with_state | last_of_each(term.filled & (term.array == 0), trace.process)
 
 
 def _first_of_each_sort(trace: Trace) -> Bool:
@@ -104,13 +104,13 @@ def _first_of_each_sort(trace: Trace) -> Bool:
     if "name" in trace:
         sorts.append(_names(trace))
     if f and is_named:
-        sorts.append(f.values)
+        sorts.append(f.array)
 
     # Each bit says whether a row has one of the optional fields.
     fields = np.zeros(len(trace), np.int32)
     optional = [column for column in trace.columns.values() if column.stored_valid is not None]
     for number, column in enumerate(optional, 1):
-        fields += fields + column.present
+        fields += fields + column.filled
         if number % 8 == 0:  # Dense codes keep this linear.
             fields = factorize(fields)[1].astype(np.int32)
     for finer in (2, 1, 0):
@@ -130,5 +130,5 @@ def _names(trace: Trace) -> Int64:
     codes = np.arange(len(names.texts))
     if len(codes) > FEW_STRINGS:
         codes = np.where(matching(names.texts, r"(?i)^[a-z_]+[._-][a-z_.-]+$"), codes, -1)
-    by_row: Int64 = np.append(codes, -1)[names.values]
+    by_row: Int64 = np.append(codes, -1)[names.array]
     return by_row

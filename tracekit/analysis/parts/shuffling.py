@@ -157,7 +157,7 @@ def part_of(rows: Trace, splitter: Splitter, job: Job) -> Trace:
         return without_columns(rows, [LOST])
     if job.outline.missing and (lost := rows.get(LOST)) is not None:
         seen = np.zeros(len(rows.processes), np.int64)
-        np.maximum.at(seen, rows.process, lost.values)
+        np.maximum.at(seen, rows.process, lost.array)
         early = (
             name
             for name, events in job.outline.missing.items()

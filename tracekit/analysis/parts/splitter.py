@@ -227,11 +227,11 @@ def labels_of(trace: Trace, name: str, absent: int = UNREAD) -> Int64:
     column = trace.get(name)
     if column is None:
         return np.full(len(trace), absent)
-    return np.where(column.present, _hashes(column), absent)
+    return np.where(column.filled, _hashes(column), absent)
 
 
 def _hashes(column: Column) -> Int64:
-    numbers = column.values
+    numbers = column.array
     if column.texts is not None:
         numbers = np.append(hash_strings(column.texts), 0)[numbers]
     mixed = numbers.astype(np.int64).view(np.uint64) * np.uint64(0x9E3779B97F4A7C15)

@@ -105,7 +105,7 @@ def client_overlap(trace: Trace, earlier: Int64, later: Int64) -> dict[str, int]
     for name in CLOCKS[:-1]:
         clock = trace.get(name)
         if clock is not None and clock.texts is None:
-            ahead = clock.values[earlier] - clock.values[later]
+            ahead = clock.array[earlier] - clock.array[later]
             is_timed = clock.has(earlier) & clock.has(later)
             overlap[name] = int(ahead[is_timed].max(initial=still_open))
     return overlap | {"": still_open}
@@ -212,9 +212,7 @@ def _guess_repeats(sample: Trace, earlier: Int64, later: Int64) -> list[Guess]:
     suspects = equal_rows(without_columns(sample, [WEIGHT]), (earlier, later))[1]
     time = sample.get("time_ns")
     if time is not None:
-        goes_back = (
-            time.has(earlier) & time.has(later) & (time.values[later] < time.values[earlier])
-        )
+        goes_back = time.has(earlier) & time.has(later) & (time.array[later] < time.array[earlier])
         suspects = np.append(suspects, later[goes_back])
     return [
         guess_separate_events(f"{sample.place(int(row))} may repeat an earlier line")

@@ -81,7 +81,7 @@ class SentIds:
             ids_grow = (
                 ids.texts is None
                 and self.highest is not None
-                and int(ids.values[fresh].min()) > self.highest
+                and int(ids.array[fresh].min()) > self.highest
             )
             self.may_repeat |= not ids_grow
 
@@ -91,7 +91,7 @@ class SentIds:
 
         if ids.texts is None and not keep.all():
             forgotten = sends[~keep[sends]]
-            highest = int(ids.values[forgotten].max(initial=np.iinfo(np.int64).min))
+            highest = int(ids.array[forgotten].max(initial=np.iinfo(np.int64).min))
             self.highest = highest if self.highest is None else max(highest, self.highest)
 
         if is_reused:
@@ -148,7 +148,7 @@ def without_send(rows: Trace, messages: Messages, sample: Trace) -> Int64:
     sample_sends = np.flatnonzero(sample.is_kind(Kind.SEND)).tolist()
     sent_names = {all_names.at(row) for row in sample_sends}
     sent_codes = [-1 if name is None else names.code(str(name)) for name in sent_names]
-    return orphans[isin(names.values[orphans], sent_codes)]
+    return orphans[isin(names.array[orphans], sent_codes)]
 
 
 def traffic_of(chunks: Sequence[StoredChunk], job: Job) -> Traffic:

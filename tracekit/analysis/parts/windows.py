@@ -346,7 +346,7 @@ class Windows:
 def _state(rows: Trace) -> Int64:
     column = rows.get(STATE)
     assert column is not None
-    return column.values
+    return column.array
 
 
 def _some_unlisted(results: Mapping[str, CheckResult]) -> bool:

@@ -113,9 +113,7 @@ def _surely_after(transactions: Transactions, later: Int64, earlier: Int64) -> B
         first = transactions.rows[earlier]
         second = transactions.rows[later]
         known |= (
-            clock.present[first]
-            & clock.present[second]
-            & (clock.values[second] > clock.values[first])
+            clock.filled[first] & clock.filled[second] & (clock.array[second] > clock.array[first])
         )
     return known
 

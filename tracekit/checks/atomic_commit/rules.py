@@ -561,9 +561,9 @@ def _durations(transactions: Transactions, clock: str, start: Int64, end: Int64)
     last = transactions.execution.program_order.starts[transactions.process[start] + 1] - 1
     first = transactions.rows[start]
     second = transactions.rows[np.where(end >= 0, end, last)]
-    lasted = times.values[second].astype(np.int64) - times.values[first].astype(np.int64)
+    lasted = times.array[second].astype(np.int64) - times.array[first].astype(np.int64)
     return np.where(
-        (start >= 0) & times.present[first] & times.present[second] & (lasted >= 0), lasted, -1
+        (start >= 0) & times.filled[first] & times.filled[second] & (lasted >= 0), lasted, -1
     )
 
 
@@ -600,8 +600,8 @@ def _three_phases(execution: Execution) -> bool:
     committable = trace.get("commit.committable")
     if committable is None:
         return False
-    may_be_true = committable.values.astype(np.bool_) | (committable.texts is not None)
-    return bool((committable.present & may_be_true).any())
+    may_be_true = committable.array.astype(np.bool_) | (committable.texts is not None)
+    return bool((committable.filled & may_be_true).any())
 
 
 @commit_rule(

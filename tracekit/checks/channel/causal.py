@@ -121,7 +121,7 @@ def _have_same_mark(c: Channels, rows: Int64, others: Int64) -> Bool:
     marks = [c.messages.identity + 1, own_components(c.trace)]
     lamport = c.trace.get("lamport")
     if lamport is not None:
-        marks.append(np.where(lamport.present, lamport.values, 0))
+        marks.append(np.where(lamport.filled, lamport.array, 0))
     is_same: Bool = np.logical_or.reduce(
         [(mark[rows] == mark[others]) & (mark[rows] > 0) for mark in marks]
     )

@@ -62,7 +62,7 @@ class Channels(RowView):
             )
         process = np.asarray(self.peer[rows], np.int64)
         name = self.trace.get("name")
-        names = np.full(len(rows), -1) if name is None else name.values[rows]
+        names = np.full(len(rows), -1) if name is None else name.array[rows]
         return self.declared_whole.may_be_missing(kind, process, names)
 
     def channel(self, sender: Codes, receiver: Codes) -> Int64:
@@ -265,10 +265,10 @@ def _another_copy(c: Channels, rows: Int64, column: AnyColumn) -> Bool:
         return again
     identity = c.messages.identity
     sends = c.messages.sends
-    _, value = factorize(column.values)
+    _, value = factorize(column.array)
     pair = identity * (len(c.trace) + 1) + value
-    equal = isin(pair[rows], pair[sends[column.present[sends]]])
-    unknown = isin(identity[rows], identity[sends[~column.present[sends]]])
+    equal = isin(pair[rows], pair[sends[column.filled[sends]]])
+    unknown = isin(identity[rows], identity[sends[~column.filled[sends]]])
     return again & (equal | unknown)
 
 

@@ -80,11 +80,11 @@ class HybridClocks(LogicalClocks):
     def _read_timestamps(self) -> None:
         physical, logical = (self.trace.get(name) for name in COLUMNS)
         assert physical is not None and logical is not None, "the analysis asked for the columns"
-        self.physical = physical.values
-        self.logical = logical.values
+        self.physical = physical.array
+        self.logical = logical.array
         self.clock = self.physical
 
-        has_both = physical.present & logical.present
+        has_both = physical.filled & logical.filled
         self.zero = has_both & (self.physical == 0) & (self.logical == 0)
         self.timed = Timed.known(self.execution, has_both, self.physical, self.zero)
         self.still = self.timed.not_advancing(self.physical)
@@ -108,8 +108,8 @@ class HybridClocks(LogicalClocks):
             self.reading = np.zeros(len(self.trace), np.int64)
             self.readable = np.zeros(len(self.trace), np.bool_)
         else:
-            self.reading = time.values
-            self.readable = time.present & self.timed.present & in_safe_range(time.values)
+            self.reading = time.array
+            self.readable = time.filled & self.timed.present & in_safe_range(time.array)
 
     @property
     def inferences(self) -> tuple[str, ...]:

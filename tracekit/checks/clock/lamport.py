@@ -44,9 +44,9 @@ class LamportClocks(CountingClocks):
         super().__init__(execution)
         column = self.trace.get("lamport")
         assert column is not None, "asked only where they are recorded"
-        self.clock = column.values
-        self.zero = column.present & (column.values == 0)
-        self.link(column.present)
+        self.clock = column.array
+        self.zero = column.filled & (column.array == 0)
+        self.link(column.filled)
         self.convention = Convention.of(self.ticks(self.messages.send_of), self.whole)
 
     def judge(self) -> Errors:
@@ -91,7 +91,7 @@ class LamportClocks(CountingClocks):
         brought = np.where((send >= 0) & self.timed.present[send], self.clock[send], -1)
         if len(self.carrying) and (carried := self.trace.get("carried.lamport")) is not None:
             brought = np.where(
-                isin(rows, self.carrying), np.maximum(brought, carried.values[rows]), brought
+                isin(rows, self.carrying), np.maximum(brought, carried.array[rows]), brought
             )
         return brought
 

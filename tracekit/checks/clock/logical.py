@@ -536,7 +536,7 @@ class CountingClocks(LogicalClocks):
         self.carrying = self.still[:0]
         if not self.execution.unusable(field := f"carried.{self.name}"):
             is_receive = self.trace.is_kind(Kind.RECEIVE) & self.timed.present
-            self.carrying = np.flatnonzero(is_receive & self.trace.columns[field].present)
+            self.carrying = np.flatnonzero(is_receive & self.trace.columns[field].filled)
 
     def _leave_out_printed(self) -> None:
         from tracekit.checks.clock.printed import find_printed

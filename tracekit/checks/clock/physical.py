@@ -58,8 +58,8 @@ class Times(RowView):
         super().__init__(execution)
         column = self.trace.get("time_ns")
         assert column is not None, "the analysis asked for the column"
-        self.time = column.values
-        self.timed = column.present & (self.trace.kind != Kind.FAULT)
+        self.time = column.array
+        self.timed = column.filled & (self.trace.kind != Kind.FAULT)
         self.skew = Skew.declared(self.trace)
         self.readings = Readings.of(self.trace, execution.happens_before)
 

@@ -95,6 +95,6 @@ def _never_ticking(trace: Trace, timed: Timed, ticks: Bool) -> tuple[Bool, Int64
     if name is None:
         sort = np.zeros(len(trace), np.int64)
     else:
-        sort = np.where(name.present, name.values + 1, 0)
+        sort = np.where(name.filled, name.array + 1, 0)
     is_named = timed.present & trace.is_kind(Kind.INTERNAL) & (sort > 0)
     return is_named & (np.bincount(sort, ticks) == 0)[sort], sort

@@ -116,7 +116,7 @@ def _overlap_in_time(trace: Trace, runs: list[Int64]) -> bool:
         column = trace.get("index")
     if column is None:
         return False
-    times = [column.values[rows[column.has(rows)]] for rows in runs]
+    times = [column.array[rows[column.has(rows)]] for rows in runs]
     spans = np.array([(own.min(), own.max()) for own in times if len(own)], np.int64).reshape(-1, 2)
     return bool((spans[1:, 0] < spans[:-1, 1]).any())
 

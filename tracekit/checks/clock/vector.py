@@ -86,8 +86,8 @@ class VectorClocks(CountingClocks):
             "asked only where they are recorded"
         )
         self.column = column
-        self.values = column.items.values
-        present = column.present & (trace.kind != Kind.FAULT)
+        self.values = column.items.array
+        present = column.filled & (trace.kind != Kind.FAULT)
         outside = present & (trace.process >= trace.components)
         self.strangers = np.flatnonzero(outside & ~self._all_zero(outside))
         present &= trace.process < trace.components
@@ -96,7 +96,7 @@ class VectorClocks(CountingClocks):
         parallel_map(
             lambda rows: extract(
                 trace.process[rows],
-                column.offsets[rows.start :],
+                column.bounds[rows.start :],
                 self.values,
                 trace.components,
                 self.clock[rows],
@@ -118,7 +118,7 @@ class VectorClocks(CountingClocks):
     def _all_zero(self, among: Bool) -> Bool:
         """Shape (n,): which of these vectors are all zeros."""
         rows = np.flatnonzero(among)
-        offsets = self.column.offsets
+        offsets = self.column.bounds
         owner, at = expand_ranges(offsets[rows], offsets[rows + 1])
         nonzero = np.bincount(owner, weights=self.values[at] != 0, minlength=len(rows)) > 0
         zero = np.zeros(len(among), np.bool_)
@@ -127,7 +127,7 @@ class VectorClocks(CountingClocks):
 
     def entries(self, rows: Int64, component: Int64) -> Int64:
         """One component of each vector; zero past the vector's end, and for the row -1."""
-        offsets = self.column.offsets
+        offsets = self.column.bounds
         has = (rows >= 0) & (component < (offsets[rows + 1] - offsets[rows]))
         out = np.zeros(len(rows), np.int64)
         out[has] = self.values[offsets[rows[has]] + component[has]]
@@ -197,7 +197,7 @@ class VectorClocks(CountingClocks):
         parts = len(slices(len(trace)))
         columns = (
             trace.process,
-            self.column.offsets,
+            self.column.bounds,
             self.values,
             self._state(),
             self.timed.missed,
@@ -558,7 +558,7 @@ def _stamps_only_snapshots(execution: Execution) -> bool:
     if "snapshot.record" not in trace.names or "vclock" not in trace:
         return False
     is_state = trace.named("snapshot.record", "snapshot.channel_state")
-    return bool(is_state[trace.columns["vclock"].present].all())
+    return bool(is_state[trace.columns["vclock"].filled].all())
 
 
 @rule(

@@ -156,7 +156,7 @@ def _event_times(execution: Execution) -> Int64:
     times = None if column is None else execution.trace.get(column)
     if times is None:
         return np.arange(len(execution.trace))
-    return times.values if times.valid is None else np.where(times.valid, times.values, ALWAYS)
+    return times.array if times.mask is None else np.where(times.mask, times.array, ALWAYS)
 
 
 def _last_times(trace: Trace, time: Int64) -> Int64:
@@ -290,7 +290,7 @@ def _unrecorded_sends(execution: Execution, time: Int64) -> Iterator[tuple[State
     }
     codes = [-1 if name in whole else clients.get(name, -1) for name in peer.texts.to_pylist()]
     rows = np.append(messages.orphans, messages.nameless[1])
-    sender = np.array([*codes, -1])[np.where(peer.present[rows], peer.values[rows], -1)]
+    sender = np.array([*codes, -1])[np.where(peer.filled[rows], peer.array[rows], -1)]
     rows = rows[sender >= 0]
     sender = sender[sender >= 0]
     if not len(rows):
@@ -320,8 +320,8 @@ def _absent_clients(execution: Execution) -> list[str]:
     trace = execution.trace
     absent = execution.derive(Gaps).absent_processes
     if absent and (peer := trace.get("peer")) is not None and peer.texts is not None:
-        asked = isin(trace.process, execution.operations.process) & peer.present
-        absent -= {peer.text(code) for code in unique(peer.values[asked])}
+        asked = isin(trace.process, execution.operations.process) & peer.filled
+        absent -= {peer.text(code) for code in unique(peer.array[asked])}
     if not absent:
         return []
 

@@ -171,7 +171,7 @@ def _select_final_reads(subhistory: Subhistories, final: Column | None) -> Int64
     if final is None:
         return reads[order_by(actions.start[reads])][-1:]
     completions = subhistory.history.operations.completion[actions.operation[reads]]
-    return reads[final.present[completions]]
+    return reads[final.filled[completions]]
 
 
 def _are(subhistories: Subhistories, name: str) -> Bool:
@@ -274,7 +274,7 @@ def _find_last_drain(subhistories: Subhistories, is_open: Bool) -> int | None:
     actions = subhistories.actions
     f = subhistories.history.operations.f
     assert f is not None, "the check needs the column"
-    is_drain = f.values[actions.operation] == f.code("drain")
+    is_drain = f.array[actions.operation] == f.code("drain")
     drains: list[int] = np.flatnonzero(is_drain & ~is_open).tolist()
     return max(drains, key=actions.start.item, default=None)
 

@@ -179,7 +179,7 @@ class _Response:
         codes = [
             code for code, name in enumerate(f.texts.to_pylist()) if model.canonical(name) in calls
         ]
-        return f.present & isin(f.values, codes)
+        return f.filled & isin(f.array, codes)
 
     def _in_order(self, chosen: Bool) -> Int64:
         operations = np.flatnonzero(chosen)

@@ -305,8 +305,8 @@ class History:
         returned = operations.returned
         assert invoked is not None and returned is not None, "values were read"
 
-        has_value = invoked.present & (invoked.values == returned.values[read])
-        matches = has_value & (key == key[read]) & returned.present[read]
+        has_value = invoked.filled & (invoked.array == returned.array[read])
+        matches = has_value & (key == key[read]) & returned.filled[read]
         writes = np.flatnonzero(matches & self._stores_argument())
         writes = writes[writes != read]
 
@@ -329,7 +329,7 @@ class History:
             (self.model.canonical(name) or name) not in STORES_NOTHING
             for name in f.texts.to_pylist()
         ]
-        chosen: NDArray[np.bool_] = np.array([*stores, False])[f.values]
+        chosen: NDArray[np.bool_] = np.array([*stores, False])[f.array]
         return chosen
 
     def violation(
@@ -455,7 +455,7 @@ def from_several_logs(execution: Execution) -> bool:
     source = execution.trace.whole.get("source")
     return (
         source is not None
-        and len(np.unique(source.values[execution.derive(_operations_of_run).row])) > 1
+        and len(np.unique(source.array[execution.derive(_operations_of_run).row])) > 1
     )
 
 

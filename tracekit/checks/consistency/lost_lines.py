@@ -19,7 +19,7 @@ def time_of_first_loss(trace: Trace, time: Int64) -> int | None:
     if source is None or not losses:
         return None
     are_all_listed = len(trace.set_aside.first) < SetAsides.KEPT
-    if not are_all_listed and (trace.outline or len(np.unique(source.values)) > 1):
+    if not are_all_listed and (trace.outline or len(np.unique(source.array)) > 1):
         return None  # Another file may have an earlier loss.
     times = [_time_before(trace, time, loss) for loss in losses]
     known = [one for one in times if one is not None]
@@ -39,14 +39,14 @@ def _time_before(trace: Trace, time: Int64, loss: SetAside) -> int | None:
     ):
         return None
     is_call = trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)
-    rows = np.flatnonzero(is_call & source.present & (source.values == source.code(file)))
-    rows = rows[order_by(line.values[rows])]
-    earlier = rows[line.values[rows] < int(number[:18])]
+    rows = np.flatnonzero(is_call & source.filled & (source.array == source.code(file)))
+    rows = rows[order_by(line.array[rows])]
+    earlier = rows[line.array[rows] < int(number[:18])]
     if not len(earlier):
         return None
 
     # If each event is logged as it happens, the lost ones follow all that were logged before them.
-    are_lines_distinct = (np.diff(line.values[rows]) > 0).all()
+    are_lines_distinct = (np.diff(line.array[rows]) > 0).all()
     has_line_per_event = are_lines_distinct and (trace.kind[rows] == Kind.INVOKE).any()
     if has_line_per_event and (np.diff(time[rows]) >= 0).all() and loss.reason != DROPPED_EARLIER:
         return int(time[earlier[-1]])

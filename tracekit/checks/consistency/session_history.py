@@ -64,7 +64,7 @@ def _has_reads_and_writes(execution: Execution) -> bool:
     if (
         f is None
         or f.texts is None
-        or not (execution.trace.is_kind(Kind.INVOKE, Kind.OK) & f.present).any()
+        or not (execution.trace.is_kind(Kind.INVOKE, Kind.OK) & f.filled).any()
     ):
         return False
     texts = set(f.texts.to_pylist())

@@ -140,7 +140,7 @@ class Ring(Timeline):
         texts: set[str] = set()
         for column in filter(None, map(self.trace.get, POSITIONS)):
             if column.texts is None:
-                numbers = unique(column.values[column.present])
+                numbers = unique(column.array[column.filled])
             else:
                 numbers = column.texts
             texts.update(map(str, numbers.tolist()))

@@ -80,7 +80,7 @@ def _find_final(execution: Execution) -> Bool:
     column = execution.trace.get(FINAL)
     if column is None:
         return np.zeros(len(operations), np.bool_)
-    is_marked = column.present & column.values.astype(np.bool_)
+    is_marked = column.filled & column.array.astype(np.bool_)
     is_final: Bool = is_marked[operations.completion] & (operations.outcome == Outcome.OK)
     return is_final
 

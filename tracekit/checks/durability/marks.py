@@ -15,7 +15,7 @@ def is_read_back(execution: Execution) -> bool:
     All parts of a large run agree on that.
     """
     run = execution.trace.whole
-    if FINAL not in run or not run.columns[FINAL].present.any():
+    if FINAL not in run or not run.columns[FINAL].filled.any():
         return False
     if transactional(execution):
         return True

@@ -46,7 +46,7 @@ def judge_writes(execution: Execution, options: Options) -> CheckResult:
     """Checks that some final read accounts for each acknowledged write."""
     if (
         FINAL in execution.trace
-        and execution.trace.columns[FINAL].present.any()
+        and execution.trace.columns[FINAL].filled.any()
         and (why := execution.unusable(FINAL))
     ):
         return CheckResult(reasons=(Statement(Why.FIELD_MISSING, why),))

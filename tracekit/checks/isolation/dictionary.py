@@ -130,7 +130,7 @@ def encode(*parts: tuple[Column | None, Ints], json: bool = False) -> tuple[Ints
         column.take(rows) if column is not None and len(rows) else None for column, rows in parts
     ]
     given = [column for column in columns if column is not None]
-    are_integers = all(column.texts is None and column.values.dtype == np.int64 for column in given)
+    are_integers = all(column.texts is None and column.array.dtype == np.int64 for column in given)
     if json and given and are_integers:
         return _encode_integers(columns, sizes)
     return _encode_strings(columns, sizes, json)
@@ -141,7 +141,7 @@ def _encode_integers(columns: list[Column | None], sizes: list[int]) -> tuple[In
     numbers, present_codes = factorize(np.concatenate(values))
     del values
     present = [
-        np.zeros(size, np.bool_) if column is None else column.present
+        np.zeros(size, np.bool_) if column is None else column.filled
         for column, size in zip(columns, sizes, strict=True)
     ]
     codes = np.full(sum(sizes), NIL, np.int32)
@@ -174,7 +174,7 @@ def _encode_strings(
 
 
 def _present_values(column: Column) -> Ints:
-    return column.values if column.present.all() else column.values[column.present]
+    return column.array if column.filled.all() else column.array[column.filled]
 
 
 def _quote(values: pa.Array) -> pa.Array:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
 from enum import IntEnum
 from functools import cached_property
 from typing import Any
@@ -212,7 +211,7 @@ class Transactions:
     def _read_versions(self, items: Mapping[str, Column], members: Ints) -> Int64 | None:
         """Returns each step's own version number, or else the revision of its transaction."""
         trace = self.execution.trace
-        are_steps_numbered = "version" in items and items["version"].present.any()
+        are_steps_numbered = "version" in items and items["version"].filled.any()
         if not are_steps_numbered and "history.revision" not in trace:
             return None
         version = _numbers(trace.get("history.revision"), self.row)[self.steps.txn]
@@ -281,8 +280,8 @@ class Transactions:
             column = items.get(name)
             if column is None:
                 continue
-            is_suspect = column.values[asked_step] != column.values[reported_step]
-            is_suspect &= column.present[asked_step]
+            is_suspect = column.array[asked_step] != column.array[reported_step]
+            is_suspect &= column.filled[asked_step]
             if name == "value":
                 # Only reads and increments learn their value from the response.
                 is_suspect &= ~isin(f, (F.READ, F.SCAN, F.INCREMENT))
@@ -386,9 +385,9 @@ def _recorded(trace: Trace) -> tuple[Int64, Mapping[str, Column], Bool]:
     column = recorded_steps(trace.columns)
     if column is not None:
         return (
-            column.offsets,
+            column.bounds,
             column.items if isinstance(column.items, Mapping) else {},
-            column.present,
+            column.filled,
         )
     return np.zeros(len(trace) + 1, np.int64), {}, np.zeros(len(trace), np.bool_)
 
@@ -412,13 +411,12 @@ def _unquote(keys: Column | None) -> Column | None:
         known.parsed(code) if text.startswith('"') else text
         for code, text in enumerate(keys.texts.to_pylist())
     ]
-    return replace(
-        keys,
+    return keys.replace(
         texts=pa.array([text.encode("utf-8", "backslashreplace") for text in texts], pa.string()),
     )
 
 
 def _numbers(column: Column | None, rows: Ints) -> Int64:
-    if column is None or column.texts is not None or column.values.dtype.kind != "i":
+    if column is None or column.texts is not None or column.array.dtype.kind != "i":
         return np.full(len(rows), -1)
-    return np.where(column.present[rows], column.values[rows], -1).astype(np.int64)
+    return np.where(column.filled[rows], column.array[rows], -1).astype(np.int64)

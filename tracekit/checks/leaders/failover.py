@@ -155,11 +155,11 @@ def outages(execution: Execution) -> Int64:
     assert clock is not None, "the check applies only then"
     timed = (
         (operations.completion >= 0)
-        & clock.present[operations.row]
-        & clock.present[operations.completion]
+        & clock.filled[operations.row]
+        & clock.filled[operations.completion]
     )
-    begin = clock.values[operations.row[timed]]
-    end = clock.values[operations.completion[timed]]
+    begin = clock.array[operations.row[timed]]
+    end = clock.array[operations.completion[timed]]
     ok = operations.outcome[timed] == Outcome.OK
     if not ok.any():
         return np.empty(0, np.int64)

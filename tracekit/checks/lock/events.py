@@ -237,7 +237,7 @@ def among(column: Column, *texts: str) -> Bool:
     """Where a column has one of these strings."""
     if column.texts is None:
         return np.zeros(len(column), np.bool_)
-    return column.present & isin(column.values, [column.code(text) for text in texts])
+    return column.filled & isin(column.array, [column.code(text) for text in texts])
 
 
 def acquires(execution: Execution) -> bool:

@@ -75,9 +75,9 @@ def _find_disagreement(periods: list[_Following], linked: Mapping[str, frozenset
 def _find_mention(trace: Trace) -> str:
     """Says so if the log itself shows that the system has groups."""
     column = trace.get("lock.grouped_by")
-    if column is None or not column.present.any():
+    if column is None or not column.filled.any():
         return ""
-    row = int(column.present.argmax())
+    row = int(column.filled.argmax())
     return f"{trace.processes[trace.process[row]]} uses {column.at(row)}, which has several groups"
 
 
@@ -87,14 +87,14 @@ def _find_periods(trace: Trace) -> list[_Following]:
     clock = trace.get("time_ns")
     if follows is None or follows.texts is None:
         return []
-    at = np.flatnonzero(follows.present)
+    at = np.flatnonzero(follows.filled)
     holders = follows.texts.to_pylist()
     if clock is not None and clock.has(at).all():
-        time = clock.values[at]
+        time = clock.array[at]
     else:
         time = np.zeros(len(at), np.int64)
 
-    pairs, pair = factorize(trace.process[at].astype(np.int64) * len(holders) + follows.values[at])
+    pairs, pair = factorize(trace.process[at].astype(np.int64) * len(holders) + follows.array[at])
     since = np.full(len(pairs), time.max(initial=0))
     until = np.zeros(len(pairs), np.int64)
     np.minimum.at(since, pair, time)
@@ -115,7 +115,7 @@ def _with_own_locks(trace: Trace, groups: list[str]) -> Trace:
     if names is None:
         lock = np.zeros(len(trace), np.int64)
     else:
-        lock = np.where(names.present, names.values + 1, 0)
+        lock = np.where(names.filled, names.array + 1, 0)
     distinct, group = np.unique(groups, return_inverse=True)
     pairs, codes = factorize(group[trace.process] * len(locks) + lock)
     texts = [

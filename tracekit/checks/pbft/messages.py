@@ -225,13 +225,13 @@ class Pbft(Timeline):
         rows = self.rows[at]
         if len(lists) < len(names) or missing_fields(self.execution, *names):
             return Entries(nothing, nothing, nothing, nothing), np.full(len(at), False)
-        lengths = np.stack([column.offsets[rows + 1] - column.offsets[rows] for column in lists])
-        has_all_lists = np.logical_and.reduce([column.present[rows] for column in lists])
+        lengths = np.stack([column.bounds[rows + 1] - column.bounds[rows] for column in lists])
+        has_all_lists = np.logical_and.reduce([column.filled[rows] for column in lists])
         same_length = (lengths == lengths[0]).all(axis=0)
         recorded = has_all_lists & same_length
         which, within = expand_ranges(np.zeros_like(at), np.where(recorded, lengths[0], 0))
         sequence, digest, *view = (
-            self._items(column)[column.offsets[rows[which]] + within] for column in lists
+            self._items(column)[column.bounds[rows[which]] + within] for column in lists
         )
         return Entries(
             at[which], view[0] if view else np.zeros_like(which), sequence, digest
@@ -243,9 +243,7 @@ class Pbft(Timeline):
         assert isinstance(items, Column), "a list of numbers or texts"
         texts = [] if items.texts is None else items.texts.to_pylist()
         codes = np.array([*map(self._code, texts), NOT_KNOWN], np.int64)
-        members: Int64 = (
-            items.values.astype(np.int64) if items.texts is None else codes[items.values]
-        )
+        members: Int64 = items.array.astype(np.int64) if items.texts is None else codes[items.array]
         return members
 
     # Replicas

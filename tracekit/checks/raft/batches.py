@@ -190,13 +190,13 @@ def _sorts_of_events(trace: Trace) -> Iterator[Bool]:
         yield is_named
         yield is_named & is_receive
     for column in _fields_of_rules(trace).values():
-        yield column.present
+        yield column.filled
         if (
             isinstance(column, Column)
             and column.texts is not None
             and (blank := column.code("")) >= 0
         ):
-            yield column.present & (column.values != blank)
+            yield column.filled & (column.array != blank)
     yield _has_text(trace, "raft.effective", lambda text: text != "apply")
     yield _has_text(trace, CONFIGURATIONS, bool)
     yield _has_text(trace, CONFIGURATIONS, lambda text: bool(text.partition("/")[2].strip()))
@@ -215,14 +215,14 @@ def _has_text(trace: Trace, field: str, is_wanted: Callable[[str], bool]) -> Boo
     if column is None or not isinstance(cells, Column) or cells.texts is None:
         return has_text
     wanted = [code for code, text in enumerate(cells.texts.to_pylist()) if is_wanted(text or "")]
-    has_text[_rows_of_cells(column)[isin(cells.values, wanted)]] = True
+    has_text[_rows_of_cells(column)[isin(cells.array, wanted)]] = True
     return has_text
 
 
 def _rows_of_cells(column: AnyColumn) -> Int64:
     """The row of each value of a column, or of each item of its lists."""
     rows = np.arange(len(column))
-    return np.repeat(rows, np.diff(column.offsets)) if isinstance(column, ListColumn) else rows
+    return np.repeat(rows, np.diff(column.bounds)) if isinstance(column, ListColumn) else rows
 
 
 def _has_order_without_ids(trace: Trace) -> bool:
@@ -235,8 +235,8 @@ def _has_message_id(trace: Trace) -> Bool:
     ids = trace.get("message")
     if ids is None:
         return np.zeros(len(trace), np.bool_)
-    has_id = ids.present & trace.is_kind(Kind.SEND, Kind.RECEIVE)
-    return has_id if ids.texts is None else has_id & (ids.values != ids.code(""))
+    has_id = ids.filled & trace.is_kind(Kind.SEND, Kind.RECEIVE)
+    return has_id if ids.texts is None else has_id & (ids.array != ids.code(""))
 
 
 def _positions_by_label(labels: Int64) -> list[Int64]:
@@ -294,17 +294,17 @@ def _compact(column: AnyColumn) -> AnyColumn:
     if isinstance(column, ListColumn):
         if not isinstance(column.items, Column):
             return column
-        return replace(column, items=_compact_texts(column.items))
+        return column.replace(items=_compact_texts(column.items))
     return _compact_texts(column)
 
 
 def _compact_texts(column: Column) -> Column:
     if column.texts is None:
         return column
-    at = np.flatnonzero(column.values >= 0)
+    at = np.flatnonzero(column.array >= 0)
     codes = np.full(len(column), -1, np.int32)
-    used, codes[at] = factorize(column.values[at])
-    return Column(codes, column.valid, column.texts.take(used))
+    used, codes[at] = factorize(column.array[at])
+    return Column(codes, column.mask, column.texts.take(used))
 
 
 def _side_by_side(trace: Trace, sections: Sections) -> Trace:
@@ -349,9 +349,7 @@ def _in_sections(field: str, column: AnyColumn, section: Int64) -> AnyColumn:
     `section` has the section of each row.
     """
     if field == "message" and isinstance(column, Column) and not is_empty(column):
-        return Column(
-            factorize(combine_codes(section, factorize(column.values)[1]))[1], column.valid
-        )
+        return Column(factorize(combine_codes(section, factorize(column.array)[1]))[1], column.mask)
     if field not in (*PROCESS_FIELDS, CONFIGURATIONS):
         return _compact(column)
     rename = _rename_configuration if field == CONFIGURATIONS else name_in_section
@@ -359,7 +357,7 @@ def _in_sections(field: str, column: AnyColumn, section: Int64) -> AnyColumn:
         return _rename(column, section, rename)
     if not isinstance(column.items, Column):
         return column
-    return replace(column, items=_rename(column.items, section[_rows_of_cells(column)], rename))
+    return column.replace(items=_rename(column.items, section[_rows_of_cells(column)], rename))
 
 
 def _rename_configuration(section: int, text: str) -> str:
@@ -372,11 +370,11 @@ def _rename(column: Column, section: Int64, rename: Callable[[int, str], str]) -
     if column.texts is None:
         return column
     texts = column.texts.to_pylist()
-    at = np.flatnonzero(column.values >= 0)
-    old = column.values[at]
+    at = np.flatnonzero(column.array >= 0)
+    old = column.array[at]
     owner = np.where(old == column.code(""), 0, section[at])
     codes = np.full(len(column), -1, np.int32)
     pairs, codes[at] = factorize(owner * len(texts) + old)
     used = zip((pairs // len(texts)).tolist(), (pairs % len(texts)).tolist(), strict=True)
     renamed = [texts[code] and rename(number, texts[code]) for number, code in used]
-    return Column(codes, column.valid, pa.array(renamed, pa.string()))
+    return Column(codes, column.mask, pa.array(renamed, pa.string()))

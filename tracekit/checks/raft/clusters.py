@@ -305,13 +305,13 @@ def _exchange_messages(trace: Trace, clusters: Sequence[Cluster]) -> bool:
     ids = trace.get("message")
     if ids is None:
         return False
-    is_message = trace.named(*MESSAGES) & ids.present
+    is_message = trace.named(*MESSAGES) & ids.filled
     sends = is_message & trace.is_kind(Kind.SEND)
     receives = is_message & trace.is_kind(Kind.RECEIVE)
     sent = []
     from_outside = []
     for cluster in clusters:
         rows = np.concatenate([life.rows for life in cluster])
-        sent.append(ids.values[rows[sends[rows]]])
-        from_outside.append(np.setdiff1d(ids.values[rows[receives[rows]]], sent[-1]))
+        sent.append(ids.array[rows[sends[rows]]])
+        from_outside.append(np.setdiff1d(ids.array[rows[receives[rows]]], sent[-1]))
     return bool(np.isin(np.concatenate(from_outside), np.concatenate(sent)).any())

@@ -155,7 +155,7 @@ def _number_rows(trace: Trace, clusters: Sequence[Cluster]) -> Int64:
         by_time[has_begun] = number
         if leaders is not None and leaders.texts is not None:
             codes = [leaders.code(name) for life in clusters[number] for name in life.names]
-            names_it = leaders.present & isin(leaders.values, codes)
+            names_it = leaders.filled & isin(leaders.array, codes)
             by_leader[names_it & (has_begun | (by_leader < 0))] = number
     numbers = np.where(by_leader >= 0, by_leader, by_time)
     for number, cluster in enumerate(clusters):
@@ -168,10 +168,10 @@ def _rows_by_group(trace: Trace) -> Iterator[tuple[str, Int64]]:
     if not has_several(trace, GROUP) or column is None:
         yield "", np.arange(len(trace))
         return
-    rows = np.flatnonzero(column.present)
-    rows = rows[order_by(factorize(column.values[rows])[1])]
-    shared = np.flatnonzero(_concerns_server(trace) & ~column.present)
-    bounds = [0, *(1 + np.flatnonzero(np.diff(column.values[rows]))).tolist(), len(rows)]
+    rows = np.flatnonzero(column.filled)
+    rows = rows[order_by(factorize(column.array[rows])[1])]
+    shared = np.flatnonzero(_concerns_server(trace) & ~column.filled)
+    bounds = [0, *(1 + np.flatnonzero(np.diff(column.array[rows]))).tolist(), len(rows)]
     names = column.take(rows[bounds[:-1]])
     for number in order_by(rows[bounds[:-1]]).tolist():
         name = str(names.at(number))
@@ -243,7 +243,7 @@ def event_without_group(execution: Execution) -> Statement | None:
         return None
     raft_names = [name for name in trace.names if name.startswith("raft.")]
     of_raft = having(trace, *STATE) | trace.named(*raft_names)
-    rows = np.flatnonzero(of_raft & ~trace.columns[GROUP].present & ~_concerns_server(trace))
+    rows = np.flatnonzero(of_raft & ~trace.columns[GROUP].filled & ~_concerns_server(trace))
     if not len(rows):
         return None
     return Statement(Why.FIELD_MISSING, f"{GROUP} is missing at {trace.event(int(rows[0]))}")

@@ -60,7 +60,7 @@ def _lack_common_member(trace: Trace, group: Int64) -> list[int]:
     owner = trace.process.astype(np.int64)
     column = trace.get(MEMBERS)
     if column is not None:  # One observer may report on several clusters.
-        distinct, codes = factorize(column.values)
+        distinct, codes = factorize(column.array)
         width = width * len(distinct)
         owner = owner * len(distinct) + codes
     lists = defaultdict(list)

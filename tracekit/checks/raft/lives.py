@@ -95,7 +95,7 @@ def clock_of(trace: Trace) -> str:
     """The column that orders the events of different servers; empty if there is none."""
     has_term = terms_of(trace) > 0
     clocks = (name for name in ("true_time_ns", "time_ns", "index") if name in trace)
-    return next((name for name in clocks if trace.columns[name].present[has_term].all()), "")
+    return next((name for name in clocks if trace.columns[name].filled[has_term].all()), "")
 
 
 def times_of(trace: Trace) -> Int64:
@@ -112,13 +112,13 @@ def _numbers(trace: Trace, field: str) -> Int64:
     column = trace.get(field)
     if column is None or column.texts is not None:
         return np.full(len(trace), -1)
-    return np.where(column.present, column.values, -1)
+    return np.where(column.filled, column.array, -1)
 
 
 def has_several(trace: Trace, field: str) -> bool:
     """Whether a field has more than one value."""
     column = trace.get(field)
-    return column is not None and bool(np.diff(column.values[column.present]).any())
+    return column is not None and bool(np.diff(column.array[column.filled]).any())
 
 
 def stops_of(trace: Trace) -> Bool:
@@ -144,11 +144,11 @@ def _distinct_cells(trace: Trace, owner: Int64, field: str) -> Iterator[tuple[in
     column = trace.columns.get(field)
     cells = column.items if isinstance(column, ListColumn) else column
     if isinstance(column, ListColumn):
-        owner = np.repeat(owner, np.diff(column.offsets))
+        owner = np.repeat(owner, np.diff(column.bounds))
     if not isinstance(cells, Column):
         return
-    at = np.flatnonzero(cells.present & (owner >= 0))
-    values, codes = factorize(cells.values[at])
+    at = np.flatnonzero(cells.filled & (owner >= 0))
+    values, codes = factorize(cells.array[at])
     if cells.texts is None:
         texts = values.tolist()
     else:
@@ -243,7 +243,7 @@ def _knows_leader(trace: Trace) -> Bool:
         leading = [
             code for code, text in enumerate(role.texts.to_pylist()) if text.lower() == "leader"
         ]
-        knows = knows | isin(role.values, leading)
+        knows = knows | isin(role.array, leading)
     return knows
 
 
@@ -252,14 +252,14 @@ def _names_other(trace: Trace, field: str) -> Bool:
     column = trace.get(field)
     if column is None:
         return np.zeros(len(trace), np.bool_)
-    values, codes = factorize(column.values[column.present])
+    values, codes = factorize(column.array[column.filled])
     names = [
         str(value if column.texts is None else column.text(value)) for value in values.tolist()
     ]
     is_server = np.array([bool(name) and _is_server(trace, name) for name in names], np.bool_)
     named = np.array([trace.process_code(name) for name in names], np.int64)
     names_other = np.zeros(len(trace), np.bool_)
-    names_other[column.present] = is_server[codes] & (named[codes] != trace.process[column.present])
+    names_other[column.filled] = is_server[codes] & (named[codes] != trace.process[column.filled])
     return names_other
 
 
@@ -270,7 +270,7 @@ def _cut_servers(trace: Trace, is_server: Bool, term: Int64, is_bootstrap: Bool)
     if ids is None:
         cluster = np.full(len(trace), -1)
     else:
-        cluster = np.where(ids.present, factorize(ids.values)[1], -1)
+        cluster = np.where(ids.filled, factorize(ids.array)[1], -1)
     for own in _split_rows(trace, is_server):
         starts = is_bootstrap[own]
         if not is_stop[own].any():  # Otherwise term 0 is what a restart forgot.

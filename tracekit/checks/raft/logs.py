@@ -764,7 +764,7 @@ def _capped(numbers: Int64) -> Int64:
 def _lengths(lists: ListColumn | None, rows: Int64) -> Int64:
     if lists is None:
         return np.zeros(len(rows), np.int64)
-    return np.where(lists.present[rows], lists.offsets[rows + 1] - lists.offsets[rows], 0)
+    return np.where(lists.filled[rows], lists.bounds[rows + 1] - lists.bounds[rows], 0)
 
 
 def _copy_lists(
@@ -774,6 +774,6 @@ def _copy_lists(
     if lists is None or not isinstance(lists.items, Column):
         return
     within = np.arange(int(counts.sum())) - np.repeat(np.cumsum(counts) - counts, counts)
-    source = np.repeat(lists.offsets[rows], counts) + within
-    values = np.where(lists.items.present[source], lists.items.values[source].astype(np.int64), -1)
+    source = np.repeat(lists.bounds[rows], counts) + within
+    values = np.where(lists.items.filled[source], lists.items.array[source].astype(np.int64), -1)
     out[np.repeat(begin, counts) + within] = np.maximum(values, -1)

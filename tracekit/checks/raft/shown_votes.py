@@ -132,6 +132,6 @@ def _has_later_timestamp(raft: ServerStates, later: Int64, earlier: Int64) -> Bo
         return np.zeros(len(later), np.bool_)
     first = raft.rows[earlier]
     second = raft.rows[later]
-    is_later: Bool = time.has(first) & time.has(second) & (time.values[second] > time.values[first])
+    is_later: Bool = time.has(first) & time.has(second) & (time.array[second] > time.array[first])
     is_later &= raft.process[later] != raft.process[earlier]
     return is_later

@@ -93,7 +93,7 @@ class Requests:
     def _time(self, rows: Int64) -> Int64:
         column = self.trace.get("time_ns")
         assert column is not None, "the checks need it"
-        times: Int64 = np.where(column.present[rows], column.values[rows], 0).astype(np.int64)
+        times: Int64 = np.where(column.filled[rows], column.array[rows], 0).astype(np.int64)
         return times
 
     @cached_property
@@ -108,7 +108,7 @@ class Requests:
         status = self.trace.get("span.status")
         if status is None or status.texts is None:
             return np.zeros(len(self.begin), np.bool_)
-        wrong: Bool = (status.values[self.finish] == status.code("error")) & (self.finish >= 0)
+        wrong: Bool = (status.array[self.finish] == status.code("error")) & (self.finish >= 0)
         return wrong
 
     @cached_property

@@ -231,7 +231,7 @@ def repeated(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
     ]
     has_query = np.zeros(len(r.begin), np.bool_)
     for column in columns:
-        has_query |= column.present[r.begin]
+        has_query |= column.filled[r.begin]
 
     calls = np.flatnonzero(r.is_call & has_query & ~r.failed)
     if not len(calls):

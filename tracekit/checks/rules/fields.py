@@ -28,7 +28,7 @@ def is_recorded(execution: Execution, name: str) -> bool:
     column = execution.trace.whole.columns.get(name)
     return (
         column is not None
-        and bool(column.present.any())
+        and bool(column.filled.any())
         and fits(column, domain_fields()[name].type)
     )
 
@@ -45,7 +45,7 @@ def missing_fields(execution: Execution, *names: str) -> tuple[Statement, ...]:
 def _why_missing(execution: Execution, name: str) -> str:
     columns = execution.trace.whole.columns
     column = columns.get(name)
-    if column is not None and column.present.any():
+    if column is not None and column.filled.any():
         return f"{name} is recorded as {describe(column)}, not as {domain_fields()[name].type}"
     return f"{name} is not recorded{_spelling_hint(name, columns)}"
 

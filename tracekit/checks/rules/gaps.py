@@ -263,8 +263,8 @@ class Gaps:
         sections = self.execution.derive(sections_of)
         for name in ("index", "true_time_ns", "time_ns"):
             column = self.trace.get(name)
-            if column is not None and column.texts is None and not sections.any(~column.present):
-                steps = np.diff(column.values)
+            if column is not None and column.texts is None and not sections.any(~column.filled):
+                steps = np.diff(column.array)
                 out_of_order = 1 + np.flatnonzero(~(steps == 1 if name == "index" else steps >= 0))
                 return not sections.any(out_of_order[~isin(out_of_order, sections.bounds)])
         return False
@@ -307,9 +307,9 @@ class Gaps:
         if names is None or ids is None:
             return None
         rows = np.flatnonzero(
-            trace.is_kind(Kind.RECEIVE) & ids.present & (self.execution.messages.send_of < 0)
+            trace.is_kind(Kind.RECEIVE) & ids.filled & (self.execution.messages.send_of < 0)
         )
-        rows = rows[isin(names.values[rows], names.values[trace.is_kind(Kind.SEND)])]
+        rows = rows[isin(names.array[rows], names.array[trace.is_kind(Kind.SEND)])]
         if not len(rows):
             return None
         return _missing(
@@ -337,7 +337,7 @@ class Gaps:
 
         # Keep the receives without a send whose sender does record other sends of that name.
         names = trace.get("name")
-        name = np.zeros(len(trace), np.int64) if names is None else names.values.astype(np.int64)
+        name = np.zeros(len(trace), np.int64) if names is None else names.array.astype(np.int64)
         sender_and_name = pair_codes(sender, name)
         whole_logs = [trace.process_code(process) for process in self.declared_whole]
         orphans = messages.orphans[~isin(sender[messages.orphans], whole_logs)]
@@ -475,7 +475,7 @@ class DeclaredWhole:
         who = self.trace.processes[process]
         if names is None or name < 0:
             return _missing(f"{who} may leave out some kinds of messages (they have no `name`)")
-        if ((trace.process == process) & (trace.kind == kind) & (names.values == name)).any():
+        if ((trace.process == process) & (trace.kind == kind) & (names.array == name)).any():
             return None
         whole = trace.whole
         if whole is not trace:

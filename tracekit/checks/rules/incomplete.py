@@ -171,8 +171,8 @@ def _has(trace: Trace, field: str) -> Bool:
     declared = None if field in FIELD else find_field(field)
     is_integer = declared is not None and declared.type is Type.INT
     if is_integer and isinstance(column, Column) and column.texts is None:
-        return column.present & (column.values >= 0)
-    return column.present
+        return column.filled & (column.array >= 0)
+    return column.filled
 
 
 def _select(trace: Trace, expected: Expected) -> Bool:
@@ -189,7 +189,7 @@ def _select(trace: Trace, expected: Expected) -> Bool:
         field, value = expected.unless
         column = trace.get(field)
         if column is not None and column.texts is not None:
-            selected &= ~(column.present & (column.values == column.code(value)))
+            selected &= ~(column.filled & (column.array == column.code(value)))
     return selected
 
 
@@ -198,7 +198,7 @@ def _has_any(trace: Trace, fields: Sequence[str]) -> Bool:
     for field in trace.columns.keys() & fields:
         column = trace.columns[field]
         has_one |= (
-            np.diff(column.offsets) > 0 if isinstance(column, ListColumn) else _has(trace, field)
+            np.diff(column.bounds) > 0 if isinstance(column, ListColumn) else _has(trace, field)
         )
     return has_one
 

@@ -186,7 +186,7 @@ class RealTime:
 
 def _usable(timeline: Timeline, name: str, at: Int64) -> bool:
     column = timeline.trace.get(name)
-    if column is None or column.texts is not None or column.values.dtype != np.int64 or not len(at):
+    if column is None or column.texts is not None or column.array.dtype != np.int64 or not len(at):
         return False
     reading = timeline.numbers(name)[at]
     is_in_range = (reading > -MAX_READING) & (reading < MAX_READING)

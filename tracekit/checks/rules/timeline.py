@@ -43,7 +43,7 @@ def _by_position(execution: Execution) -> tuple[Int64, Int64 | Packed, Bool]:
 def _names_by_position(execution: Execution) -> NDArray[Any]:
     column = execution.trace.get("name")
     rows = execution.program_order.rows
-    return rows if column is None else column.values[rows]
+    return rows if column is None else column.array[rows]
 
 
 @transient
@@ -142,7 +142,7 @@ class Timeline:
         if data is None or data.texts is None:
             return np.full(len(rows), -1, self.integer_type(column))
         codes = range(len(data.texts)) if code is None else map(code, data.texts.to_pylist())
-        coded: Int64 = np.array([*codes, -1], self.integer_type(column))[data.values[rows]]
+        coded: Int64 = np.array([*codes, -1], self.integer_type(column))[data.array[rows]]
         return coded
 
     def values(self, column: str, code: Callable[[str], int] | None = None) -> Int64:
@@ -154,23 +154,23 @@ class Timeline:
         data = self.trace.get(column)
         if data is None or data.texts is not None:
             return self.texts(column, code)
-        distinct, codes = factorize(data.values)
+        distinct, codes = factorize(data.array)
         if code is not None:
             codes = np.array([code(str(value)) for value in distinct.tolist()], np.int64)[codes]
-        return np.where(data.present, codes, -1)[self.rows]
+        return np.where(data.filled, codes, -1)[self.rows]
 
     def flags(self, column: str, absent: bool = False) -> Bool:
         """A column of booleans."""
         data = self.trace.get(column)
         if data is None or data.dtype != np.bool_:
             return np.full(len(self.rows), absent)
-        flags: Bool = np.where(data.present, data.values, absent)[self.rows]
+        flags: Bool = np.where(data.filled, data.array, absent)[self.rows]
         return flags
 
     def present(self, column: str) -> Bool:
         """Which events have a value in this column."""
         data = self.trace.columns.get(column)
-        return np.zeros(len(self.rows), np.bool_) if data is None else data.present[self.rows]
+        return np.zeros(len(self.rows), np.bool_) if data is None else data.filled[self.rows]
 
     def named(self, *names: str) -> Bool:
         """Which events have one of these names."""
@@ -213,13 +213,13 @@ class Timeline:
         data = self.trace.get(column)
         if data is None or data.texts is not None or not self._everywhere(column):
             return np.empty(0, np.int64)
-        rank = inverse_permutation(order_by(data.values.astype(np.int64, copy=False)))[self.rows]
+        rank = inverse_permutation(order_by(data.array.astype(np.int64, copy=False)))[self.rows]
         return rank if bool((self.first[1:] | (np.diff(rank) > 0)).all()) else rank[:0]
 
     def _everywhere(self, column: str) -> bool:
-        if self.sections.any(~self.trace.columns[column].present):
+        if self.sections.any(~self.trace.columns[column].filled):
             return False
-        return bool(self.trace.whole.columns[column].present.all())
+        return bool(self.trace.whole.columns[column].filled.all())
 
     # Processes. A process's code is its index in `names`.
 
@@ -291,8 +291,8 @@ class Timeline:
         codes = np.array(
             [*(self.codes.get(text, -1) for text in lists.items.texts.to_pylist()), -1], np.int64
         )
-        process = codes[lists.items.values]
-        at = np.repeat(self.positions, np.diff(lists.offsets))
+        process = codes[lists.items.array]
+        at = np.repeat(self.positions, np.diff(lists.bounds))
         return process[process >= 0], at[process >= 0]
 
     def groups(self, *columns: str) -> tuple[Int64, list[tuple[tuple[int, ...], ...]]]:
@@ -306,7 +306,7 @@ class Timeline:
         codes = np.full(len(self.rows), -1)
         if lists[0] is None:
             return codes, []
-        at = np.flatnonzero(lists[0].present[self.rows])
+        at = np.flatnonzero(lists[0].filled[self.rows])
         keys = np.stack([_set_hashes(column, self.rows[at]) for column in lists])
         _, example, code = np.unique(keys, axis=1, return_index=True, return_inverse=True)
         codes[at] = code.reshape(-1)
@@ -403,7 +403,7 @@ class Timeline:
         indices = self.trace.get(index)
         if commands is None or indices is None or indices.texts is not None:
             return ()
-        rows = np.flatnonzero(commands.present & indices.present)
+        rows = np.flatnonzero(commands.filled & indices.filled)
         firsts = self.sections.lowest(rows, rows)
         begins_alike = [
             row >= 0 and str(commands.at(row)) == str(indices.at(row)) for row in firsts.tolist()
@@ -436,7 +436,7 @@ class Timeline:
         lacking = np.flatnonzero(events & ~present)
         anywhere = self.trace.whole.columns.get(column)
         if not len(lacking) or not (
-            present.any() or (anywhere is not None and anywhere.present.any())
+            present.any() or (anywhere is not None and anywhere.filled.any())
         ):
             return ()
         return (
@@ -582,6 +582,6 @@ def _set_hashes(lists: ListColumn | None, rows: Int64) -> Int64:
         return np.zeros(len(rows), np.int64)
     with np.errstate(over="ignore"):
         sums = np.concatenate(
-            [[0], np.cumsum(splitmix64(len(lists.items.texts) + 1)[lists.items.values])]
+            [[0], np.cumsum(splitmix64(len(lists.items.texts) + 1)[lists.items.array])]
         )
-        return np.asarray(sums[lists.offsets[rows + 1]] - sums[lists.offsets[rows]], np.int64)
+        return np.asarray(sums[lists.bounds[rows + 1]] - sums[lists.bounds[rows]], np.int64)

@@ -80,8 +80,8 @@ def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:
     at = np.asarray(rows, np.int64)
     for name in ("index", "true_time_ns"):
         column = execution.trace.get(name)
-        if column is not None and bool(column.present[at].all()):
-            ordered = at[order_by(column.values[at], at)]
+        if column is not None and bool(column.filled[at].all()):
+            ordered = at[order_by(column.array[at], at)]
             later, earlier = np.triu_indices(len(ordered), 1)[::-1]
             if not bool(execution.happens_before.precedes(ordered[later], ordered[earlier]).any()):
                 return [int(r) for r in ordered]

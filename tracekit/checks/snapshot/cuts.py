@@ -229,9 +229,9 @@ def _component(s: Snapshots, at: Int64, process: Int64) -> Int64:
     assert clocks is not None and isinstance(clocks.items, Column)
     rows = s.rows[at]
     component = np.zeros(len(at), np.int64)
-    index = clocks.offsets[rows] + process
-    is_listed = index < clocks.offsets[rows + 1]
-    component[is_listed] = clocks.items.values[index[is_listed]]
+    index = clocks.bounds[rows] + process
+    is_listed = index < clocks.bounds[rows + 1]
+    component[is_listed] = clocks.items.array[index[is_listed]]
     return component
 
 

@@ -300,7 +300,7 @@ class Snapshots(Timeline):
         rows = self.rows[at]
         if column is None:
             return np.full(len(at), -1)
-        return np.where(column.present[rows], column.offsets[rows + 1] - column.offsets[rows], -1)
+        return np.where(column.filled[rows], column.bounds[rows + 1] - column.bounds[rows], -1)
 
     @cached_property
     def own(self) -> Bool:

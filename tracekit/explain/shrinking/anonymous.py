@@ -239,7 +239,7 @@ class _Rewriter:
         if isinstance(column, Column):
             return self._cells(name, column)
         if isinstance(column.items, Column):
-            return ListColumn(column.offsets, self._cells(name, column.items), column.valid)
+            return ListColumn(column.bounds, self._cells(name, column.items), column.mask)
         members = {
             part: self._cells(part, one)
             for part, one in column.items.items()
@@ -248,20 +248,20 @@ class _Rewriter:
         versions = column.items.get(VERSION)
         if versions is not None and versions.texts is None:
             members[VERSION] = self._cells(VERSION, versions)
-        return ListColumn(column.offsets, members, column.valid)
+        return ListColumn(column.bounds, members, column.mask)
 
     def _cells(self, name: str, column: Column) -> Column:
-        present = column.present
+        present = column.filled
         if column.texts is not None:
             pseudonyms = [self._string(name, text) for text in _strings(column)]
             new = pa.array(pseudonyms, pa.string()).dictionary_encode()
             codes = np.append(new.indices.to_numpy(), -1).astype(np.int32)[
-                np.where(present, column.values, -1)
+                np.where(present, column.array, -1)
             ]
-            return Column(codes, column.valid, new.dictionary)
+            return Column(codes, column.mask, new.dictionary)
         values = np.zeros(len(column), column.dtype)
-        values[present] = list(map(self._number(name), column.values[present].tolist()))
-        return Column(values, column.valid)
+        values[present] = list(map(self._number(name), column.array[present].tolist()))
+        return Column(values, column.mask)
 
     def _number(self, name: str) -> Callable[[Any], Any]:
         field = self.fields.get(name)

@@ -372,7 +372,7 @@ def _tidy(search: Search, original: Trace) -> tuple[Target, Trace]:
 
     used = replace(
         trace,
-        columns={name: column for name, column in trace.columns.items() if column.present.any()},
+        columns={name: column for name, column in trace.columns.items() if column.filled.any()},
     )
     trace = used if target.is_in(used) else trace
     if "vclock" not in trace:

@@ -63,8 +63,8 @@ def _about_same_objects(execution: Execution, pinned: Bool) -> Bool:
     """The events that name no other object than a pinned event does."""
     related = np.ones(len(pinned), np.bool_)
     for column in filter(None, map(execution.trace.get, SUBJECTS)):
-        present = column.present
-        values = column.values.astype(np.int64)
+        present = column.filled
+        values = column.array.astype(np.int64)
         if (pinned & present).any():
             related &= ~present | isin(values, values[pinned & present])
     return related

@@ -94,5 +94,5 @@ def _numbers_in(trace: Trace, names: Iterable[str]) -> set[int]:
         if isinstance(column, ListColumn):
             column = column.items if isinstance(column.items, Column) else column.items.get(name)
         if column is not None and column.texts is None:
-            numbers.update(column.values[column.present].tolist())
+            numbers.update(column.array[column.filled].tolist())
     return numbers

@@ -178,5 +178,5 @@ def _sorts(trace: Trace) -> Int64:
     for number, name in enumerate(("f", "name"), 1):
         column = trace.get(name)
         if column is not None and column.texts is not None:
-            codes = np.where(column.present, column.values.astype(np.int64) + (number << 32), codes)
+            codes = np.where(column.filled, column.array.astype(np.int64) + (number << 32), codes)
     return codes

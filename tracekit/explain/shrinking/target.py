@@ -128,7 +128,7 @@ def _witness(violation: Violation) -> list[tuple[str, str]]:
 def cost(trace: Trace, share: float = 1.0) -> int:
     """The budget steps for selecting and analyzing a share of a trace's events."""
     steps = trace.lists("txn")
-    micro_operations = 0 if steps is None else int(steps.offsets[-1])
+    micro_operations = 0 if steps is None else int(steps.bounds[-1])
     return SETUP_STEPS + round(share * STEPS_PER_EVENT * (len(trace) + micro_operations))
 
 
@@ -146,16 +146,16 @@ def _compact(column: AnyColumn) -> AnyColumn:
         return _compact_strings(column)
     items = column.items
     if isinstance(items, Column):
-        return ListColumn(column.offsets, _compact_strings(items), column.valid)
+        return ListColumn(column.bounds, _compact_strings(items), column.mask)
     return ListColumn(
-        column.offsets, {name: _compact_strings(one) for name, one in items.items()}, column.valid
+        column.bounds, {name: _compact_strings(one) for name, one in items.items()}, column.mask
     )
 
 
 def _compact_strings(column: Column) -> Column:
     if column.texts is None:
         return column
-    present = column.present
+    present = column.filled
     codes = np.full(len(column), -1, np.int32)
-    used, codes[present] = factorize(column.values[present].astype(np.int64))
-    return Column(codes, column.valid, column.texts.take(used))
+    used, codes[present] = factorize(column.array[present].astype(np.int64))
+    return Column(codes, column.mask, column.texts.take(used))

@@ -76,7 +76,7 @@ def functions_of(operations: Operations, model: Model) -> NDArray[np.int8]:
         return np.full(len(operations), -1, np.int8)
     names = [None if model.make else model.canonical(t) for t in column.texts.to_pylist()]
     table = [-1 if name is None else FUNCTIONS.index(name) for name in names]
-    return np.array([*table, -1], np.int8)[np.where(column.present, column.values, -1)]
+    return np.array([*table, -1], np.int8)[np.where(column.filled, column.array, -1)]
 
 
 def assignments_of(

@@ -291,7 +291,7 @@ def fitting_models(operations: Operations) -> list[str]:
     if some call has a name that Redis uses.
     """
     recorded = recorded_functions(operations)
-    keyed = operations.key is not None and bool(operations.key.present.any())
+    keyed = operations.key is not None and bool(operations.key.filled.any())
     fitting = [
         m
         for m in MODELS.values()
@@ -315,7 +315,7 @@ def fitting_models(operations: Operations) -> list[str]:
 def _has_read_result(operations: Operations) -> bool:
     f = operations.f
     assert f is not None, "calls were recorded"
-    reads = f.present & isin(f.values, [f.code("read"), f.code("get")])
+    reads = f.filled & isin(f.array, [f.code("read"), f.code("get")])
     return bool((reads & (operations.outcome == Outcome.OK)).any())
 
 
@@ -378,10 +378,10 @@ def _answers(operations: Operations, model: Model) -> bool:
         return True
 
     _, returned, values = coded(operations)
-    answered = (operations.outcome == Outcome.OK) & f.present
+    answered = (operations.outcome == Outcome.OK) & f.filled
     for code, text in enumerate(f.texts.to_pylist()):
         fits = answers.get(model.canonical(text) or "")
-        results = unique(returned[answered & (f.values == code)]) if fits else ()
+        results = unique(returned[answered & (f.array == code)]) if fits else ()
         if fits and not all(fits(values.value(int(answer))) for answer in results):
             return False
     return True
@@ -392,5 +392,5 @@ def recorded_functions(operations: Operations) -> frozenset[str]:
     column = operations.f
     if column is None or column.texts is None:
         return frozenset()
-    counts = np.bincount(column.values[column.present], minlength=len(column.texts))
+    counts = np.bincount(column.array[column.filled], minlength=len(column.texts))
     return frozenset(str(column.texts[code].as_py()) for code in counts.nonzero()[0].tolist())

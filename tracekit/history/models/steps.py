@@ -305,7 +305,7 @@ def _number_functions(
         return functions, np.full(len(operations), -1, np.int64)
     codes = [-1 if name is None else functions.index(name) for name in names]
     code_of_text = np.array([*codes, -1], np.int64)
-    return functions, code_of_text[np.where(column.present, column.values, -1)]
+    return functions, code_of_text[np.where(column.filled, column.array, -1)]
 
 
 def _plain_results(

@@ -288,7 +288,7 @@ def coded(operations: Operations) -> tuple[Int64, Int64, Values]:
         texts = Texts(["null"], invoked.texts)
         # A recorder may write the string null, which means the same as no value.
         first, second = (
-            (column.values.astype(np.int64) + 1) * column.present for column in (invoked, returned)
+            (column.array.astype(np.int64) + 1) * column.filled for column in (invoked, returned)
         )
         for null in texts.positions("null")[1:2]:
             first[first == null] = ABSENT
@@ -299,15 +299,15 @@ def coded(operations: Operations) -> tuple[Int64, Int64, Values]:
 
 def _coded_numbers(invoked: Column, returned: Column) -> tuple[Int64, Int64, Values]:
     columns = (invoked, returned)
-    low = min(int(column.values.min(where=column.present, initial=0)) for column in columns)
-    high = max(int(column.values.max(where=column.present, initial=-1)) for column in columns)
+    low = min(int(column.array.min(where=column.filled, initial=0)) for column in columns)
+    high = max(int(column.array.max(where=column.filled, initial=-1)) for column in columns)
     if low >= 0 and 0 <= high < 8 * len(invoked):
         # Small numbers serve as their own codes, because sorting a million of them costs more than
         # the whole check.
-        first, second = ((column.values + 1) * column.present for column in columns)
+        first, second = ((column.array + 1) * column.filled for column in columns)
         return first, second, Values(Texts(["null"]), range(high + 1))
-    present = np.concatenate([invoked.present, returned.present])
-    numbers, number_index = factorize(np.concatenate([invoked.values, returned.values])[present])
+    present = np.concatenate([invoked.filled, returned.filled])
+    numbers, number_index = factorize(np.concatenate([invoked.array, returned.array])[present])
     codes = np.zeros(len(present), np.int64)
     codes[present] = number_index + 1
     return codes[: len(invoked)], codes[len(invoked) :], Values(Texts(["null"]), numbers)

@@ -55,23 +55,23 @@ def phase_changes(execution: Execution) -> Changes | None:
 
     # Each event is in the phase that its process recorded last.
     rows = execution.program_order.rows
-    phase_row = last_recorded(execution, column.present)[rows]
-    number = np.where(phase_row >= 0, column.values[phase_row], -1)
+    phase_row = last_recorded(execution, column.filled)[rows]
+    number = np.where(phase_row >= 0, column.array[phase_row], -1)
 
     roles = trace.get(phase.role)
     leads = np.zeros(len(rows), np.bool_)
     if roles is not None and roles.texts is not None:
-        sets_role = roles.present | trace.is_kind(Kind.CRASH, Kind.RESTART)
+        sets_role = roles.filled | trace.is_kind(Kind.CRASH, Kind.RESTART)
         role_row = last_recorded(execution, sets_role)[rows]
         leader = roles.code(phase.leader)
-        leads = (role_row >= 0) & roles.present[role_row]
-        leads &= (roles.values[role_row] == leader) & (leader >= 0)
+        leads = (role_row >= 0) & roles.filled[role_row]
+        leads &= (roles.array[role_row] == leader) & (leader >= 0)
 
         # Entering another phase ends leadership.
         phase_row_of_role = np.where(
-            role_row >= 0, last_recorded(execution, column.present)[role_row], -1
+            role_row >= 0, last_recorded(execution, column.filled)[role_row], -1
         )
-        leads &= np.where(phase_row_of_role >= 0, column.values[phase_row_of_role], -1) == number
+        leads &= np.where(phase_row_of_role >= 0, column.array[phase_row_of_role], -1) == number
 
     is_crash = trace.kind[rows] == Kind.CRASH
     number = np.where(is_crash, -1, number)

@@ -68,7 +68,7 @@ def latency(execution: Execution) -> Figure | None:
     if times.unit != "ns" or not known.any():
         return None
     if operations.f is not None:
-        f = operations.f.values.astype(np.int64)
+        f = operations.f.array.astype(np.int64)
     else:
         f = np.zeros(len(begun), np.int64)
 
@@ -238,11 +238,11 @@ def progress(execution: Execution) -> Figure | None:
     lines: list[dict[str, Any]] = []
     for code, process in enumerate(trace.processes):
         rows = program.of_process(code)
-        rows = rows[column.present[rows] & times.present[rows]]
-        rows = rows[np.flatnonzero(np.diff(column.values[rows], prepend=-1))]
+        rows = rows[column.filled[rows] & times.present[rows]]
+        rows = rows[np.flatnonzero(np.diff(column.array[rows], prepend=-1))]
         if len(rows) and len(lines) < MAX_PROCESSES:
             rows = rows[np.unique(np.linspace(0, len(rows) - 1, MAX_POINTS).astype(np.int64))]
-            line = _dots(execution, rows, column.values[rows], process)
+            line = _dots(execution, rows, column.array[rows], process)
             lines.append(line | {"mode": "lines", "line": {"shape": "hv"}})
     return _over_time(f"Progress of each process: {name}", times, lines, {}) if lines else None
 

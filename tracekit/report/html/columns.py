@@ -198,7 +198,7 @@ class Columns:
         omitted: list[str] = []
         masks: dict[bytes, int] = {}
         for name in order:
-            present = columns[name].present[self.by_process]
+            present = columns[name].filled[self.by_process]
             if not present.any():
                 continue
             column = self._field(columns[name], np.flatnonzero(present)) if room > 0 else None
@@ -228,13 +228,13 @@ class Columns:
             return pack_cells(column, rows)
         packed = _scalars(column, rows)
         if (
-            column.values.dtype != np.int64
+            column.array.dtype != np.int64
             or self.times.unit != "ns"
             or packed.get("top", 0) < CLOCK_RANGE
         ):
             return packed
         # The column may be another clock.
-        since = numbers(column.values[rows] - self.times.since(rows))
+        since = numbers(column.array[rows] - self.times.since(rows))
         return {**since, "moving": True} if size(since) < size(packed) else packed
 
 
@@ -252,7 +252,7 @@ def pack_cells(column: AnyColumn, rows: Rows) -> dict[str, Any] | None:
 
 
 def _scalars(column: Column, rows: Rows) -> dict[str, Any]:
-    values = column.values[rows]
+    values = column.array[rows]
     if column.texts is not None:
         return texts(_LazyStrings(column), values)
     if values.dtype == np.float64:

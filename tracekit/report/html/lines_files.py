@@ -89,9 +89,9 @@ class Sources:
         line = self.trace.get("line")
         if not names or source is None or source.texts is None or line is None:
             return np.empty(0, np.int64)
-        is_named = isin(source.values, [source.code(name) for name in names])
+        is_named = isin(source.array, [source.code(name) for name in names])
         return np.flatnonzero(
-            is_named & source.present & line.present & self._is_understood & ~self.is_private
+            is_named & source.filled & line.filled & self._is_understood & ~self.is_private
         )
 
     @cached_property
@@ -105,7 +105,7 @@ class Sources:
             return np.ones(len(trace), np.bool_)
         is_understood = ~trace.is_kind(Kind.INTERNAL)
         for name in trace.columns.keys() - BOOKKEEPING:
-            is_understood |= trace.columns[name].present
+            is_understood |= trace.columns[name].filled
         return is_understood
 
 
@@ -171,7 +171,7 @@ def _list_lines(sources: Sources, path: Path, room: int) -> FileLines:
     """
     rows = sources.rows_of(path)
     line = sources.trace.get("line")
-    event_lines = np.empty(0, np.int64) if line is None else line.values[rows]
+    event_lines = np.empty(0, np.int64) if line is None else line.array[rows]
     sorted_lines = np.sort(event_lines)
     kept_numbers = [np.empty(0, np.int64)]
     kept_times = [np.empty(0, np.int64)]

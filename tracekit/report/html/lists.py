@@ -28,14 +28,14 @@ def lists_as_json(column: ListColumn, rows: Rows) -> list[str]:
             for row in rows.tolist()
         ]
 
-    begins = column.offsets[rows]
-    lengths = column.offsets[rows + 1] - begins
+    begins = column.bounds[rows]
+    lengths = column.bounds[rows + 1] - begins
     shown = np.minimum(lengths, MAX_LIST_LENGTH)
     members = int(shown.sum())
-    widest = len(str(items.values.max(initial=0)))
+    widest = len(str(items.array.max(initial=0)))
     buffer = np.empty(members * (widest + 1), np.uint8)
     ends = np.zeros(len(rows) + 1, np.int64)
-    kernels("number_lists", members).write_lists(items.values, begins, shown, buffer, ends[1:])
+    kernels("number_lists", members).write_lists(items.array, begins, shown, buffer, ends[1:])
     text = str(buffer[: ends[-1]].data, "ascii")
     return [
         f'[{text[begin:end]},"… ({length:,} entries)"]'
@@ -47,8 +47,6 @@ def lists_as_json(column: ListColumn, rows: Rows) -> list[str]:
 
 def _are_counts(items: Column) -> bool:
     """Whether all members are integers that are not negative, and that JavaScript reads exactly."""
-    if items.texts is not None or items.dtype.kind != "i" or not items.present.all():
+    if items.texts is not None or items.dtype.kind != "i" or not items.filled.all():
         return False
-    return (
-        int(items.values.min(initial=0)) >= 0 and int(items.values.max(initial=0)) <= SAFE_INTEGER
-    )
+    return int(items.array.min(initial=0)) >= 0 and int(items.array.max(initial=0)) <= SAFE_INTEGER

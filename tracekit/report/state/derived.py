@@ -46,7 +46,7 @@ def _read_numbers(trace: Trace, field: str) -> tuple[Int64, Bool]:
     column = trace.get(field)
     if column is None or column.texts is not None:
         return np.zeros(len(trace), np.int64), np.zeros(len(trace), np.bool_)
-    return np.where(column.present, column.values, 0), column.present
+    return np.where(column.filled, column.array, 0), column.filled
 
 
 def _fill_absent(column: Column | None, defaults: pa.Array) -> AnyColumn:

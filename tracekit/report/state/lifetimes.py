@@ -122,6 +122,6 @@ def _read_label(patterns: Iterable[str], trace: Trace, rows: Rows) -> tuple[Phra
             continue
         has_value = column.has(rows)
         if field == "value" and column.texts is not None:  # The argument of a read.
-            has_value = has_value & (column.values[rows] != column.code("null"))
+            has_value = has_value & (column.array[rows] != column.code("null"))
         phrases.append(Phrase(before, Values(column, np.where(has_value, rows, -1)), after))
     return tuple(phrases)

@@ -23,8 +23,8 @@ def find_keys(trace: Trace, field: str, word: str = "") -> Keys:
     column = trace.get(field)
     if column is None:
         return Keys(field, word, Column(np.empty(0, np.int64)), of_row)
-    distinct, codes = factorize(column.values[column.present])
-    of_row[column.present] = codes
+    distinct, codes = factorize(column.array[column.filled])
+    of_row[column.filled] = codes
     return Keys(field, word, Column(distinct, None, column.texts), of_row)
 
 
@@ -94,7 +94,7 @@ def _may_occur(assignment: Assignment, trace: Trace) -> bool:
 def _fits(assignment: Assignment, trace: Trace) -> Bool:
     fits: Bool = trace.kind != Kind.FAULT
     if assignment.field:
-        fits &= trace.columns[assignment.field].present
+        fits &= trace.columns[assignment.field].filled
     if assignment.at:
         fits &= trace.named(*assignment.at)
     if assignment.at and not assignment.on_receipt:
@@ -107,7 +107,7 @@ def _find_changes(field: str, trace: Trace, program: Rows, keys: Keys) -> Rows:
     column = trace.get(field)
     if column is None:
         return program[:0]
-    rows = program[column.present[program]]
+    rows = program[column.filled[program]]
     earlier, later = pair_neighbors(combine_codes(trace.process[rows], keys.of_row[rows]))
     return rows[later][column.differs(rows[earlier], rows[later])]
 

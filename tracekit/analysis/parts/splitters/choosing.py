@@ -75,7 +75,7 @@ def of_domain(domain: str) -> Rows:
         names = chunk.get("name")
         if names is not None and names.texts is not None:
             ours = matching(names.texts, rf"^{domain}\.")
-            chosen |= np.append(ours, False)[names.values]
+            chosen |= np.append(ours, False)[names.array]
         return chosen | stops(chunk) | chunk.is_kind(Kind.FAULT)
 
     return choose

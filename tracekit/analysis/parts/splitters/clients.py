@@ -46,7 +46,7 @@ def calls_and_faults(chunk: Trace) -> Bool:
 def history_columns(sample: Trace) -> Collection[str]:
     """The columns that have a value in those rows, apart from logical clocks."""
     rows = calls_and_faults(sample)
-    recorded = {name for name, column in sample.columns.items() if column.present[rows].any()}
+    recorded = {name for name, column in sample.columns.items() if column.filled[rows].any()}
     return (recorded - {"lamport", "vclock", "message"}) | (sample.columns.keys() & {"value"})
 
 
@@ -83,9 +83,9 @@ def _has_one_clock(sample: Execution) -> bool:
     rivals = ("index",) if clock is trace.get("index") else ("index", "true_time_ns")
     for name in rivals:
         column = trace.get(name)
-        if column is None or not column.present[calls].any():
+        if column is None or not column.filled[calls].any():
             continue
-        if column is not clock or not column.present[calls].all():
+        if column is not clock or not column.filled[calls].all():
             return False
     return True
 
@@ -105,9 +105,7 @@ def _keeps_program_order(sample: Execution) -> bool:
 def _has_keys(sample: Execution) -> bool:
     key = sample.trace.get("key")
     return (
-        key is not None
-        and len(unique(key.values[key.present])) > 1
-        and has_separate_objects(sample)
+        key is not None and len(unique(key.array[key.filled])) > 1 and has_separate_objects(sample)
     )
 
 

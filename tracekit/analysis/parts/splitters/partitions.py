@@ -23,7 +23,7 @@ def _shared(chunk: Trace) -> Bool:
     """An event that lacks its partition or offset may be about any."""
     offsets = chunk.get("partition.offset")
     has_offset = having(chunk, "partition.offset") & (offsets is not None and offsets.texts is None)
-    has_offset &= offsets is None or offsets.values >= 0
+    has_offset &= offsets is None or offsets.array >= 0
     needs_name = chunk.named(*RECORDS, "partition.assign", "partition.revoke")
     nameless = needs_name & ~having(chunk, "partition.name")
     return (

@@ -48,7 +48,7 @@ def carry_registers(window: Window) -> Carry:
 
     actions = history.actions
     clock = trace.get(operations.real_time.column or "")
-    time = np.arange(len(trace)) if clock is None else clock.values
+    time = np.arange(len(trace)) if clock is None else clock.array
     horizon = max(1, int(np.count_nonzero(window.recent)))
     recent = np.arange(len(trace)) >= len(trace) - horizon
 

@@ -54,8 +54,8 @@ def _fits(sample: Execution) -> bool:
         and bool(has_total)
         and bool(having(trace, "snapshot.outgoing").any())
         and "snapshot.process" not in trace
-        and bool(ids.present[trace.named(RECORD, MARKER, CHANNEL_STATE)].all())
-        and not (having(trace, "snapshot.outgoing") & ids.present).any()
+        and bool(ids.filled[trace.named(RECORD, MARKER, CHANNEL_STATE)].all())
+        and not (having(trace, "snapshot.outgoing") & ids.filled).any()
         and all_or_none(trace, messages, "snapshot.item", "snapshot.value")
     )
 

@@ -158,8 +158,8 @@ def _find_writes(history: SessionHistory) -> tuple[Bool, Int64]:
     if f is None or f.texts is None:
         return np.zeros(len(operations), np.bool_), np.arange(len(operations))
     table = np.array([text not in READS for text in f.texts.to_pylist()] + [False], np.bool_)
-    writes: Bool = table[np.where(f.present, f.values, len(table) - 1)] & happened
-    return writes, np.flatnonzero(operations.doubtful | (happened & ~f.present))
+    writes: Bool = table[np.where(f.filled, f.array, len(table) - 1)] & happened
+    return writes, np.flatnonzero(operations.doubtful | (happened & ~f.filled))
 
 
 def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int64:
@@ -176,7 +176,7 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
     if f is None or f.texts is None or answers is None or answers.texts is None:
         return value
     if "add" in f.texts.to_pylist():
-        adds = np.flatnonzero(f.values == f.code("add"))
+        adds = np.flatnonzero(f.array == f.code("add"))
     else:
         adds = np.empty(0, np.int64)
 
@@ -216,7 +216,7 @@ def count_replicas(history: SessionHistory) -> int:
     trace = history.execution.trace
     server = trace.get("replica.server")
     if server is not None and server.texts is not None:
-        return len(unique(server.values[server.present]))
+        return len(unique(server.array[server.filled]))
     return len(unique(history.operations.process))
 
 
@@ -232,9 +232,9 @@ def _replicas(history: SessionHistory, reads: Int64) -> tuple[Int64, list[str]]:
     server = trace.get("replica.server")
     if server is not None and server.texts is not None:
         rows = history.operations.completion[sessions.operation[reads]]
-        recorded = server.present[rows]
+        recorded = server.filled[rows]
         replica = np.where(
-            recorded, len(names) + np.where(recorded, server.values[rows], 0), replica
+            recorded, len(names) + np.where(recorded, server.array[rows], 0), replica
         )
         names += server.texts.to_pylist()
     return replica, names

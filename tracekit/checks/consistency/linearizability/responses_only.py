@@ -55,16 +55,16 @@ def with_starts(execution: Execution, *, longest: bool) -> Execution:
     trace = execution.trace
     model = execution.derive(history_of).model
     clock = trace.get(operations.real_time.column or "")
-    end = (operations.row if clock is None else clock.values[operations.row]).astype(np.int64)
+    end = (operations.row if clock is None else clock.array[operations.row]).astype(np.int64)
 
     is_long = np.full(len(end), longest)
     f = operations.f
     given = operations.returned
     if given is not None and f is not None and f.texts is not None:
-        calls = np.array([model.canonical(name) or "" for name in f.texts.to_pylist()])[f.values]
+        calls = np.array([model.canonical(name) or "" for name in f.texts.to_pylist()])[f.array]
         # A consumer may well log an element before its producer does, or narrowly miss it.
-        is_long |= (calls == "enqueue") | ((calls == "dequeue") & ~given.present)
-        given = replace(given, valid=given.present & ~isin(calls, list(DESCRIBED_BY_RESULT)))
+        is_long |= (calls == "enqueue") | ((calls == "dequeue") & ~given.filled)
+        given = given.replace(valid=given.filled & ~isin(calls, list(DESCRIBED_BY_RESULT)))
     start = np.where(is_long, _find_earliest_starts(execution, end), end)
 
     timed = Execution(trace, execution.options)

@@ -34,11 +34,11 @@ def decide(subhistories: Subhistories) -> Findings:
     keys = unique(subhistories.key).tolist()
     column = history.execution.trace.get("history.revision")
     completion = history.operations.completion
-    if not keys or column is None or column.texts is not None or column.values.dtype.kind != "i":
+    if not keys or column is None or column.texts is not None or column.array.dtype.kind != "i":
         return Findings(declined=frozenset(keys))
 
-    number = column.values[completion].astype(np.int64)
-    known = (completion >= 0) & column.present[completion]
+    number = column.array[completion].astype(np.int64)
+    known = (completion >= 0) & column.filled[completion]
     by_key = order_by(subhistories.key)
     bounds = np.searchsorted(subhistories.key[by_key], np.arange(len(subhistories) + 1))
     broken: dict[int, Broken] = {}

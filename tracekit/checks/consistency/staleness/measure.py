@@ -77,8 +77,8 @@ class Staleness:
         begun = self.begun(self.reads[self.stale])
         done = self.ended(self.done_by[self.replaced_by[self.stale]])
         known = (begun >= 0) & (done >= 0)
-        known &= column.present[begun] & column.present[done]
-        return np.where(known, np.maximum(column.values[begun] - column.values[done], 0), -1)
+        known &= column.filled[begun] & column.filled[done]
+        return np.where(known, np.maximum(column.array[begun] - column.array[done], 0), -1)
 
     def begun(self, entries: Int64) -> Int64:
         """The rows of the entries' invocations, or -1."""
