@@ -298,7 +298,7 @@ class Ledger(Rejects):
         rows: instead of that column, the line of each row from which the trace was assembled.
         """
         if rows is None and (line := trace.get("line")) is not None:
-            self.use(line.values)
+            self.use(line.array)
         elif rows is not None and len(rows):
             self._mark(() if trace.kept is None else rows, UNREADABLE)
             self.use(rows if trace.kept is None else np.asarray(rows)[trace.kept])
@@ -322,7 +322,7 @@ class Ledger(Rejects):
         if rows is not None and len(rows):
             lines = np.asarray(rows) if trace.kept is None else np.asarray(rows)[trace.kept]
         elif (line := trace.get("line")) is not None:
-            lines = line.values
+            lines = line.array
         else:
             return trace
         places = np.arange(max(len(self.status) - RECENT_LINES, 0), len(self.status))

@@ -303,5 +303,5 @@ def _unquoted(column: Column) -> Column:
         if text[0] == '"':
             names[code] = json.loads(text) if "\\" in text else text[1:-1]
     if len(set(names)) < len(names):
-        return coded(names, column.values)
-    return Column(column.values, column.valid, pa.array(names, pa.string()))
+        return coded(names, column.array)
+    return Column(column.array, column.mask, pa.array(names, pa.string()))

@@ -332,13 +332,13 @@ def _validate_events(
     assert hosts.texts is not None, "hosts are text"
     code = {name: k for k, name in enumerate(clocks.names)}
     host = np.array([code.get(name, -1) for name in hosts.texts.to_pylist()] + [-1], np.int32)[
-        hosts.values
+        hosts.array
     ]
     own = np.zeros(len(hosts), np.bool_)
     own[clocks.row[np.repeat(host, clocks.lengths) == clocks.name]] = True
     good = np.ones(len(hosts), np.bool_)
     for mask, reason in (
-        (~hosts.present, "the event has no host"),
+        (~hosts.filled, "the event has no host"),
         (clocks.bad, "the clock is not a JSON object of integers"),
         (~own, "the clock does not name its own host"),
     ):
@@ -357,10 +357,10 @@ def _nanoseconds(column: Column) -> Column | None:
         numbers = np.asarray(column.texts.cast(pa.int64()))  # type: ignore[union-attr]
     except pa.ArrowInvalid:
         return None
-    used = np.unique(column.values[column.present])
+    used = np.unique(column.array[column.filled])
     if not len(used) or numbers[used].min() < 10**17:
         return None
-    return Column(np.where(column.present, numbers[column.values], 0), column.valid)
+    return Column(np.where(column.filled, numbers[column.array], 0), column.mask)
 
 
 FORMAT = Format(

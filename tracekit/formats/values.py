@@ -58,7 +58,7 @@ class Values:
     def of_texts(cls, texts: pa.Array | pa.ChunkedArray) -> Values:
         """Builds a column from strings. Equal strings get one code, and nulls are absent."""
         column = _encode(texts)
-        return cls(column.values, column.texts, unique=True)
+        return cls(column.array, column.texts, unique=True)
 
     @classmethod
     def of_bulk(cls, texts: pa.Array | pa.ChunkedArray) -> Values:

@@ -219,7 +219,7 @@ def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()
     names = tuple(f"{name} (host)" if name == NEMESIS else name for name in order)
     code = {name: k for k, name in enumerate(order)}
     process = np.array([code.get(text, -1) for text in hosts.texts.to_pylist()], np.int32)[
-        hosts.values
+        hosts.array
     ]
     component = np.array([code[name] for name in clocks.names] or [0], np.int32).take(clocks.name)
     own = np.zeros(len(hosts), np.int64)
@@ -237,7 +237,7 @@ def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()
 
 def _in_order_of_appearance(hosts: Column) -> list[str]:
     assert hosts.texts is not None, "hosts are text"
-    codes, first = np.unique(hosts.values, return_index=True)
+    codes, first = np.unique(hosts.array, return_index=True)
     return [hosts.text(int(code)) for code in codes[np.argsort(first)]]
 
 

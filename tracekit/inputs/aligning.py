@@ -30,9 +30,9 @@ MAX_DAYS = 7
 def time_range(log: Trace) -> tuple[int, int] | None:
     """The earliest and the latest `time_ns`, if the log has any."""
     time = log.get("time_ns")
-    if time is None or not time.present.any():
+    if time is None or not time.filled.any():
         return None
-    times = time.values if time.valid is None else time.values[time.valid]
+    times = time.array if time.mask is None else time.array[time.mask]
     return int(times.min()), int(times.max())
 
 
@@ -116,7 +116,7 @@ def _shifted(log: Trace, ns: Any) -> Trace:
         return log
     return replace(
         log,
-        columns={**log.columns, "time_ns": replace(time, values=time.values.astype(np.int64) + ns)},
+        columns={**log.columns, "time_ns": time.replace(values=time.array.astype(np.int64) + ns)},
     )
 
 
@@ -124,7 +124,7 @@ def _in_leap_year(log: Trace) -> Trace:
     time = log.get("time_ns")
     if time is None:
         return log
-    return _shifted(log, rollovers.to_leap_year(time.values.astype(np.int64)))
+    return _shifted(log, rollovers.to_leap_year(time.array.astype(np.int64)))
 
 
 def _in_winter_time(log: Trace, hour: int) -> Trace:
@@ -132,11 +132,11 @@ def _in_winter_time(log: Trace, hour: int) -> Trace:
 
     def shift(log: Trace) -> Trace:
         time = log.get("time_ns")
-        if time is None or not time.present.any():
+        if time is None or not time.filled.any():
             return log
         shifts = np.zeros(len(log), np.int64)
-        times = time.values[time.present]
-        shifts[time.present] = (
+        times = time.array[time.filled]
+        shifts[time.filled] = (
             rollovers.in_winter_time(times, np.zeros(len(times), np.int64), hour) * HOUR
         )
         return _shifted(log, shifts)

@@ -154,7 +154,7 @@ def _mentioned_processes(log: Trace) -> frozenset[str]:
     peers = (
         []
         if peer is None or peer.texts is None
-        else [peer.text(c) for c in unique(peer.values[peer.present])]
+        else [peer.text(c) for c in unique(peer.array[peer.filled])]
     )
     return frozenset([*(log.processes[: log.components] if "vclock" in log else ()), *peers])
 

@@ -175,12 +175,12 @@ def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
     source = trace.get("source")
     line = trace.get("line")
     if source is not None and source.texts is not None and line is not None and line.texts is None:
-        is_moved = (source.values == source.code(name)) & source.present & line.present
-        rows = np.clip(line.values.astype(np.int64) - 1, 0, len(origin.lines) - 1)
+        is_moved = (source.array == source.code(name)) & source.filled & line.filled
+        rows = np.clip(line.array.astype(np.int64) - 1, 0, len(origin.lines) - 1)
         # The names of the original files are listed after the trace's own sources.
-        codes = np.where(is_moved, len(source.texts) + origin.files[rows], source.values)
+        codes = np.where(is_moved, len(source.texts) + origin.files[rows], source.array)
         columns["source"] = coded([*source.texts.to_pylist(), *origin.names], codes)
-        columns["line"] = Column(np.where(is_moved, origin.lines[rows], line.values), line.valid)
+        columns["line"] = Column(np.where(is_moved, origin.lines[rows], line.array), line.mask)
 
     accounts = []
     for account in trace.accounts:

@@ -72,7 +72,7 @@ def is_better(drafted: Outcome, known: Outcome, file: Path | None = None) -> boo
 
 def _evidence(logs: Sequence[Trace]) -> tuple[int, set[str]]:
     """Returns the number of events, and the fields that checks read."""
-    names = {name for log in logs for name, column in log.columns.items() if column.present.any()}
+    names = {name for log in logs for name, column in log.columns.items() if column.filled.any()}
     return sum(map(len, logs)), (names & {*FIELD, *domain_fields()}) - {
         "source",
         "line",

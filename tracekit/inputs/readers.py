@@ -187,4 +187,4 @@ def skipped_rows(traces: Sequence[Trace]) -> int:
 
 def recorded_fields(traces: Sequence[Trace]) -> int:
     """Counts the columns that have a value."""
-    return sum(bool(column.present.any()) for trace in traces for column in trace.columns.values())
+    return sum(bool(column.filled.any()) for trace in traces for column in trace.columns.values())

@@ -216,7 +216,7 @@ def _logging_times(log: Trace) -> dict[str, Range]:
     """Invocations do not count, because a line may record a whole call when it ends."""
     time = log.get("time_ns")
     assert time is not None, "it is a member"
-    return _ranges_by_process(log, time.values, time.present & (log.kind != Kind.INVOKE))
+    return _ranges_by_process(log, time.array, time.filled & (log.kind != Kind.INVOKE))
 
 
 # Counters
@@ -228,12 +228,12 @@ def counters_of(log: Trace) -> dict[str, Range]:
     Without one, it returns the range of each process's vector clock or `seq`.
     """
     index = None if has_line_order(log) else log.get("index")
-    if index is not None and index.present.any():
-        numbers = index.values[index.present]
+    if index is not None and index.filled.any():
+        numbers = index.array[index.filled]
         return {ALL: (int(numbers.min()), int(numbers.max()))}
     clocks = log.lists("vclock")
-    if clocks is not None and isinstance(clocks.items, Column) and clocks.present.all():
-        sums = np.diff(np.append(0, np.cumsum(clocks.items.values))[clocks.offsets])
+    if clocks is not None and isinstance(clocks.items, Column) and clocks.filled.all():
+        sums = np.diff(np.append(0, np.cumsum(clocks.items.array))[clocks.bounds])
         return _ranges_by_process(log, sums)
     return _ranges_by_process(log, log.seq) if log.numbered else {}
 

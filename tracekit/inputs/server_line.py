@@ -120,5 +120,5 @@ def servers_of(trace: Trace) -> list[str]:
     column = trace.get("replica.server")
     if column is None:
         return []
-    codes = unique(column.values[column.present])[:MAX_SERVERS].tolist()
+    codes = unique(column.array[column.filled])[:MAX_SERVERS].tolist()
     return [str(code) if column.texts is None else column.text(code) for code in codes]

@@ -247,7 +247,7 @@ def _written_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -
     written = pc.fill_null_backward(
         pc.fill_null_forward(unwrapped.lines.times.take(unwrapped.rows_of(sources)))
     )
-    return written.take(np.clip(line.values - 1, 0, len(written) - 1))
+    return written.take(np.clip(line.array - 1, 0, len(written) - 1))
 
 
 def _with_losses(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> Trace:
@@ -327,7 +327,7 @@ def _in_line_order(trace: Trace) -> Trace:
         return trace
     columns = {
         **trace.columns,
-        "index": Column(inverse_permutation(order_by(line.values)).astype(np.int64)),
+        "index": Column(inverse_permutation(order_by(line.array)).astype(np.int64)),
     }
     return replace(trace, columns=columns, inferred=(*trace.inferred, index_from_line_order()))
 

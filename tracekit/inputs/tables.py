@@ -243,7 +243,7 @@ def without_false_order(trace: Trace, file: Path) -> Trace:
 
     line = trace.get("line")
     rows = np.arange(len(trace)) if trace.kept is None else trace.kept
-    rows = line.values - 1 if line is not None and trace.accounts[-1].reader != "parquet" else rows
+    rows = line.array - 1 if line is not None and trace.accounts[-1].reader != "parquet" else rows
     folder = np.asarray(folders.indices)[origin.files[rows]]
     process_and_folder = trace.process.astype(np.int64) * len(origin.names) + folder
     is_split = len(unique(process_and_folder)) > len(unique(trace.process))

@@ -152,7 +152,7 @@ def _read_operations(columns: Mapping[str, Values]) -> Trace:
     }
     if further and (op := trace.get("op")) is not None:
         kept = {
-            name: as_column(_as_array(values)).take(op.values) for name, values in further.items()
+            name: as_column(_as_array(values)).take(op.array) for name, values in further.items()
         }
         trace = replace(trace, columns={**trace.columns, **kept})
     return replace(trace, accounts=(account,))

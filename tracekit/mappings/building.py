@@ -177,7 +177,7 @@ def _expand(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -
     else:
         column = from_arrow(pa.concat_arrays([distinct, pa.nulls(1, distinct.type)]))
     spread = column.take(np.where(present, values.codes, len(column) - 1))
-    return replace(spread, valid=None if present.all() else present)
+    return spread.replace(valid=None if present.all() else present)
 
 
 def _clocks(

@@ -34,19 +34,19 @@ def read(path: Path) -> list[Trace]:
     data = read_bytes(path)
     want = "r(KEY,VALUE,SESSION,TRANSACTION) or w(...), with integers"
     marks, at, (key, value, session, number) = parse_lines(path, data, True, want)
-    aborted = number.values == (ABORTED if number.texts is None else number.code(str(ABORTED)))
+    aborted = number.array == (ABORTED if number.texts is None else number.code(str(ABORTED)))
 
     # Adjacent lines usually belong to one transaction, so only the first of each such run is looked
     # up.
     begins_run = np.ones(len(at), np.bool_)
-    begins_run[1:] = session.values[1:] != session.values[:-1]
-    begins_run[1:] |= number.values[1:] != number.values[:-1]
+    begins_run[1:] = session.array[1:] != session.array[:-1]
+    begins_run[1:] |= number.array[1:] != number.array[:-1]
     starts = np.flatnonzero(begins_run | aborted)
     sizes = np.diff(starts, append=len(at))
 
     # A transaction is identified by its first run. An aborted access is a run of its own.
-    sessions, session_of_run = factorize(session.values[starts])
-    first_run = _first_alike(combine_codes(session_of_run, number.values[starts]))
+    sessions, session_of_run = factorize(session.array[starts])
+    first_run = _first_alike(combine_codes(session_of_run, number.array[starts]))
     txn = np.where(aborted[starts], np.arange(len(starts)), first_run).repeat(sizes)
     session_of = session_of_run.repeat(sizes)
 

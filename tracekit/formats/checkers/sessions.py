@@ -66,19 +66,19 @@ class Accesses:
 
         usual: the initial value if the history has no 0.
         """
-        zero = self.value.present & (
-            self.value.values == (0 if self.value.texts is None else self.value.code("0"))
+        zero = self.value.filled & (
+            self.value.array == (0 if self.value.texts is None else self.value.code("0"))
         )
         written = zero & self.write & (True if self.aborted is None else ~self.aborted)
-        if not written.any() and self.value.present.all():
+        if not written.any() and self.value.filled.all():
             return self.trace(path, "0" if zero.any() else usual, sessions)
-        known = self.value.present & (
-            self.write | ~zero | isin(self.key.values, self.key.values[written])
+        known = self.value.filled & (
+            self.write | ~zero | isin(self.key.array, self.key.array[written])
         )
         if self.value.texts is None:
-            values = self.value.values
+            values = self.value.array
         else:
-            values = np.where(known, self.value.values, -1)
+            values = np.where(known, self.value.array, -1)
         return replace(self, value=Column(values, known, self.value.texts)).trace(
             path, "nil", sessions
         )

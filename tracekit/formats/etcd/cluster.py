@@ -217,15 +217,13 @@ def _with_names(history: Trace, names: Mapping[str, str]) -> Trace:
     if column is None:
         return history
     _, rows, codes = np.unique(
-        np.where(column.present, column.values, -1), return_index=True, return_inverse=True
+        np.where(column.filled, column.array, -1), return_index=True, return_inverse=True
     )
     texts = [str(column.at(row)) for row in rows]
     ids = [
         hexadecimal(int(text)) if text.isdecimal() and len(text) <= 20 else text for text in texts
     ]
-    named = coded(
-        [names.get(member, member) for member in ids], np.where(column.present, codes, -1)
-    )
+    named = coded([names.get(member, member) for member in ids], np.where(column.filled, codes, -1))
     return replace(history, columns={**history.columns, "etcd.member": named})
 
 

@@ -229,7 +229,7 @@ class Wal:
             "raft.snapshot_index": Column(self.index, snapshot),
             "raft.snapshot_term": Column(self.term, snapshot),
         }
-        return {field: column for field, column in columns.items() if column.present.any()}
+        return {field: column for field, column in columns.items() if column.filled.any()}
 
     def _known_from(self) -> Column:
         """After a missing segment, the log is known only from the next entry on."""

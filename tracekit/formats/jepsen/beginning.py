@@ -132,7 +132,7 @@ def _maybe_converging(trace: Trace, operations: Operations) -> Trace:
     if f is None or value is None or "final?" in trace:
         return trace
     if "broadcast" not in calls:
-        amounts = value.values[operations.row[f.values == f.code("add")]]
+        amounts = value.array[operations.row[f.array == f.code("add")]]
         if calls != {"add", "read"} or value.texts is not None or (amounts == 1).all():
             return trace
 
@@ -180,13 +180,13 @@ def _why_excerpt(trace: Trace) -> str | None:
     if (
         "txn" in trace
         and index is not None
-        and index.present.all()
-        and index.values.min() >= LATE_INDEX
+        and index.filled.all()
+        and index.array.min() >= LATE_INDEX
     ):
-        return f":index starts at {index.values.min()}"
+        return f":index starts at {index.array.min()}"
     if lowest := _late_transaction_key(trace):
         return f"Jepsen counts keys from 0, and these are around {lowest}"
-    if key is not None and (lowest := int(key.values[key.present].min())) > 1:
+    if key is not None and (lowest := int(key.array[key.filled].min())) > 1:
         return f"jepsen.independent counts keys from 0, and these start at {lowest}"
 
     numbers = [int(name) for name in trace.processes if name.isdecimal()]
@@ -209,7 +209,7 @@ def _late_transaction_key(trace: Trace) -> int:
         or txn.items["key"].texts is not None
     ):
         return 0
-    keys = unique(txn.items["key"].values)
+    keys = unique(txn.items["key"].array)
     median = int(keys[len(keys) // 2]) if len(keys) else 0
     return median if median >= max(LATE_INDEX, 2 * len(keys)) else 0
 
@@ -219,8 +219,8 @@ def _ends_early(trace: Trace) -> bool:
     f = trace.get("f")
     if f is None or f.code("broadcast") < 0:
         return False
-    reads = np.flatnonzero((f.values == f.code("read")) & trace.is_kind(Kind.INVOKE))
-    return bool(len(reads) and (f.values[reads[-1] :] == f.code("broadcast")).any())
+    reads = np.flatnonzero((f.array == f.code("read")) & trace.is_kind(Kind.INVOKE))
+    return bool(len(reads) and (f.array[reads[-1] :] == f.code("broadcast")).any())
 
 
 def _first_broadcast(trace: Trace) -> int:
@@ -230,7 +230,7 @@ def _first_broadcast(trace: Trace) -> int:
     if f is None or value is None:
         return 0
 
-    broadcasts = np.flatnonzero(f.present & (f.values == f.code("broadcast")))
+    broadcasts = np.flatnonzero(f.filled & (f.array == f.code("broadcast")))
     texts = {str(value.at(row)) for row in broadcasts[:20].tolist()}
     numbers = sorted(int(text) for text in texts if text.isdecimal())
     if not numbers:
@@ -245,19 +245,19 @@ def _has_old_count(trace: Trace) -> bool:
     value = trace.get("value")
     if f is None or value is None or value.texts is not None or f.code("add") < 0:
         return False
-    first = np.flatnonzero((f.values == f.code("read")) & value.present)[:1]
-    added = value.values[: first.sum()][(f.values == f.code("add"))[: first.sum()]]
+    first = np.flatnonzero((f.array == f.code("read")) & value.filled)[:1]
+    added = value.array[: first.sum()][(f.array == f.code("add"))[: first.sum()]]
     # each add is on two lines
-    return bool((value.values[first] > np.abs(added).sum() + LATE_KEY).any())
+    return bool((value.array[first] > np.abs(added).sum() + LATE_KEY).any())
 
 
 def _first_of_consecutive_indexes(trace: Trace) -> int:
     """Returns the first index if it is above 1 and none is missing after it, else 0."""
     index = trace.get("index")
-    if index is None or not len(trace) or not index.present.all():
+    if index is None or not len(trace) or not index.filled.all():
         return 0
-    first = int(index.values.min())
-    last = int(index.values.max())
+    first = int(index.array.min())
+    last = int(index.array.max())
     return first if first > 1 and last - first < len(trace) else 0
 
 
@@ -266,7 +266,7 @@ def _hides_clients(trace: Trace, operations: Operations, clients: list[str]) -> 
     numbers = [int(name) for name in clients if name.isdecimal()]
     key = _split_keys(trace)
     is_late = _first_of_consecutive_indexes(trace) > 0 or (
-        key is not None and key.values[key.present].min() >= LATE_KEY
+        key is not None and key.array[key.filled].min() >= LATE_KEY
     )
     starts_in_a_call = (operations.invoke < 0).any() and (operations.invoke >= 0).any()
     return bool((is_late or starts_in_a_call) and max(numbers, default=0) > len(set(numbers) - {0}))
@@ -276,7 +276,7 @@ def _split_keys(trace: Trace) -> Column | None:
     """Returns the keys of ``jepsen.independent`` if they are numbers."""
     key = trace.get("key")
     is_split = any(guess.facts.get("about") == "key" for guess in guesses_among(trace.inferred))
-    return key if is_split and key is not None and key.texts is None and key.present.any() else None
+    return key if is_split and key is not None and key.texts is None and key.filled.any() else None
 
 
 def _has_old_list(trace: Trace) -> bool:
@@ -291,8 +291,8 @@ def _has_old_list(trace: Trace) -> bool:
     if value.texts is None:
         return False
     is_long = numbers_of(match_regex(value.texts, rf"^\[(?:\d+,){{{OLD_ELEMENTS - 1}}}\d"))
-    for step in np.flatnonzero(value.present & is_long[value.values])[:5].tolist():
-        appended = value.values[(f.values == f.code("append")) & (key.values == key.values[step])]
+    for step in np.flatnonzero(value.filled & is_long[value.array])[:5].tolist():
+        appended = value.array[(f.array == f.code("append")) & (key.array == key.array[step])]
         elements = str(value.at(step)).strip("[]").split(",")[:OLD_ELEMENTS]
         if not isin(appended, [value.code(element) for element in elements]).any():
             return True
@@ -320,23 +320,23 @@ def with_fresh_keys(trace: Trace) -> Trace:
     key = _split_keys(trace)
     value = trace.get("value")
     index = trace.get("index")
-    if key is None or value is None or (index and index.values.min() > 0):
+    if key is None or value is None or (index and index.array.min() > 0):
         return trace
-    if index and index.valid is None and not _may_have_early_values(trace, key, value, index):
+    if index and index.mask is None and not _may_have_early_values(trace, key, value, index):
         return trace
 
     operations = operations_of(trace)
     if not recorded_functions(operations) <= REGISTER_CALLS or not _is_whole(operations, key):
         return trace
     assert operations.f is not None, "the calls were recorded"
-    _, keys = np.unique(key.values[operations.row], return_inverse=True)
-    reads = operations.f.values == operations.f.code("read")
+    _, keys = np.unique(key.array[operations.row], return_inverse=True)
+    reads = operations.f.array == operations.f.code("read")
     first_change = np.full(keys.max() + 1, NEVER)
     np.minimum.at(first_change, keys[~reads], operations.start[~reads])
     early = operations.completion[
         reads & (operations.outcome == Outcome.OK) & (operations.end < first_change[keys])
     ]
-    if len(unique(value.values[early[value.present[early]]])) < 2:
+    if len(unique(value.array[early[value.filled[early]]])) < 2:
         return trace
 
     evidence = (
@@ -354,16 +354,14 @@ def _may_have_early_values(trace: Trace, key: Column, value: Column, index: Colu
     responses.
     """
     f = trace.get("f")
-    distinct, keys = factorize(key.values)
+    distinct, keys = factorize(key.array)
     assert f is not None, "the calls were recorded"
     changes = np.flatnonzero(
-        trace.is_kind(Kind.INVOKE) & f.present & (f.values != f.code("read")) & key.present
+        trace.is_kind(Kind.INVOKE) & f.filled & (f.array != f.code("read")) & key.filled
     )
     first_change = np.full(len(distinct), NEVER)
-    np.minimum.at(first_change, keys[changes], index.values[changes])
-    early = value.values[
-        trace.is_kind(Kind.OK) & value.present & (index.values < first_change[keys])
-    ]
+    np.minimum.at(first_change, keys[changes], index.array[changes])
+    early = value.array[trace.is_kind(Kind.OK) & value.filled & (index.array < first_change[keys])]
     return bool((early != early[:1]).any())
 
 
@@ -373,13 +371,9 @@ def _is_whole(operations: Operations, key: Column) -> bool:
     It does if no call lacks its invocation, the keys count from 0, and clients move on to later
     keys but never back.
     """
-    if (
-        not len(operations)
-        or (operations.invoke < 0).any()
-        or not key.present[operations.row].all()
-    ):
+    if not len(operations) or (operations.invoke < 0).any() or not key.filled[operations.row].all():
         return False
     order = order_by(operations.process, operations.start)
-    keys = key.values[operations.row[order]]
+    keys = key.array[operations.row[order]]
     steps = np.diff(keys)[np.diff(operations.process[order]) == 0]
     return bool(keys.min() == 0 and (steps >= 0).all() and (steps > 0).any())

@@ -130,14 +130,14 @@ def read_chunk(path: Path, scope: ChunkScope, apart: bool = False) -> Trace:
 
     process = maps.names["process"]
     kind = maps.names["type"]
-    is_invoke = rows.usable & kind.present & (kind.values == kind.code("invoke"))
-    is_call = is_invoke | (rows.usable & kind.present & (kind.values == kind.code("ok")))
-    is_anonymous = bool(is_call.any() and not (process.present & is_call).any())
+    is_invoke = rows.usable & kind.filled & (kind.array == kind.code("invoke"))
+    is_call = is_invoke | (rows.usable & kind.filled & (kind.array == kind.code("ok")))
+    is_anonymous = bool(is_call.any() and not (process.filled & is_call).any())
     if is_anonymous:
         scope.require_whole("a history without :process", "give every operation a :process")
-    rows.skip(~process.present & (not is_anonymous), "the operation has no process")
+    rows.skip(~process.filled & (not is_anonymous), "the operation has no process")
     is_known_kind = np.array([text in KINDS for text in texts_of(kind)] + [False])
-    rows.skip(~is_known_kind[kind.values], "the operation's type is not invoke, ok, fail or info")
+    rows.skip(~is_known_kind[kind.array], "the operation's type is not invoke, ok, fail or info")
     if not rows.usable.any():
         raise _no_operations(path, maps)
 
@@ -154,7 +154,7 @@ def read_chunk(path: Path, scope: ChunkScope, apart: bool = False) -> Trace:
     if are_cited or not rows.usable.all():
         kept = np.flatnonzero(rows.usable)
         if are_cited and isinstance(index := columns.get("index"), Column):
-            kept = kept[order_by(index.values[kept])]
+            kept = kept[order_by(index.array[kept])]
         lines = lines[kept]
         for name in columns:
             columns[name] = columns[name].take(kept)
@@ -163,7 +163,7 @@ def read_chunk(path: Path, scope: ChunkScope, apart: bool = False) -> Trace:
     columns = {
         name: column
         for name, column in columns.items()
-        if name in always_kept or column.present.any()
+        if name in always_kept or column.filled.any()
     }
 
     trace = spell_out_nil(assemble(columns, at=str(path), path=str(path), inferred=inferred))
@@ -212,7 +212,7 @@ def _scan(path: Path) -> tuple[Maps, Pasted | None]:
     """Scans the maps of a history, or else the operations among other text."""
     maps = scan(Text(path))
     maps.whole_text.release()
-    is_operation = maps.names["type"].present & (maps.status == 0)
+    is_operation = maps.names["type"].filled & (maps.status == 0)
     if maps.source.json or is_operation.all() or maps.whole_text.size > MAX_GROWTH * MAX_BYTES:
         return maps, None
 
@@ -221,7 +221,7 @@ def _scan(path: Path) -> tuple[Maps, Pasted | None]:
     if pasted is None:
         return maps, None
     pasted_maps = scan(Text(path, pasted.data), as_json=False)
-    is_pasted_operation = pasted_maps.names["type"].present & (pasted_maps.status == 0)
+    is_pasted_operation = pasted_maps.names["type"].filled & (pasted_maps.status == 0)
     gain = np.count_nonzero(is_pasted_operation) - np.count_nonzero(is_operation)
     is_confused = maps.open > 0 or not (is_operation | (maps.status == NO_MAP)).all()
     if gain > 0 or pasted.are_cited:
@@ -280,8 +280,8 @@ def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool
     apart: whether each operation has its own client. That is always so if no invocation is
         recorded.
     """
-    unnamed = np.flatnonzero(rows.usable & ~process.present)
-    invoke, info = (kind.values[unnamed] == kind.code(name) for name in ("invoke", "info"))
+    unnamed = np.flatnonzero(rows.usable & ~process.filled)
+    invoke, info = (kind.array[unnamed] == kind.code(name) for name in ("invoke", "info"))
     if not invoke.any():
         numbers = np.arange(len(unnamed))
     elif len(twice := np.flatnonzero(invoke[1:] == invoke[:-1])):
@@ -302,7 +302,7 @@ def _clients(path: Path, process: Column, kind: Column, rows: _Rows, apart: bool
         numbers = np.cumsum(ends) - ends
 
     texts = list(texts_of(process))
-    codes = process.values.astype(np.int64)
+    codes = process.array.astype(np.int64)
     codes[unnamed] = len(texts) + numbers
     return coded([*texts, *map(str, range(numbers[-1] + 1))], np.where(rows.usable, codes, -1))
 
@@ -342,20 +342,20 @@ def _faults(process: Column, kind: Column, f: Column, usable: Bool) -> tuple[Boo
         return np.zeros(len(usable), np.bool_), ()
 
     invoke, ok = (
-        kind.present & (kind.values == kind.code(name)) & usable for name in ("invoke", "ok")
+        kind.filled & (kind.array == kind.code(name)) & usable for name in ("invoke", "ok")
     )
     calls = np.zeros(len(named), np.bool_)
-    calls[process.values[invoke]] = True
-    unsure = ok & (named & ~calls)[process.values]
+    calls[process.array[invoke]] = True
+    unsure = ok & (named & ~calls)[process.array]
     if unsure.any():
-        calls[process.values[unsure & isin(f.values, f.values[invoke])]] = True
+        calls[process.array[unsure & isin(f.array, f.array[invoke])]] = True
     guess = Guess(
         Assumed.READER,
         "named processes are clients too",
         "they invoke operations",
         "number the clients",
     )
-    return (named & ~calls)[process.values] & usable, (guess,) if (named & calls).any() else ()
+    return (named & ~calls)[process.array] & usable, (guess,) if (named & calls).any() else ()
 
 
 def _others(maps: Maps) -> dict[str, AnyColumn]:

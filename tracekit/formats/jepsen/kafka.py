@@ -43,7 +43,7 @@ CLAIMS = tuple(
 
 def is_kafka(source: Source, spans: Int64, f: Column) -> bool:
     """Whether the first send, poll or transaction is a list of this workload's steps."""
-    rows = f.present & isin(f.values, [f.code(name) for name in CALLS])
+    rows = f.filled & isin(f.array, [f.code(name) for name in CALLS])
     return starts_like(FIRST_STEP, source, spans, rows)
 
 
@@ -56,7 +56,7 @@ def as_partitions(history: Trace, ellipses: Int64) -> Trace:
     value = history.get("value")
     if f is None or value is None or not any(name in CALLS for name in texts_of(f)):
         return history
-    is_call = f.present & value.present & isin(f.values, [f.code(name) for name in CALLS])
+    is_call = f.filled & value.filled & isin(f.array, [f.code(name) for name in CALLS])
     first = np.flatnonzero(is_call)[:1]
     if not any(FIRST_STEP.match(str(value.at(row)).encode()) for row in first.tolist()):
         return history
@@ -69,13 +69,13 @@ def _restate(history: Trace, f: Column, ellipses: Int64, stay: bool) -> Trace:
     clients = defaultdict[str, _Client](lambda: _Client(stay))
     rejects = Rejects(str(history.fields(0).get("source")))
 
-    ellipses_above = np.searchsorted(ellipses, history.get("line").values)  # type: ignore[union-attr]
+    ellipses_above = np.searchsorted(ellipses, history.get("line").array)  # type: ignore[union-attr]
     follows_ellipsis = np.diff(ellipses_above, prepend=0) > 0
     may_miss_records = _may_hide_records(history, f) | follows_ellipsis
     rows = np.flatnonzero(~history.is_kind(Kind.INVOKE) | may_miss_records)
     index = history.get("index")
     if index is not None:
-        rows = rows[order_by(index.values[rows])]
+        rows = rows[order_by(index.array[rows])]
 
     with collector_paused():
         for row in rows.tolist():
@@ -138,7 +138,7 @@ def _may_hide_records(history: Trace, f: Column) -> Bool:
     operations = operations_of(history)
     missed = np.zeros(len(history), np.bool_)
     polls = (
-        isin(f.values[operations.row], [f.code("poll"), f.code("txn")]) & f.present[operations.row]
+        isin(f.array[operations.row], [f.code("poll"), f.code("txn")]) & f.filled[operations.row]
     )
     missed[operations.row[polls & ~isin(operations.outcome, (Outcome.OK, Outcome.FAIL))]] = True
     if (operations.invoke >= 0).any():

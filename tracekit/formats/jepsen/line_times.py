@@ -39,15 +39,15 @@ def with_logger_times(trace: Trace, lines: pa.Array, *, starts_test: bool = Fals
     line = trace.get("line")
     if line is None or not len(trace) or "time_ns" in trace:
         return trace
-    first = int(line.values.min()) - 1
+    first = int(line.array.min()) - 1
     start = re.match(LOGGER, lines[first].as_py())
     # From grep -n, 12:10 is a line and a process.
     if not start or not re.search(r":\d\d:|\.", start["time"]):
         return trace
     from tracekit.formats.captures import extract_groups
 
-    (written,) = extract_groups(lines[first : line.values.max()], LOGGER).flatten()
-    return with_line_times(trace, written.take(line.values - 1 - first), starts_test=starts_test)
+    (written,) = extract_groups(lines[first : line.array.max()], LOGGER).flatten()
+    return with_line_times(trace, written.take(line.array - 1 - first), starts_test=starts_test)
 
 
 def with_line_times(trace: Trace, written: pa.Array, *, starts_test: bool = False) -> Trace:
@@ -183,9 +183,9 @@ def _guess_order(log: Trace, loose: Int64, row: int) -> Guess:
 
 def _line_order(log: Trace) -> Int64:
     index = log.get("index")
-    if index is None or not index.present.all():
+    if index is None or not index.filled.all():
         return np.arange(len(log))
-    return order_by(index.values)
+    return order_by(index.array)
 
 
 def _are_responses(log: Trace) -> Bool:
@@ -194,7 +194,7 @@ def _are_responses(log: Trace) -> Bool:
 
 def _times_of(log: Trace) -> Int64:
     time = log.get("time_ns")
-    return np.zeros(0, np.int64) if time is None else time.values.astype(np.int64, copy=False)
+    return np.zeros(0, np.int64) if time is None else time.array.astype(np.int64, copy=False)
 
 
 def _with_times(log: Trace, times: Int64) -> Trace:

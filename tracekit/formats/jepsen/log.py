@@ -172,7 +172,7 @@ def _history(
     columns = {
         name: column.take(kept)
         for name, column in columns.items()
-        if name in (*REQUIRED, "value") or column.present[kept].any()
+        if name in (*REQUIRED, "value") or column.filled[kept].any()
     }
     columns["index"] = Column(np.arange(len(kept)))
     columns["line"] = Column(lines[kept])
@@ -209,7 +209,7 @@ def _with_second_operation(data: bytes, spans: Int64) -> Int64:
     texts = texts_at(data, rests[long])
     if texts.texts is None:
         return long[:0]
-    rows: Int64 = long[matching(texts.texts, SECOND_OPERATION)[texts.values]]
+    rows: Int64 = long[matching(texts.texts, SECOND_OPERATION)[texts.array]]
     return rows
 
 
@@ -240,7 +240,7 @@ def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], tuple[str
     )
     fault = _begins_with_colon(data, process)
     kinds = texts_at(data, kind)
-    failed = isin(kinds.values, [kinds.code("info"), kinds.code("fail")]) & ~fault
+    failed = isin(kinds.array, [kinds.code("info"), kinds.code("fail")]) & ~fault
     why = failed & _begins_with_colon(data, value)
     error[why] = value[why]
     value[why] = -1

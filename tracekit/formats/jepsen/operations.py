@@ -38,7 +38,7 @@ def operation_columns(
     spans: the byte range of each value, or -1. fault: the operations of the nemesis.
     """
     client = without(spans, fault)
-    invoke = kind.present & (kind.values == kind.code("invoke"))
+    invoke = kind.filled & (kind.array == kind.code("invoke"))
     _reject_shortened(source.data, client, bad)
     columns: dict[str, AnyColumn] = {"f": f}
     inferred: tuple[str, ...] = ()
@@ -50,7 +50,7 @@ def operation_columns(
         if (
             not have.any()
             and key is None
-            and (split := independent(source, client, f, process.values, invoke))
+            and (split := independent(source, client, f, process.array, invoke))
         ):
             key = split.key
             evidence = "as jepsen.independent writes them"
@@ -96,7 +96,7 @@ def _reject_shortened(data: bytes | bytearray, spans: Int64, bad: Bad) -> None:
 def _only(column: AnyColumn, rows: Bool) -> Column:
     """A text column without its other rows' values."""
     assert isinstance(column, Column), "f is text"
-    return Column(np.where(rows, column.values, -1), column.present & rows, column.texts)
+    return Column(np.where(rows, column.array, -1), column.filled & rows, column.texts)
 
 
 def _replace_rows(column: Column, rows: Bool, text: str) -> Column:
@@ -104,4 +104,4 @@ def _replace_rows(column: Column, rows: Bool, text: str) -> Column:
     if not rows.any():
         return column
     texts = [*texts_of(column), text]
-    return coded(texts, np.where(rows, len(texts) - 1, column.values))
+    return coded(texts, np.where(rows, len(texts) - 1, column.array))

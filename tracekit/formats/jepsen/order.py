@@ -25,7 +25,7 @@ def real_time(trace: Trace) -> Trace:
     """Gives the history an `index` from its line order, unless its records say otherwise. O(n)."""
     index = trace.get("index")
     client = ~trace.is_kind(Kind.FAULT)
-    if index is not None and index.present.all():
+    if index is not None and index.filled.all():
         return _doubt_restart(trace, index)
     if index is not None and _first_step_back(index, client) is not None:
         return _with(
@@ -41,7 +41,7 @@ def real_time(trace: Trace) -> Trace:
     if index is None:
         why = "no :index"
     else:
-        why = f"{count(int((~index.present).sum()), 'operation')} without :index"
+        why = f"{count(int((~index.filled).sum()), 'operation')} without :index"
 
     by_lines = Guess(
         Assumed.READER,
@@ -71,8 +71,8 @@ def _doubt_restart(trace: Trace, index: Column) -> Trace:
 
     A file that was sent twice does not.
     """
-    again = np.flatnonzero(index.values[1:] == index.values[0]) + 1
-    for row in again[index.values[again - 1] > index.values[0]][:1].tolist():
+    again = np.flatnonzero(index.array[1:] == index.array[0]) + 1
+    for row in again[index.array[again - 1] > index.array[0]][:1].tolist():
         if all(
             trace.fields(row).get(name) == value
             for name, value in trace.fields(0).items()
@@ -98,16 +98,16 @@ def _with(trace: Trace, index: Column | None, guess: Guess) -> Trace:
 
 
 def _first_step_back(column: Column, among: Bool) -> int | None:
-    rows = np.flatnonzero(among & column.present)
-    back = rows[1:][np.diff(column.values[rows]) < 0]
+    rows = np.flatnonzero(among & column.filled)
+    back = rows[1:][np.diff(column.array[rows]) < 0]
     return int(back[0]) if len(back) else None
 
 
 def _goes_back_in_a_process(trace: Trace, time: Column, among: Bool) -> bool:
     """Whether the times contradict one client's own line order, and so cannot be trusted either."""
-    rows: Int64 = np.flatnonzero(among & time.present)
+    rows: Int64 = np.flatnonzero(among & time.filled)
     rows = rows[order_by(trace.process[rows])]
-    return bool(((np.diff(time.values[rows]) < 0) & (np.diff(trace.process[rows]) == 0)).any())
+    return bool(((np.diff(time.array[rows]) < 0) & (np.diff(trace.process[rows]) == 0)).any())
 
 
 def _ranks(times: Column | None) -> Column | None:
@@ -122,5 +122,5 @@ def _ranks(times: Column | None) -> Column | None:
         if kind != pa.float64():
             numbers = numbers.cast(pa.int64())
         _, ranks = np.unique(numbers_of(numbers), return_inverse=True)
-        return Column(ranks[times.values].astype(np.int64), times.valid)
+        return Column(ranks[times.array].astype(np.int64), times.mask)
     return None

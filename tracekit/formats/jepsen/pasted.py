@@ -179,11 +179,11 @@ def _with_versions(trace: Trace, successions: list[tuple[str, str, str]]) -> Tra
 
     f, keys, values = (txn.items[name] for name in ("f", "key", "value"))
     versions = np.full(len(f), -1, np.int64)
-    for step in np.flatnonzero(f.values != f.code("r")).tolist():
+    for step in np.flatnonzero(f.array != f.code("r")).tolist():
         versions[step] = numbers.get(str(keys.at(step)).strip('"'), {}).get(
             str(values.at(step)).strip('"'), -1
         )
-    steps = replace(txn, items={**txn.items, "version": Column(versions, versions >= 0)})
+    steps = txn.replace(items={**txn.items, "version": Column(versions, versions >= 0)})
     note = Statement(Assumed.ORDER, "the order of writes is taken from Elle's explanation")
     return replace(trace, columns={**trace.columns, "txn": steps}, inferred=(*trace.inferred, note))
 

@@ -44,11 +44,11 @@ def transactions(
     the long-fork workload.
     """
     if f.texts is not None:
-        named = f.present & (f.values == f.code("txn"))
+        named = f.filled & (f.array == f.code("txn"))
     else:
         named = np.zeros(len(f), np.bool_)
     candidates = (spans[:, 0] >= 0) & (
-        named | ~f.present | (_reads_and_writes(source, spans, f) & ~named.any())
+        named | ~f.filled | (_reads_and_writes(source, spans, f) & ~named.any())
     )
     if not candidates.any():
         return {}, candidates
@@ -70,8 +70,8 @@ def transactions(
     texts = [*(f.texts.to_pylist() if f.texts is not None else []), "txn"]
 
     # include the invocation or completion that has no value
-    alike = f.present & isin(f.values, f.values[have])
-    named_f = coded(texts, np.where(have | alike, len(texts) - 1, f.values))
+    alike = f.filled & isin(f.array, f.array[have])
+    named_f = coded(texts, np.where(have | alike, len(texts) - 1, f.array))
     return {"txn": ListColumn(offsets, items, None if have.all() else have), "f": named_f}, have
 
 
@@ -81,7 +81,7 @@ def _reads_and_writes(source: Source, spans: Int64, f: Column) -> Bool:
     Otherwise it returns no rows.
     """
     codes = [f.code("read"), f.code("write")] if f.texts is not None else []
-    rows: Bool = f.present & isin(f.values, codes)
+    rows: Bool = f.filled & isin(f.array, codes)
     return rows & starts_like(FIRST_STEP, source, spans, rows)
 
 
@@ -152,7 +152,7 @@ def independent(
     """
     present = spans[:, 0] >= 0
     has_new = np.empty(len(spans), np.bool_)
-    cas = f.values == f.code("cas") if f.texts is not None else np.zeros(len(f), np.bool_)
+    cas = f.array == f.code("cas") if f.texts is not None else np.zeros(len(f), np.bool_)
     data = np.frombuffer(source.data, np.uint8)
 
     def split(rows: slice) -> list[Part] | None:
@@ -195,7 +195,7 @@ def independent(
     key = keys.key()
     open_row = np.full(int(process.max()) + 2, -1)
     agree = source.kernel.keys_agree(
-        process, invoke, present, key.values.astype(np.int64, copy=False), open_row
+        process, invoke, present, key.array.astype(np.int64, copy=False), open_row
     )
     return Split(key, values, new, has_new) if agree else None
 
@@ -222,6 +222,6 @@ def pair_values(values: Column, new: JsonColumn, both: Bool) -> Column:
 def _as_texts(column: Column) -> tuple[list[str], Int64]:
     """Returns the distinct values as JSON, and each row's index among them, or -1 if absent."""
     if column.texts is not None:
-        return column.texts.to_pylist(), column.values.astype(np.int64)
-    distinct, places = factorize(column.values)
-    return [str(number) for number in distinct.tolist()], np.where(column.present, places, -1)
+        return column.texts.to_pylist(), column.array.astype(np.int64)
+    distinct, places = factorize(column.array)
+    return [str(number) for number in distinct.tolist()], np.where(column.filled, places, -1)

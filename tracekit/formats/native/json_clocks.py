@@ -256,7 +256,7 @@ def _as_lists(
         present=np.concatenate([batch.present for batch in maps]),
     ).lists(at)
     assert isinstance(lists.items, Column), "clocks are lists of numbers"
-    return narrow(np.diff(lists.offsets)), narrow(lists.items.values)
+    return narrow(np.diff(lists.bounds)), narrow(lists.items.array)
 
 
 def _with_integers(clock: Any) -> Any:

@@ -338,7 +338,7 @@ class Objects:
         offsets = np.cumsum(np.concatenate(self.lengths))
         items = {name: member.column() for name, member in self.members.items()}
         items = {
-            name: item for name, item in items.items() if name != "version" or item.present.any()
+            name: item for name, item in items.items() if name != "version" or item.filled.any()
         }
         assert all(isinstance(item, Column) for item in items.values()), "members are scalars"
         present = np.concatenate(self.present)

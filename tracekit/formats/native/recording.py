@@ -358,7 +358,7 @@ class _Log:
         columns = {
             name: column
             for name, column in zip(names, built, strict=True)
-            if name in metadata.columns or name in ("process", "kind") or column.present.any()
+            if name in metadata.columns or name in ("process", "kind") or column.filled.any()
         }
         processes, vectors = build_columns(clocks, metadata.processes, columns["process"], at)
         columns |= vectors

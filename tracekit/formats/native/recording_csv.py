@@ -252,7 +252,7 @@ def _skip_values(problems: dict[str, list[tuple[int, str]]], lines: Int64, rejec
 
 def _read_metadata(cells: Column, lines: Int64, metadata: Metadata) -> None:
     """Reads what ``convert`` notes in a column of its own if the verdict depends on it."""
-    for row in np.flatnonzero(cells.present).tolist():
+    for row in np.flatnonzero(cells.filled).tolist():
         try:
             metadata.begin(dict(orjson.loads(str(cells.at(row)))), int(lines[row]))
         except (ValueError, TypeError):
@@ -345,14 +345,14 @@ def _column(fields: dict[str, Field], size: int, name: str) -> AnyColumn:
     kind = _type(name)
     if kind not in (None, Type.TEXT_OR_INT) or not isinstance(column, Column) or not column.texts:
         return column
-    if column.valid is None:
+    if column.mask is None:
         texts = column.texts
     else:
         texts = pa.concat_arrays([column.texts, pa.nulls(1, pa.string())])
     inferred = _infer_column(texts, only_integers=kind is not None, size=size)
     if inferred is None:
         return column
-    return inferred.take(np.where(column.present, column.values, len(texts) - 1))
+    return inferred.take(np.where(column.filled, column.array, len(texts) - 1))
 
 
 def _infer_column(cells: pa.Array, only_integers: bool, size: int) -> AnyColumn | None:

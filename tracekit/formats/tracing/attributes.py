@@ -73,10 +73,10 @@ class Attributes:
         assert isinstance(column, Column), "attributes are scalars, or text"
         where = place[np.concatenate(at)]
         there = where >= 0
-        values = np.full(events, -1 if column.texts is not None else 0, column.values.dtype)
+        values = np.full(events, -1 if column.texts is not None else 0, column.array.dtype)
         valid = np.zeros(events, np.bool_)
-        values[where[there]] = column.values[there]
-        valid[where[there]] = column.present[there]
+        values[where[there]] = column.array[there]
+        valid[where[there]] = column.filled[there]
         return Column(values, valid, column.texts)
 
 

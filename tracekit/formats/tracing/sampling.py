@@ -46,7 +46,7 @@ def stated_sampling(trace: Trace) -> str | None:
         if column.texts is not None:
             values = column.texts.to_pylist()
         else:
-            values = np.unique(column.values[column.present])
+            values = np.unique(column.array[column.filled])
         for value in map(str, values):
             with suppress(ValueError):
                 if drops_some(value):

@@ -29,8 +29,8 @@ def cells(trace: Trace, name: str, rows: Int64, kind: pa.DataType | None = None)
     column = trace.get(name)
     if column is None:
         return pa.nulls(len(rows), kind or pa.string())
-    absent = rows < 0 if column.valid is None else (rows < 0) | ~column.valid[rows]
-    values = pa.array(column.values[rows], mask=absent)
+    absent = rows < 0 if column.mask is None else (rows < 0) | ~column.mask[rows]
+    values = pa.array(column.array[rows], mask=absent)
     values = values if column.texts is None else column.texts.take(values)
     return values if kind is None else values.cast(kind)
 

@@ -262,9 +262,9 @@ class _TraceMaker:
         self.kept = self._usable()
         kind = numbers["kind"]
         self.family = Family(
-            text["trace"].values[self.kept].astype(np.int64),
-            text["id"].values[self.kept].astype(np.int64),
-            text["parent"].values[self.kept].astype(np.int64),
+            text["trace"].array[self.kept].astype(np.int64),
+            text["id"].array[self.kept].astype(np.int64),
+            text["parent"].array[self.kept].astype(np.int64),
             kind[self.kept],
             numbers["place"][self.kept],
         )
@@ -288,7 +288,7 @@ class _TraceMaker:
                 lambda k: str(self.text["name"].at(int(rows[k])) or ""),
             )
 
-        has_id = self.text["id"].present
+        has_id = self.text["id"].filled
         are_dates = start.max(initial=0) > YEAR_NS
         has_start = start > 0 if are_dates else start >= 0
         skip(~has_id, "the span has no id")
@@ -582,4 +582,4 @@ class _TraceMaker:
 
 def _only(column: Column, rows: Bool) -> Column:
     """Keeps a column's values only in the given rows."""
-    return replace(column, values=np.where(rows, column.values, -1), valid=column.present & rows)
+    return column.replace(values=np.where(rows, column.array, -1), valid=column.filled & rows)

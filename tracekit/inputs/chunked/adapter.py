@@ -107,4 +107,4 @@ def event_lines(trace: Trace) -> Int64:
     """Returns the column `line`, which every reader of a foreign format writes."""
     line = trace.get("line")
     assert line is not None, "the reader numbers the lines"
-    return line.values
+    return line.array

@@ -80,23 +80,23 @@ def _sorts(trace: Trace) -> Int64:
             and len(column.texts or ()) <= MAX_SORTS
         ):
             sorts *= 1_000_003
-            sorts += column.values
-        elif column.valid is not None:
+            sorts += column.array
+        elif column.mask is not None:
             sorts *= 3
-            sorts += column.valid
+            sorts += column.mask
     return sorts
 
 
 def _of_each_type(column: AnyColumn, is_fixed: bool) -> Int64:
     """Returns a row with a value, and one per sort of value that may change the column's type."""
-    present = column.present
+    present = column.filled
     first = np.array([present.argmax()] if present.any() else [], np.int64)
     if is_fixed or not len(first):
         return first
     if isinstance(column, ListColumn):
         members = column.items.values() if isinstance(column.items, Mapping) else [column.items]
         places = np.concatenate([_of_each_type(member, False) for member in members])
-        return np.append(first, np.searchsorted(column.offsets, places, "right") - 1)
+        return np.append(first, np.searchsorted(column.bounds, places, "right") - 1)
     if column.texts is not None:
         spellings = sum(
             matching(column.texts, pattern).astype(np.int64) << k
@@ -105,11 +105,11 @@ def _of_each_type(column: AnyColumn, is_fixed: bool) -> Int64:
         sorts = np.unique(spellings)
         if len(sorts) == 1:
             return first
-        of_rows = np.append(spellings, -1).astype(np.int8)[column.values]
+        of_rows = np.append(spellings, -1).astype(np.int8)[column.array]
         return np.array([(of_rows == sort).argmax() for sort in sorts], np.int64)
     if column.dtype.kind == "f":
         return np.append(
-            first, np.flatnonzero(present & (column.values != np.floor(column.values)))[:1]
+            first, np.flatnonzero(present & (column.array != np.floor(column.array)))[:1]
         )
     return first
 
@@ -120,10 +120,10 @@ def _steps_back(trace: Trace) -> Iterator[Int64]:
     They decide what orders a history.
     """
     for column in filter(None, map(trace.get, ("index", "time_ns"))):
-        if column.valid is None and (column.values[1:] >= column.values[:-1]).all():
+        if column.mask is None and (column.array[1:] >= column.array[:-1]).all():
             continue
-        rows = np.flatnonzero(column.present & ~trace.is_kind(Kind.FAULT))
-        for step in np.flatnonzero(np.diff(column.values[rows]) < 0)[:1].tolist():
+        rows = np.flatnonzero(column.filled & ~trace.is_kind(Kind.FAULT))
+        for step in np.flatnonzero(np.diff(column.array[rows]) < 0)[:1].tolist():
             yield rows[step : step + 2]
 
 
@@ -171,7 +171,7 @@ def digests(trace: Trace, rows: Int64, made_up: Collection[str]) -> dict[str, st
     for name, column in trace.columns.items():
         if name in ("source", "line", MAY_BE_TORN, VALUE_SPELLING):
             continue
-        if column.present[rows].any():
+        if column.filled[rows].any():
             values[name] = "made up" if name in made_up else _values(column.take(rows))
 
     # A clock's digest must not depend on the order of the processes, or on those that it lacks.
@@ -191,9 +191,9 @@ def digests(trace: Trace, rows: Int64, made_up: Collection[str]) -> dict[str, st
 def _values(column: AnyColumn) -> list[Any]:
     """Returns a column's values as plain JSON, with None where a row has none."""
     values = _lists(column) if isinstance(column, ListColumn) else _scalars(column)
-    if column.valid is None:
+    if column.mask is None:
         return values
-    present = column.present.tolist()
+    present = column.filled.tolist()
     return [value if has else None for value, has in zip(values, present, strict=True)]
 
 
@@ -208,15 +208,15 @@ def _lists(column: ListColumn) -> list[Any]:
             [(name, value) for name, value in zip(items, step, strict=True) if value is not None]
             for step in steps
         ]
-    return [members[start:end] for start, end in pairwise(column.offsets.tolist())]
+    return [members[start:end] for start, end in pairwise(column.bounds.tolist())]
 
 
 def _scalars(column: Column) -> list[Any]:
     """Spells whole numbers as strings, since a column of them may turn into one of strings."""
-    values: list[Any] = column.values.tolist()
+    values: list[Any] = column.array.tolist()
     if column.texts is not None:
         if len(column.texts):
-            values = column.texts.take(np.maximum(column.values, 0)).to_pylist()
+            values = column.texts.take(np.maximum(column.array, 0)).to_pylist()
     elif column.dtype.kind == "f":
         values = [str(int(value)) if value.is_integer() else value for value in values]
     elif column.dtype.kind == "i":

@@ -153,7 +153,7 @@ def _signs_of_order(trace: Trace) -> list[int]:
         return []
     lines = event_lines(trace)
     rank = inverse_permutation(np.argsort(trace.processes))[trace.process]
-    is_tie = np.diff(time.values) == 0
+    is_tie = np.diff(time.array) == 0
     signs = (is_tie & (np.diff(rank) < 0), is_tie & (np.diff(rank) > 0), np.diff(lines) < 0)
     firsts = [first for sign in signs for first in np.flatnonzero(sign)[:1]]
     return [int(lines[row]) for first in firsts for row in (first, first + 1)]

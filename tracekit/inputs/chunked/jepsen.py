@@ -129,10 +129,10 @@ def _may_be_pairs(trace: Trace) -> bool:
         return False
     if "key" in trace or "txn" in trace or f.code("cas") >= 0:
         return False
-    if not value.present.any():
+    if not value.filled.any():
         return False
     is_pair = matching(value.texts, r"^\[[^\[\]{},]+,.*\]$")
-    return bool(is_pair[value.values[value.present]].all())
+    return bool(is_pair[value.array[value.filled]].all())
 
 
 def _is_about_start(statement: str) -> bool:

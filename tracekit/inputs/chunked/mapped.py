@@ -145,15 +145,13 @@ class Mapped(Adapter):
         elif (
             self.has_intervals
             and op is not None
-            and op.present.any()
+            and op.filled.any()
             and (all_ops := reading.trace.get("op"))
         ):
-            earlier = all_ops.values[all_ops.present & (reading.lines < scope.own.start)]
-            numbers = op.values + (
-                scope.memory.get("next_op", 0) - int(earlier.max(initial=-1)) - 1
-            )
-            columns["op"] = Column(numbers, op.valid)
-            scope.memory["next_op"] = int(numbers[op.present].max()) + 1
+            earlier = all_ops.array[all_ops.filled & (reading.lines < scope.own.start)]
+            numbers = op.array + (scope.memory.get("next_op", 0) - int(earlier.max(initial=-1)) - 1)
+            columns["op"] = Column(numbers, op.mask)
+            scope.memory["next_op"] = int(numbers[op.filled].max()) + 1
         return replace(chunk, columns=columns)
 
     def remember(self, reading: Reading, scope: ChunkScope, context: Int64) -> None:
@@ -204,7 +202,7 @@ def _last_times(trace: Trace, rows: Int64) -> dict[str, int]:
     if time is None:
         return {}
     names = (trace.processes[code] for code in trace.process[rows].tolist())
-    return dict(zip(names, np.where(time.present, time.values, 0)[rows].tolist(), strict=True))
+    return dict(zip(names, np.where(time.filled, time.array, 0)[rows].tolist(), strict=True))
 
 
 def _number_names(names: Column, chunk: Trace, scope: ChunkScope) -> Column:
@@ -222,7 +220,7 @@ def _number_names(names: Column, chunk: Trace, scope: ChunkScope) -> Column:
     positions = numbers_of(pc.index_in(texts, value_set=known_names).fill_null(-1))
     numbers, open_calls = np.array([*known.values(), (-1, 0)], np.int64)[positions].T
 
-    codes = names.values[names.present]
+    codes = names.array[names.filled]
     firsts, lasts = first_and_last(codes)
     by_first_use = codes[firsts]
     new = by_first_use[numbers[by_first_use] < 0]
@@ -233,7 +231,7 @@ def _number_names(names: Column, chunk: Trace, scope: ChunkScope) -> Column:
     # An invocation opens a call, and a completion closes one.
     changes = chunk.is_kind(Kind.INVOKE).astype(np.int64)
     changes -= chunk.is_kind(Kind.OK, Kind.FAIL, Kind.INFO)
-    np.add.at(open_calls, codes, changes[names.present])
+    np.add.at(open_calls, codes, changes[names.filled])
 
     # This chunk's names move to the end of `known`, so that it stays in order of last use.
     by_last_use = codes[lasts]
@@ -256,4 +254,4 @@ def _number_names(names: Column, chunk: Trace, scope: ChunkScope) -> Column:
     if len(entries) > MAX_OPEN_OPS:
         scope.doubts.append(f"more than {MAX_OPEN_OPS:,} operations are open at once")
     memory["ops"] = dict(entries[-MAX_OPEN_OPS:])
-    return Column(np.append(numbers, 0)[names.values], names.valid)
+    return Column(np.append(numbers, 0)[names.array], names.mask)

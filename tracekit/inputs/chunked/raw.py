@@ -103,7 +103,7 @@ class RawChunk:
         columns = dict(trace.columns)
         moved = self.relocate_text
         if not has_own_lines and (line := trace.get("line")) is not None:
-            columns["line"] = Column(line.values.astype(np.int64) + self.shift)
+            columns["line"] = Column(line.array.astype(np.int64) + self.shift)
             columns["source"] = constant(self.file, len(trace))
         accounts = tuple(map(self._relocate_account, trace.accounts))
         skipped = tuple(replace(entry, place=moved(entry.place)) for entry in trace.set_aside.first)

@@ -36,12 +36,12 @@ def doubt_choices(run: Trace) -> Trace:
 def _uncontested_locks(run: Trace) -> Alternative | None:
     name = run.get("lock.name")
     holder = run.get("lock.holder")
-    if name is None or not (grants := run.named("lock.grant", "lock.keep") & name.present).any():
+    if name is None or not (grants := run.named("lock.grant", "lock.keep") & name.filled).any():
         return None
     holders: np.ndarray = run.process
     if holder is not None:
-        holders = np.where(holder.present, holder.values, -1 - run.process)
-    _, locks = np.unique(name.values[grants], return_inverse=True)
+        holders = np.where(holder.filled, holder.array, -1 - run.process)
+    _, locks = np.unique(name.array[grants], return_inverse=True)
     _, holders = np.unique(holders[grants], return_inverse=True)
     if len(unique(combine_codes(locks, holders))) > len(unique(locks)):
         return None

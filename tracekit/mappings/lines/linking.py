@@ -69,7 +69,7 @@ def _strings(trace: Trace, name: str) -> Values:
     if column.texts is None:
         return Values.of_texts(column.to_arrow().cast(pa.string()))
     return Values(
-        np.where(column.present, column.values, -1).astype(np.int32), column.texts, unique=True
+        np.where(column.filled, column.array, -1).astype(np.int32), column.texts, unique=True
     )
 
 
@@ -219,9 +219,9 @@ def _settle_line_order(trace: Trace, *, has_sections: bool) -> Trace:
     has_broadcasts = "broadcast.broadcast" in trace.names and not (
         "f" in trace or "lock.grant" in trace.names
     )
-    if not index.present.all() or is_concatenated or has_broadcasts:
+    if not index.filled.all() or is_concatenated or has_broadcasts:
         return without_line_order(trace)
     # The sample of a large run keeps the numbers of its rows.
-    if (np.diff(index.values) > 0).all():
+    if (np.diff(index.array) > 0).all():
         return trace
     return replace(trace, columns={**trace.columns, "index": Column(np.arange(len(trace)))})

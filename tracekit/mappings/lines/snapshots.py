@@ -96,7 +96,7 @@ def _read_steps(trace: Trace) -> Iterator[Step]:
     if names is None or names.texts is None:
         return
     codes = [names.code(name) for name in (RECORD, MARKER, IN_CHANNEL)]
-    rows = np.flatnonzero(names.present & np.isin(names.values, codes))
+    rows = np.flatnonzero(names.filled & np.isin(names.array, codes))
     cells = {
         attribute: trace.columns[column].take(rows).to_arrow().cast(kind).to_pylist()
         for attribute, (column, kind) in COLUMNS.items()
@@ -237,12 +237,12 @@ def _replace_rows(trace: Trace, removed: Sequence[int], steps: Sequence[Step]) -
     for attribute, (column, kind) in COLUMNS.items():
         own = from_values([getattr(step, attribute) for step in steps], kind)
         others = trace.columns[column].take(kept) if column in trace else None
-        if others is not None or own.present.any():
+        if others is not None or own.filled.any():
             columns[column] = concatenate([others, own], [len(kept), len(steps)])
     is_new = np.zeros(len(rows), np.bool_)
     is_new[len(kept) :] = [step.name == CHANNEL_STATE for step in steps]
     for clock in {"lamport", "vclock"} & columns.keys():  # A copied clock would not have ticked.
-        columns[clock] = replace(columns[clock], valid=columns[clock].present & ~is_new)
+        columns[clock] = columns[clock].replace(valid=columns[clock].filled & ~is_new)
     kinds = np.append(trace.kind[kept], np.array([step.kind for step in steps], np.int8))
     joined = replace(joined, kind=kinds, columns=columns).select(order_by(rows))
     return replace(joined, seq=file_order(joined.process, len(joined.processes)), kept=None)

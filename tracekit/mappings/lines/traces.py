@@ -194,13 +194,13 @@ def _order_ties(trace: Trace, guesses: Guesses) -> Trace:
     line = trace.get("line")
     if time is None or line is None or "index" in trace:
         return trace
-    steps = np.diff(time.values[time.present])
-    if (steps < 0).any() or (np.diff(line.values) < 0).any():
+    steps = np.diff(time.array[time.filled])
+    if (steps < 0).any() or (np.diff(line.array) < 0).any():
         return trace
 
-    rank = inverse_permutation(np.argsort(trace.processes))[trace.process[time.present]]
+    rank = inverse_permutation(np.argsort(trace.processes))[trace.process[time.filled]]
     turns = np.diff(rank)[(steps == 0) & (np.diff(rank) != 0)]
-    if time.present.all() and not len(turns):
+    if time.filled.all() and not len(turns):
         return trace
     inferred = (*trace.inferred, index_from_line_order("some have equal times"))
     if len(turns) >= MANY_TIES and (turns > 0).all():

@@ -67,7 +67,7 @@ def with_vectors(trace: Trace, declared: Sequence[str], mentioned: Collection[st
     )
     positions = {key: components.index(renamed.get(key, key)) for key in keys}
     lists = {name: _as_lists(clocks[name], column, positions) for name, column in written.items()}
-    width = max(int(np.diff(column.offsets).max(initial=0)) for column in lists.values())
+    width = max(int(np.diff(column.bounds).max(initial=0)) for column in lists.values())
     inferred = trace.inferred
     if not components:
         components = _name_components(trace, next(iter(lists.values())), width, mentioned)
@@ -124,7 +124,7 @@ def _as_lists(
 ) -> ListColumn:
     if isinstance(clocks, list):
         clocks = pa.array([_as_list(clock, positions) for clock in clocks], pa.list_(pa.int64()))
-    lists = from_arrow(clocks.take(pa.array(column.values, mask=~column.present)))
+    lists = from_arrow(clocks.take(pa.array(column.array, mask=~column.filled)))
     assert isinstance(lists, ListColumn), "clocks are lists"
     return lists
 
@@ -138,7 +138,7 @@ def _as_list(clock: list[int] | dict[str, int], positions: Mapping[str, int]) ->
 
 def _owners(trace: Trace, clocks: ListColumn) -> list[str]:
     return in_natural_order(
-        [trace.processes[code] for code in unique(trace.process[clocks.present]).tolist()]
+        [trace.processes[code] for code in unique(trace.process[clocks.filled]).tolist()]
     )
 
 
@@ -173,14 +173,14 @@ def _order_by_ticks(trace: Trace, clocks: ListColumn, owners: list[str]) -> list
     """
     if len(set(map(pattern_of, owners))) == 1 or len(owners) > MAX_REORDERED:
         return owners
-    events = min(int(np.count_nonzero(clocks.present)), SAMPLE)
+    events = min(int(np.count_nonzero(clocks.filled)), SAMPLE)
     orders = map(list, permutations(owners))
     return next((order for order in orders if _count_ticks(trace, clocks, order) == events), owners)
 
 
 def _count_ticks(trace: Trace, clocks: ListColumn, components: list[str]) -> int:
     """Counts the events at which a process's own component grows."""
-    rows = np.flatnonzero(clocks.present)[:SAMPLE]
+    rows = np.flatnonzero(clocks.filled)[:SAMPLE]
     rows = rows[order_by(trace.process[rows])]
     process = trace.process[rows]
     positions = np.array(
