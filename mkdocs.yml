@@ -71,7 +71,7 @@ nav:
           - reference/formats/transaction-histories.md
           - reference/formats/other.md
           - reference/formats/files.md
-      - Checks:
+      - Checks:  # python -m docs.generate writes this list
           - reference/checks/README.md
           - reference/checks/atomic-commit.md
           - reference/checks/broadcast.md

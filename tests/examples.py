@@ -101,7 +101,9 @@ def main(*families: str) -> None:
             events = page.parts["Example"].partition("\n\n")[0]
             fence = f"```text\n{page.parts['Example']}\n```"
             text = text.replace(fence, f"```text\n{events}\n\n{found(name, events)}\n```")
-        path.write_text(re.sub(r"\n\n\n```", "\n```", text), "utf-8")
+        text = re.sub(r"\n\n\n```", "\n```", text)
+        if text != path.read_text("utf-8"):
+            path.write_text(text, "utf-8")
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ Each sample is analyzed only once in a process.
 
 from __future__ import annotations
 
+import tomllib
 from functools import cache
 from pathlib import Path
 
@@ -18,3 +19,10 @@ NAMES = sorted(path.stem for path in FOLDER.glob("*.parquet"))
 def result_of(name: str) -> tracekit.Result:
     """The result with the default settings. Do not call this while anything is patched."""
     return tracekit.analyze(FOLDER / f"{name}.parquet")
+
+
+def count_holding(name: str, family: str) -> int:
+    """How many of a family's checks hold on a sample, according to the manifest."""
+    entries = tomllib.loads((FOLDER / "MANIFEST.toml").read_text("utf-8"))["sample"]
+    (verdicts,) = (entry["required"] for entry in entries if entry["path"] == f"{name}.parquet")
+    return sum(verdicts[check] == "holds" for check in verdicts if check.startswith(f"{family}."))

@@ -15,6 +15,7 @@ import pyarrow.parquet as pq
 import pytest
 
 from sample_traces import recipes
+from tests.boundaries import cases
 from tests.samples import result_of
 from tracekit.registry import checks
 from tracekit.trace.parquet import read_parquet, to_table
@@ -57,12 +58,15 @@ def test_a_sample_is_small_enough_to_read(entry: dict[str, Any]) -> None:
     assert entry["events"] <= 1500
 
 
-def test_every_check_is_violated_by_some_sample_or_is_never_required() -> None:
+def test_every_check_is_violated_by_a_sample_or_a_boundary_case_or_is_never_required() -> None:
     shown = {entry["shows"].partition(":")[0] for entry in MANIFEST if "shows" in entry}
-    missing = {
+    tested = {case.check for case in cases() if case.expected.startswith("violated")}
+    required = {
         name for name, check in checks().items() if not check.measured and check.asked is None
-    } - shown
-    assert not missing
+    }
+    assert not required - shown - tested, (
+        "add a violation to tests/checks/FAMILY/testdata/CHECK.txt"
+    )
     rungs = {name for name in checks() if name.partition(".")[0] in ("consistency", "session")}
     assert not rungs - shown, "stores claim them, and --expect requires them"
 

@@ -7,6 +7,7 @@ import click
 import pytest
 
 from docs.generate import PAGES, REFERENCE, generate
+from docs.generate.checks import SITE, site_configuration
 from docs.generate.cli import subcommands
 from tests.manual import BLOCK, ROOT
 from tracekit.base.pages.manual import linked_pages, manual, read_page
@@ -19,6 +20,10 @@ MANUAL = sorted(ROOT.glob("docs/**/*.md"))
 @pytest.mark.parametrize("name", PAGES)
 def test_generated_pages_are_current(name):
     assert (REFERENCE / name).read_text("utf-8") == generate(name), "run: python -m docs.generate"
+
+
+def test_the_menu_lists_every_family_of_checks():
+    assert SITE.read_text("utf-8") == site_configuration(), "run: python -m docs.generate"
 
 
 def test_links_lead_somewhere():

@@ -61,7 +61,7 @@ def test_every_anomaly_is_explained() -> None:
         ).checks
         for violation in result.violations
     }
-    assert found <= set(pages("anomalies")), "docs/reference/anomalies.md has a line for each"
+    assert found <= set(pages("anomalies")), "list each under Anomalies on its check's page"
     for anomaly, page in pages("anomalies").items():
         assert re.fullmatch(r".+\. Check: `(.+)`\.", page.summary)[1] in {*checks(), "monitor"}, (
             anomaly

@@ -15,6 +15,7 @@ import tracekit
 from tests import samples
 from tests.analysis.parts.compare import in_parts
 from tests.case_manifests import CASES
+from tests.checks.raft.judging import RAFT
 from tracekit.analysis.strength import OperationCount
 from tracekit.cli.main import main
 from tracekit.registry import check_names
@@ -23,6 +24,8 @@ from tracekit.report.html import render_report
 from tracekit.results import Verdict
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
+
+HEALTHY_RULES = f"{samples.count_holding('raft-healthy', 'raft')} of {len(RAFT)} Raft rules"
 
 
 def said(result):
@@ -132,15 +135,13 @@ def test_the_terminal_the_report_and_the_json_say_the_same():
     )
     assert result.to_json()["strength"]["operations"]["unchecked"] == 4
     raft = samples.result_of("raft-healthy")
-    assert "14 of 17 Raft rules" in said(raft) and "14 of 17 Raft rules" in render_report(
-        raft, raft.execution
-    )
+    assert HEALTHY_RULES in said(raft) and HEALTHY_RULES in render_report(raft, raft.execution)
     assert "succeeded" not in said(raft)
 
 
 def test_a_single_rule_is_named_and_counted():
     result = tracekit.analyze("raft-healthy", check="raft.election-safety")
-    assert verdict_line(result) == "raft.election-safety (1 of 17 Raft rules)"
+    assert verdict_line(result) == f"raft.election-safety (1 of {len(RAFT)} Raft rules)"
 
 
 @pytest.mark.slow
@@ -160,6 +161,6 @@ def test_the_line_of_one_among_many_runs_says_what_limits_its_pass(capsys):
         )
     text = capsys.readouterr().out
     assert (
-        "raft-healthy.parquet   14 of 17 Raft rules\n" in text
+        f"raft-healthy.parquet   {HEALTHY_RULES}\n" in text
         and "17 of 21 operations succeeded" in text
     )

@@ -15,7 +15,7 @@ import tracekit
 from tests.report.browser import Tab
 from tests.report.page_data import SCHEMA
 from tests.report.runs import HOSTILE, end_times_only
-from tests.samples import result_of
+from tests.samples import count_holding, result_of
 from tracekit.api.result import Result
 from tracekit.cli.main import main
 from tracekit.explain.why import explain
@@ -153,7 +153,7 @@ def test_an_unknown_verdict_claims_nothing(tab: Tab, show: Opener) -> None:
 def test_a_healthy_run_opens_on_its_leaders_and_explains_a_read(tab: Tab, show: Opener) -> None:
     result = show("raft-healthy")
     assert "n2 led term 1" in tab.text(".changes")
-    assert "14 Raft rules" in tab.text(".checked")
+    assert f"{count_holding('raft-healthy', 'raft')} Raft rules" in tab.text(".checked")
     assert tab.page.locator("nav a:visible").count() == 2
     tab.page.get_by_role("button", name="All processes").click()
     x, y = tab.places()["read k3 → nil"]

@@ -10,6 +10,7 @@ import pytest
 
 from tests import deletions
 from tests.analysis.parts.compare import compare, in_parts, outcomes, random_rows
+from tests.checks.raft import judging
 from tests.checks.raft.events import Events
 from tests.checks.raft.machine import play
 from tracekit.analysis.parts import schedule
@@ -346,7 +347,7 @@ def test_the_samples_have_the_same_verdicts():
 def test_a_simulated_run_holds_in_small_windows(settings, kept):
     trace = simulated(1, operations=800, **settings)
     pairs = raft_pairs(trace, 1000, 500)
-    assert [verdicts(pair) for pair in pairs.values()] == [(HOLDS, HOLDS)] * 17
+    assert [verdicts(pair) for pair in pairs.values()] == [(HOLDS, HOLDS)] * len(judging.RAFT)
     assert {cut for pair in pairs.values() for cut in pair.cuts} == {
         "by time, with the ends of the logs"
     }

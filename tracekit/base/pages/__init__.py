@@ -66,4 +66,5 @@ def _page(text: str) -> tuple[str, Page]:
     for part in parts:
         heading, _, body = part.partition("\n")
         sections[heading] = re.sub(r"^```.*\n?", "", body, flags=re.MULTILINE).strip()
+    sections.pop("Anomalies", None)  # They are shown from the generated list of anomalies.
     return name, Page(summary.strip(), sections)
