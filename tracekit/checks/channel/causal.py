@@ -11,7 +11,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, difference, factorize, order_by
 from tracekit.base.statements import Statement, Why
-from tracekit.checks.channel import Channels, channel_rule
+from tracekit.checks.channel.rules import Channels, channel_rule
 from tracekit.checks.rules.causal_order import Deliveries, find_awaited
 from tracekit.checks.rules.gaps import earlier_receipts
 from tracekit.checks.rules.rule import Finding, never, together
@@ -121,7 +121,7 @@ def _have_same_mark(c: Channels, rows: Int64, others: Int64) -> Bool:
     marks = [c.messages.identity + 1, own_components(c.trace)]
     lamport = c.trace.get("lamport")
     if lamport is not None:
-        marks.append(np.where(lamport.present, lamport.values, 0))
+        marks.append(np.where(lamport.filled, lamport.array, 0))
     is_same: Bool = np.logical_or.reduce(
         [(mark[rows] == mark[others]) & (mark[rows] > 0) for mark in marks]
     )
