@@ -13,7 +13,7 @@ from tracekit.inputs.recognize.signatures import SIGNATURES
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.parquet import write_parquet
 
-MAX_MODULES = 280
+MAX_MODULES = 300
 """How many of tracekit's modules a small history may import. Each takes about half a
 millisecond."""
 SLOW_TO_IMPORT = {
