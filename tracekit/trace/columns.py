@@ -81,7 +81,7 @@ class Column:
 
     def replace(self, **changes: Any) -> Self:
         """Like `dataclasses.replace`, but leaves the arrays packed."""
-        stored = {"values": self.stored_values, "valid": self.stored_valid}
+        stored: dict[str, Any] = {"values": self.stored_values, "valid": self.stored_valid}
         return replace(self, **(stored | changes))
 
     def has(self, rows: Int64) -> Bool:
@@ -209,7 +209,7 @@ class ListColumn:
 
     def replace(self, **changes: Any) -> Self:
         """Like `dataclasses.replace`, but leaves the arrays packed."""
-        stored = {"offsets": self.stored_offsets, "valid": self.stored_valid}
+        stored: dict[str, Any] = {"offsets": self.stored_offsets, "valid": self.stored_valid}
         return replace(self, **(stored | changes))
 
     def at(self, row: int) -> list[Any] | None:
