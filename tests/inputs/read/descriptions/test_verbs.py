@@ -4,6 +4,7 @@ import random
 
 import pytest
 
+from tests.checks.raft.judging import RAFT
 from tests.inputs.read.descriptions.support import (
     HOLDS,
     LEADER,
@@ -380,7 +381,7 @@ def test_a_jump_in_a_vector_passes_only_if_the_log_may_leave_events_out():
 
 def test_the_output_names_the_rules_and_the_verbs_that_would_add_others():
     output = analyze("a leads term 1 / a leads term 2", LEADER)[1]
-    assert "2 of 17 Raft rules" in output
+    assert f"2 of {len(RAFT)} Raft rules" in output
     assert "raft.election-safety, raft.term-monotonic" in output
     assert (
         "raft.one-vote-per-term (describe `vote`)"
