@@ -11,7 +11,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
-from tracekit.inputs.open.encodings import MISREAD, UNDECODED
+from tracekit.inputs.open.encodings import UNDECODED
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.values import Values
@@ -101,14 +101,15 @@ class Matcher:
 
     def find_undecoded(self, among: Bool) -> Int64:
         """Returns the rows that are not text, or that may match a template in another encoding."""
-        rows = np.flatnonzero(among & matching(self.log.texts, MISREAD))
+        wordings = [fixed_words(line) for line, _ in self.compiled if not line.has(IGNORE)]
+        misreadings = {".*".join(words): as_misread(words) for words in wordings if words}
+        # One pass rules out nearly all lines.
+        rows = np.flatnonzero(among & _any_in([UNDECODED, *misreadings.values()], self.log.texts))
         texts = self.log.texts_at(rows)
         is_undecoded = matching(texts, UNDECODED)
-        for line, _ in self.compiled:
-            words = fixed_words(line)
-            if words and not line.has(IGNORE):
-                are_intact = matching(texts, f"(?i){'.*'.join(words)}")
-                is_undecoded = is_undecoded | (matching(texts, as_misread(words)) & ~are_intact)
+        for intact, misread in misreadings.items():
+            is_misread = matching(texts, misread) & ~matching(texts, f"(?i){intact}")
+            is_undecoded = is_undecoded | is_misread
         return rows[is_undecoded]
 
     def _normalize_free_rows(self) -> tuple[Int64, pa.Array]:

@@ -118,7 +118,7 @@ def as_misread(words: Sequence[str]) -> str:
         return rf"\S*(?-i:{remains})\S*"
 
     spellings = (re.sub(r"[a-z]|[^a-z]+", spell, word) for word in words)
-    return f"(?i)(?:^|[^a-z]){'.*'.join(spellings)}(?:[^a-z]|$)"
+    return f"(?i:(?:^|[^a-z]){'.*'.join(spellings)}(?:[^a-z]|$))"
 
 
 def _form_of(name: str, line: Line, description: Description) -> str:
