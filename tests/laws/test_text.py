@@ -164,6 +164,12 @@ def test_odd_bytes_in_other_output_do_not_block_a_pass(judge):
     assert judge((HEALTHY + CHATTER).encode() + chatter) == 0
 
 
+@pytest.mark.parametrize("word", ["won", "当选"])
+def test_decorations_are_not_taken_for_a_garbled_word(word):
+    healthy, line = (text.replace("leads term", word) for text in (HEALTHY, LEADER))
+    assert exit_code(f"{healthy}»»» wait ······ ±5°\xa0\xa0\xa0\nkey=\0\0\0\1\n", line) == 0
+
+
 def test_lines_of_raw_data_can_be_ignored():
     data = HEALTHY.encode() + b"payload " + b"\0a" * 20 + b"\n"
     assert exit_code(data) == 3

@@ -1,7 +1,7 @@
 """Links the chunks of logs that templates describe.
 
-Only the run's sample goes through `tracekit.inputs.read.descriptions.linking.run`. It has every name that the
-logs use, so it shows which process each name in a chunk means.
+Only the run's sample goes through `tracekit.inputs.read.descriptions.linking.run`. It has every
+name that the logs use, so it shows which process each name in a chunk means.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Treats all servers of a Raft group as one cluster, unless the log gives a sign of several.
 
 The signs are another cluster id, configurations that nothing connects, and every server starting
-afresh. A test runner's header arrives here as a cluster id (`tracekit.inputs.read.mappings.events.separate_tests`).
-After a strong sign, the clusters are checked separately. After a weak one, a violation that needs
-both clusters is UNKNOWN.
+afresh. A test runner's header arrives here as a cluster id
+(`tracekit.inputs.read.mappings.events.separate_tests`). After a strong sign, the clusters are
+checked separately. After a weak one, a violation that needs both clusters is UNKNOWN.
 
 One server that starts again without its state is no sign.
 """

@@ -23,11 +23,9 @@ NARROW_TEXT = rb"[\t\n\r -~]{12}"
 _CONTROLS = r"\x00-\x08\x0e-\x1a\x1c-\x1f"
 GARBAGE = f"[{_CONTROLS}\ufffd]"
 """Matches a character that no line of text has, in Python and in RE2."""
-_UNPRINTABLE = rf"{_CONTROLS}\x80-\x9f" + "\ufffd"
-UNDECODED = f"(?:[{_UNPRINTABLE}]+[^{_UNPRINTABLE}]{{1,3}}){{6}}"
-"""Finds what binary data or a wrong encoding leaves in a line, in RE2. A stray byte is too little."""
-MISREAD = rf"[{_UNPRINTABLE}\xa0-\xff]"
-"""Matches any character that a byte in an unknown encoding may have become."""
+UNPRINTABLE = rf"{_CONTROLS}\x80-\x9f" + "\ufffd"
+UNDECODED = f"(?:[{UNPRINTABLE}]+[^{UNPRINTABLE}]{{1,3}}){{6}}"
+"""Finds what binary data or a wrong encoding leaves in a line, which is more than a stray byte."""
 
 
 def detect_encoding(start: bytes, declared: str = "") -> str:
@@ -109,7 +107,7 @@ def valid_utf8(data: bytes, errors: str = LATIN_1) -> bytes:
 
 
 def may_be_undecoded(text: bytes) -> bool:
-    """Whether it is worth searching the lines of a converted text for `UNDECODED` or `MISREAD`."""
+    """Whether it is worth searching the lines of a converted text for undecoded bytes."""
     # The others are the first bytes of Latin-1's upper half, and of the replacement character.
     return any(byte in text for byte in b"\0\xc2\xc3\xef")
 

@@ -17,12 +17,8 @@ from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import sample
 from tracekit.inputs.read.descriptions.log import Log, with_strings
-from tracekit.inputs.read.descriptions.templates import (
-    Expressions,
-    as_misread,
-    compile_line,
-    fixed_words,
-)
+from tracekit.inputs.read.descriptions.misreadings import as_misread
+from tracekit.inputs.read.descriptions.templates import Expressions, compile_line, fixed_words
 from tracekit.inputs.read.language.description import TIME_FIELD, Description
 from tracekit.inputs.read.language.line import Line
 from tracekit.inputs.read.language.verbs import IGNORE

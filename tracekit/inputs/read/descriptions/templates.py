@@ -6,10 +6,9 @@ RE2 matches them, so no template can take more than linear time.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 
 from tracekit.base.immutable import immutable_value
-from tracekit.inputs.open.encodings import MISREAD
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.read.descriptions.times import TIMESTAMP
 from tracekit.inputs.read.language.description import TIME_FIELD, Description
@@ -105,20 +104,6 @@ def fixed_words(line: Line) -> list[str]:
     """Returns the words of a template's fixed text, in lower case."""
     text = PART.sub(lambda part: part["text"] or " ", line.template)
     return list(dict.fromkeys(re.findall(r"[^\W\d_]{2,}", text.lower())))
-
-
-def as_misread(words: Sequence[str]) -> str:
-    """Returns an expression for some words after damage, or in an encoding that was not known."""
-
-    def spell(letters: re.Match[str]) -> str:
-        if letters[0].isascii():
-            return f"(?:{letters[0]}|{MISREAD}){MISREAD}*"
-        # Some of their bytes may happen to be ASCII, or valid UTF-8.
-        remains = MISREAD if len(letters[0]) == 1 else rf"{MISREAD}\S?{MISREAD}"
-        return rf"\S*(?-i:{remains})\S*"
-
-    spellings = (re.sub(r"[a-z]|[^a-z]+", spell, word) for word in words)
-    return f"(?i:(?:^|[^a-z]){'.*'.join(spellings)}(?:[^a-z]|$))"
 
 
 def _form_of(name: str, line: Line, description: Description) -> str:
