@@ -45,7 +45,7 @@ def is_office(path: Path, start: bytes) -> bool:
 
 
 def is_data_file(head: bytes) -> bool:
-    """Whether a file is certainly not text. No encoding gives this many zeros in a row."""
+    """Whether a file looks like a database. No encoding gives eight zeros in a row."""
     return is_binary(head) and bytes(8) in head
 
 

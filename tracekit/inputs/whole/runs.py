@@ -125,13 +125,16 @@ def read_runs(
 
 def _find_data_files(logs: Origins, failed: Mapping[str, TracekitError], files: Files) -> set[str]:
     """Returns the databases and programs that lie in a folder of logs, and were tried as text."""
-    if not any(map(len, logs)):
+    suffixes = {Path(path).suffix for log, own in logs.items() if len(log) for path in own}
+    if not suffixes:
         return set()
     undecoded = {path for path, error in failed.items() if error.kind is ErrorKind.NOT_DECODED}
     for log, own in logs.items():
         if not len(log) and len(own) == 1 and NOT_DECODED in log.set_aside.counts:
             undecoded.update(own)
-    return {path for path in undecoded - files.named if is_data_file(head_of(files.paths[path]))}
+    # A file that is named like the logs may be a damaged one.
+    unlike = {path for path in undecoded - files.named if suffixes.isdisjoint(Path(path).suffixes)}
+    return {path for path in unlike if is_data_file(head_of(files.paths[path]))}
 
 
 def _skip_strays(
