@@ -133,6 +133,13 @@ def test_wide_text_is_read_even_if_another_program_has_appended_to_it(encoding):
     assert exit_code(HEALTHY.encode(encoding) + f"go\n{RIVAL}".encode()) == 1
 
 
+@pytest.mark.parametrize("encoding", WIDE)
+@pytest.mark.parametrize("word", ["won", "当选"])
+def test_a_short_or_foreign_line_after_wide_text_is_read(encoding, word):
+    healthy, rival, line = (text.replace("leads term", word) for text in (HEALTHY, RIVAL, LEADER))
+    assert exit_code(healthy.encode(encoding) + rival.encode(), line) == 1
+
+
 def test_wide_text_without_a_mark_is_refused_by_name_if_it_is_followed():
     with pytest.raises(tracekit.TracekitError, match="UTF-16"):
         follow({"a.log": Script([HEALTHY.encode("utf-16-le")])}, from_=(ByLines((LEADER,)),))
@@ -174,6 +181,11 @@ def test_lines_of_raw_data_can_be_ignored():
     data = HEALTHY.encode() + b"payload " + b"\0a" * 20 + b"\n"
     assert exit_code(data) == 3
     assert exit_code(data, LEADER, "payload ... => ignore") == 0
+
+
+def test_a_file_that_is_named_like_the_logs_is_not_taken_for_a_database():
+    save({"logs/a.log": HEALTHY, "logs/b.log": bytes(100) + RIVAL.encode("utf-16-le")})
+    assert tracekit.analyze("logs", lines=LEADER).exit_code == 3
 
 
 def test_a_database_is_skipped_unless_it_is_named():

@@ -39,6 +39,7 @@ def detect_encoding(start: bytes, declared: str = "") -> str:
     if declared or b"\0" not in start[:SAMPLE]:
         return declared
     sample = re.split(NARROW_TEXT, start[:SAMPLE], maxsplit=1)[0]
+    sample = sample[: sample.rfind(b"\0") + 1]  # The rest may have been appended in UTF-8.
     return next((encoding for encoding in WIDE if _is_text_in(encoding, sample)), "")
 
 
@@ -81,8 +82,9 @@ def without_mark(text: bytes) -> bytes:
 def _convert_wide(data: bytes, encoding: str) -> bytes:
     """Another program may have appended lines of UTF-8, which would pass for Chinese in UTF-16."""
     line_feed = "\n".encode(encoding)
-    has_separator = rb'(?=[\n\r!-~]*[\t ",])'
-    narrow_lines = rb"%s(?=%s)%s([^\0]*(?:\n|\Z))" % (line_feed, NARROW_TEXT, has_separator)
+    in_ascii = rb'(?=%s)(?=[\n\r!-~]*[\t ",])[^\0]*(?:\n|\Z)' % NARROW_TEXT
+    at_end = rb"[^\0]*\n\Z"  # A wide line feed would have a zero.
+    narrow_lines = rb"%s(%s|%s)" % (line_feed, in_ascii, at_end)
     parts = []
     position = 0
     for match in re.finditer(narrow_lines, data):
