@@ -59,7 +59,7 @@ class Options:
     ----------
     model: the sequential specification, such as ``kv`` or ``NAME:fail=asserts,nil=any``. None uses
         the declared or inferred one.
-    skew_ns: a bound on how far clocks differ. With 0, `tracekit.order.real_time` decides.
+    skew_ns: a bound on how far clocks differ. With 0, `tracekit.order.shared_clock` decides.
     budget_s: the work that each search may do, in seconds on a typical machine.
     never: expressions (`tracekit.order.expressions`) that no global state may satisfy.
     inevitable: expressions that every observation must satisfy at some point.

@@ -30,8 +30,23 @@ from tracekit.trace.run import Run
 LISTS = (*REQUIREMENTS, "from", "line")
 FLAGS = ("all", "complete", "join")
 DURATIONS = ("budget", "settle", "skew")
-KEYS = (*LISTS, *FLAGS, *DURATIONS, "assume", "causality", "expect", "lines", "model", "repeats")
-CHOICES = {"causality": ("sessions", "messages", "both"), "repeats": ("keep", "drop")}
+KEYS = (
+    *LISTS,
+    *FLAGS,
+    *DURATIONS,
+    "assume",
+    "causality",
+    "expect",
+    "lines",
+    "model",
+    "order",
+    "repeats",
+)
+CHOICES = {
+    "causality": ("sessions", "messages", "both"),
+    "order": ("lines", "times"),
+    "repeats": ("keep", "drop"),
+}
 ASSUMPTIONS = (
     "bounds",
     "byzantine",

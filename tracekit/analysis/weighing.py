@@ -86,7 +86,7 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
     for guess, scope in _guesses(results, execution):
         affected = [result for result in results if scope is None or result.check in scope]
         for other in guess.alternatives:
-            if not other.can_be_tried:
+            if not other.can_be_tried or not other.fields:
                 doubts += _possible_reversals(affected, guess, other)
             elif guess.facts.get(RIVALS):
                 doubts += _disagreements(

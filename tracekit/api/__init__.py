@@ -33,6 +33,7 @@ Names = str | Sequence[str]
 Duration = str | float | timedelta
 """``"5ms"``, or a number of seconds."""
 Causality = Literal["sessions", "messages", "both"]
+Order = Literal["lines", "times"]
 Repeats = Literal["keep", "drop"]
 
 KEYWORDS = {
@@ -76,6 +77,7 @@ class Settings(TypedDict, total=False):
     budget: Duration
     complete: bool
     repeats: Repeats
+    order: Order
     settle: Duration
     options: Options | None
     command: str
@@ -121,6 +123,7 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
     skew: the maximum clock skew, as ``"5ms"``, a timedelta, or seconds. Default: 0.
     budget: how much work each search may do, as the time that it usually takes. Default: 60 s.
     complete: declares that no event is missing.
+    order: what shows real time in each file: its ``"lines"`` or its ``"times"``.
     repeats: whether identical lines are separate events (``"keep"``) or duplicates (``"drop"``).
     settle: how long the run was left idle at its end.
     options: several of these settings as one `Options` value. Keywords override it.
@@ -226,7 +229,7 @@ def execution_of(source: Source | Execution, keywords: Settings) -> Execution:
         return Execution(trace_of(source, settings), options)
     if (
         options == source.options
-        and not (settings.complete or settings.repeats)
+        and not (settings.complete or settings.repeats or settings.order)
         and settings.settle is None
     ):
         return source  # with all that the caller has already derived from it
@@ -259,6 +262,9 @@ def settings_of(keywords: Settings) -> RunSettings:
             found=found,
             want="keep, drop",
         )
+    if keywords.get("order", "lines") not in get_args(Order):
+        found = repr(keywords["order"])
+        raise TracekitError("TK320", "unknown order", at="order=", found=found, want="lines, times")
 
     monitors = keywords.get("monitors") or ()
     if isinstance(monitors, str) or not isinstance(monitors, Sequence):
@@ -278,6 +284,7 @@ def settings_of(keywords: Settings) -> RunSettings:
         skew=_seconds(keywords.get("skew", 0), "skew="),
         budget=_seconds(keywords.get("budget", Options.budget_s), "budget="),
         complete=keywords.get("complete", False),
+        order=keywords.get("order"),
         repeats=keywords.get("repeats"),
         settle=_seconds(keywords["settle"], "settle=") if "settle" in keywords else None,
     )

@@ -21,6 +21,7 @@ from tracekit.checks.rules.rows import Codes
 from tracekit.checks.rules.rule import Finding, rule, together
 from tracekit.execution import Execution
 from tracekit.order.episodes import FAULTS, episodes
+from tracekit.order.real_time import physical_clock
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
@@ -63,8 +64,7 @@ class Delays(Channels):
 
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
-        true = self.trace.get("true_time_ns")
-        self.clock = "true_time_ns" if true is not None and bool(true.filled.any()) else "time_ns"
+        self.clock = physical_clock(self.trace) or "time_ns"
         column = self.trace.get(self.clock)
         if column is None or column.array.dtype != np.int64:
             column = Column(

@@ -40,7 +40,7 @@ GROUPS = {
         "--monitor",
         "--budget",
     ),
-    "Reading the files": ("--line", "--from", "--join", "--repeats"),
+    "Reading the files": ("--line", "--from", "--join", "--order", "--repeats"),
     "What to assume about the run": ("--model", "--causality", "--skew", "--complete", "--settle"),
     "Output": (
         "--report",
@@ -274,6 +274,15 @@ Exit codes:
     help=(
         "Declare that the files contain every event of the run, so that an event that is not "
         "recorded did not happen."
+    ),
+)
+@click.option(
+    "--order",
+    type=click.Choice(["lines", "times"]),
+    help=(
+        "Declare what shows real time in each file: its lines from top to bottom, or its times. "
+        "Default: decided from the file. "
+        "If that is unclear and the verdict depends on it, the verdict is UNKNOWN."
     ),
 )
 @click.option(

@@ -26,7 +26,7 @@ F = TypeVar("F", bound=Callable[..., Any])
 
 SHARED = (
     "check", "never", "inevitable", "monitor", "from_", "model", "expect", "causality", "skew", "budget", "complete",
-    "lines", "repeats", "settle", "config_file", "no_config",
+    "lines", "order", "repeats", "settle", "config_file", "no_config",
 )  # fmt: skip
 
 

@@ -20,6 +20,7 @@ from tracekit.execution import Execution
 from tracekit.exports.export import Export
 from tracekit.exports.text import concatenate
 from tracekit.inputs.read.formats.tracing.span_table import cells
+from tracekit.order.real_time import physical_clock
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -88,10 +89,9 @@ class Window:
         return times
 
     def _clock(self) -> Rows:
-        for name in ("true_time_ns", "time_ns"):
-            column = self.trace.get(name)
-            if column is not None and column.filled[self.rows].all():
-                return column.array
+        column = self.trace.get(physical_clock(self.trace, self.rows))
+        if column is not None:
+            return column.array
         index = self.trace.get("index")
         if index is not None and index.filled[self.rows].all() and not len(self.sends):
             self.left_out.append(

@@ -20,7 +20,8 @@ from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.matching import match
 from tracekit.order.program import ProgramOrder
-from tracekit.order.real_time import Basis, compare_clocks
+from tracekit.order.real_time import has_file_order, rank_clocks
+from tracekit.order.shared_clock import Basis, compare_clocks
 from tracekit.order.skew import Skew
 from tracekit.trace.assemble import advances
 from tracekit.trace.columns import Column
@@ -84,7 +85,7 @@ class TimeSource:
     @property
     def text(self) -> Statement:
         """The assumption that results list."""
-        if self.column is None:
+        if self.column is None and self.assumed:
             return Guess(
                 Assumed.REAL_TIME,
                 "real time: file order",
@@ -96,6 +97,15 @@ class TimeSource:
                 Assumed.REAL_TIME, "real time: one shared clock", "assumed", "--skew DURATION"
             )
         return Statement(Assumed.REAL_TIME, f"real time: {self.description}")
+
+    @property
+    def is_unknown(self) -> bool:
+        """Whether the calls are in separate logs without times."""
+        return self.column is None and self.skew_ns is None
+
+
+FILE_ORDER = TimeSource(None, "file order (assumed to come from one recorder)", assumed=True)
+NO_ORDER = TimeSource(None, "the logs have no timestamps", skew_ns=None)
 
 
 _Pairs = tuple[Int64, Int64, Bool, dict[str, Problem]]
@@ -575,21 +585,15 @@ def _times(trace: Trace, rows: Int64, skew_ns: int, order: Callable[[], HappensB
 
     rows: one for each operation.
     """
-    candidates = [(name, trace.get(name)) for name in ("index", "true_time_ns", "time_ns")]
-    recorded = [
-        (name, column)
-        for name, column in candidates
-        if column is not None and column.has(rows).any()
-    ]
+    recorded = [(name, column) for name, column in rank_clocks(trace) if column.has(rows).any()]
     whole = [
         (name, c) for name, c in recorded if c.mask is None or c.mask[client_rows(trace)].all()
     ]
     if not recorded:
-        source = TimeSource(None, "file order (assumed to come from one recorder)", assumed=True)
+        source = FILE_ORDER if has_file_order(trace) else NO_ORDER
         return source, np.arange(len(trace), dtype=np.int64), None
 
     name, column = (whole or recorded)[0]
-    assert column is not None
     known = None if whole else column.filled
     if name == "index":
         return TimeSource(name, "index (one recorder)"), column.array, known

@@ -14,6 +14,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.usercode import names_file, split_name
 from tracekit.execution import Options
 from tracekit.inputs.recognize.choice import ByLines, Choice
+from tracekit.order.real_time import declare_order
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import declare_repeats
 from tracekit.trace.run import Run
@@ -50,6 +51,7 @@ class Settings:
     settle: float | None = None
     assume: Mapping[str, Any] = field(default_factory=dict)
     repeats: str | None = None
+    order: str | None = None
 
     @property
     def options(self) -> Options:
@@ -85,6 +87,10 @@ class Settings:
     def as_written(self) -> dict[str, Any]:
         """Returns the fields as saved states spell them."""
         return vars(self) | {"from_": tuple(choice.name for choice in self.from_)}
+
+    def declare_order(self, log: Trace) -> Trace:
+        """One log of a run, in the order that the user declares."""
+        return declare_order(log, self.order) if self.order else log
 
     def declare(self, trace: Trace, complete: bool) -> Trace:
         """The trace of a run, with what the user declares about it.

@@ -1,172 +1,448 @@
-"""Decides whether the physical clocks of different processes may be compared, and within which
-bound.
+"""Decides which event came first. Readers report evidence, and checks and pictures ask here.
 
-Everything that orders events of different processes by ``time_ns`` asks `compare_clocks`. The first
-rule that applies decides:
+1. `seq`, or else line order, orders one process's events, even if its clock is set back.
+2. A source whose times only fall is read backwards.
+3. Between processes, a declared recorder or an `index` without repeats wins. Next comes the finest
+   time, and last the order of lines.
+4. Line order holds within a source, never between sources that were pasted together.
+5. If two orders remain possible, one is a guess and the other its alternative. A verdict that
+   depends on the choice is then UNKNOWN, until ``--order`` declares one.
 
-1. The caller gives a bound (``--skew``).
-2. The run declares a bound, or says which processes share a clock.
-3. Messages prove that the clocks differ. Then only the messages bound the difference
-   (`tracekit.order.offsets`).
-4. Otherwise the processes are assumed to share one clock.
-
-Messages prove a difference when an effect has an earlier timestamp than its cause. The proof may
-pass through other processes, whose own clocks do not matter::
-
-    c1   send at 1000
-                   \\
-    s               receive ... send
-                                    \\
-    c2                               receive at 20
-
-Here c1 and c2 do not share a clock. If c2 had received the message at 1020, they could, whatever
-the clock of s shows.
+`settle_order` applies these rules to a log, and leaves the result in its columns. After that, the
+best of the `CLOCKS` decides. `tracekit.order.shared_clock` says how far `time_ns` can be trusted.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from enum import Enum, auto
+from functools import partial
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, order_by
-from tracekit.base.immutable import immutable
-from tracekit.kernels.engine import kernels
-from tracekit.order.happens_before import Edges, HappensBefore
-from tracekit.order.skew import UNDECLARED, Skew
+from tracekit.base.arrays import Int64, inverse_permutation, isin, order_by, unique
+from tracekit.base.statements import Assumed, Statement
+from tracekit.order.evidence import Codes, Evidence, Trust, find_seams, measure_precision
+from tracekit.order.reordering import (
+    BY_LINES,
+    BY_TIMES,
+    SETTLED,
+    by_lines,
+    by_times,
+    guess_backwards,
+    guess_order,
+    has_fact,
+    in_no_order,
+    number_lines,
+    offer_sorted,
+    reverse,
+    settle_guesses,
+    sort_by_time,
+    with_statement,
+    without_index,
+)
+from tracekit.trace.columns import Column
+from tracekit.trace.guesses import (
+    READ_WHOLE,
+    VIOLATION,
+    Alternative,
+    Guess,
+    guesses_among,
+    in_every_reading,
+)
+from tracekit.trace.join import has_line_order, without_line_order
+from tracekit.trace.run import DECLARED, UNORDERED
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import WEIGHT, Trace
 
-MAX_READING = 1 << 61
-"""Larger bounds are capped at this, so that the sum of a clock reading and a bound fits in 64
-bits."""
+PHYSICAL_CLOCKS = ("true_time_ns", "time_ns")
+CLOCKS = ("index", *PHYSICAL_CLOCKS)
+"""The columns that order the events of different processes, best first."""
 
-NO_READING = np.iinfo(np.int64).min
+MANY_TIES = 10
+COLLECTION_NS = 10**6
+"""Collecting a line takes up to this long, so a wrapper's time is no more precise."""
+ZONE_NS = 15 * 60 * 10**9
+"""Time zones differ by multiples of this."""
 
-
-class Basis(Enum):
-    """What the recording says about the clocks."""
-
-    DECLARED = auto()
-    ASSUMED = auto()
-    """Nothing is declared, and nothing contradicts one shared clock."""
-    REFUTED = auto()
-    """Nothing is declared, and messages prove that the clocks differ."""
+Gather = Callable[[Trace], Evidence | None]
+"""Finds the best times of a log, if it has any."""
 
 
-@immutable
-class Clocks:
-    """How far the clocks of some processes may differ.
-
-    Attributes
-    ----------
-    basis: what the recording says. A bound from the caller overrides it in `skew` and `bound_ns`.
-    skew: the bound for each pair of processes.
-    bound_ns: one bound that covers every pair; None if some pair has none.
-    declared_ns: the largest bound that the run declares, if its bounds cover all the processes.
-    """
-
-    basis: Basis
-    skew: Skew
-    bound_ns: int | None
-    declared_ns: int | None
+# Which column counts
 
 
-def compare_clocks(
-    trace: Trace, processes: Int64, asked_ns: int, order: Callable[[], HappensBefore]
-) -> Clocks:
-    """Decides how far the clocks of some processes may differ.
-
-    O(processes); O(n log n) if messages are examined.
-
-    Parameters
-    ----------
-    processes: their codes, each once.
-    asked_ns: the caller's bound; 0 if there is none.
-    order: returns happens-before. It is called only if the trace has messages and they can change
-        the result.
-    """
-    skew = Skew.declared(trace, most=MAX_READING)
-    declared_ns = _largest_declared(skew, processes)
-    has_domain = any(
-        isinstance(trace.run.clocks.get(trace.processes[code]), str) for code in processes
-    )
-    declared = (
-        declared_ns is not None or has_domain or bool((skew.own[processes] < UNDECLARED).any())
-    )
-    if asked_ns:
-        basis = Basis.DECLARED if declared else Basis.ASSUMED
-        return Clocks(basis, Skew.uniform(trace, min(asked_ns, MAX_READING)), asked_ns, declared_ns)
-    if declared_ns is not None:
-        return Clocks(Basis.DECLARED, skew, declared_ns, declared_ns)
-    if declared:
-        return Clocks(Basis.DECLARED, skew, 0 if skew.largest(processes) == 0 else None, None)
-    if trace.outline and trace.outline.clocks_differ:
-        return Clocks(Basis.REFUTED, skew, None, None)
-    if (
-        len(processes) > 1
-        and _has_messages(trace)
-        and _messages_refute_one_clock(order(), processes)
-    ):
-        return Clocks(Basis.REFUTED, skew, None, None)
-    return Clocks(Basis.ASSUMED, Skew.uniform(trace, 0), 0, None)
+def rank_clocks(trace: Trace, among: Sequence[str] = CLOCKS) -> Iterator[tuple[str, Column]]:
+    """Yields the clocks that a trace has, best first."""
+    for name in among:
+        column = trace.get(name)
+        if column is not None and column.texts is None:
+            yield name, column
 
 
-def _largest_declared(skew: Skew, processes: Int64) -> int | None:
-    bounds = np.append(skew.own[processes], skew.common)
-    declared = bounds < UNDECLARED
-    covers_all = declared[-1] or (len(processes) > 0 and declared[:-1].all())
-    return int(bounds[declared].max()) if covers_all else None
+def ordering_clock(trace: Trace, rows: NDArray[Any] | None = None) -> str:
+    """Names the best clock that all the rows have, or without them any row. Empty if none does."""
+    return _best_clock(trace, rows, CLOCKS)
 
 
-def _has_messages(trace: Trace) -> bool:
-    return "vclock" in trace.columns or bool((trace.kind == Kind.RECEIVE).any())
+def physical_clock(trace: Trace, rows: NDArray[Any] | None = None) -> str:
+    """Like `ordering_clock`, among the clocks that can measure a duration."""
+    return _best_clock(trace, rows, PHYSICAL_CLOCKS)
 
 
-def _messages_refute_one_clock(order: HappensBefore, processes: Int64) -> bool:
-    """Whether messages lead from an event of these processes to one with an earlier timestamp."""
-    trace = order.trace
-    edges = order.edges()
-    time = order.trace.get("time_ns")
-    if time is None or time.array.dtype != np.int64:
+def axis_clock(trace: Trace, rows: NDArray[Any] | None = None) -> str:
+    """Like `ordering_clock`, for an axis, which shows durations if it can."""
+    return physical_clock(trace, rows) or ordering_clock(trace, rows)
+
+
+def _best_clock(trace: Trace, rows: NDArray[Any] | None, among: Sequence[str]) -> str:
+    for name, column in rank_clocks(trace, among):
+        if column.mask is None or (column.mask.any() if rows is None else column.mask[rows].all()):
+            return name
+    return ""
+
+
+def readings_in_order(trace: Trace, clock: Column) -> Int64:
+    """Returns a clock's readings, or -1, rearranged where a better clock orders them otherwise."""
+    rows = np.flatnonzero(clock.filled)
+    best = trace.get(ordering_clock(trace, rows)) or clock
+    readings = np.where(clock.filled, clock.array, -1)
+    if best is not clock:
+        readings[rows[order_by(best.array[rows])]] = np.sort(readings[rows])
+    return readings
+
+
+def has_file_order(trace: Trace) -> bool:
+    """Whether the order of the rows may stand in for real time, if the calls have no clock."""
+    run = trace.whole
+    if has_fact(run, UNORDERED):
         return False
-    timed = time.filled[edges.sources] & time.filled[edges.targets]
-    backwards = timed & (time.array[edges.targets] < time.array[edges.sources])
-    if timed.all() and not backwards.any():
-        return False
-    compared = np.zeros(len(trace.processes), np.bool_)
-    compared[processes] = True
-    counts = compared[trace.process] & time.filled & (trace.kind != Kind.FAULT)
-    if (backwards & counts[edges.sources] & counts[edges.targets]).any():
-        return True
-    latest = _latest_reading_received(order, edges, time.array, counts)
-    rows = np.flatnonzero(counts & (order.last_receive >= 0))
-    return bool((time.array[rows] < latest[order.last_receive[rows]]).any())
+    source = run.get("source")
+    return source is None or len(unique(source.array[_are_calls(run)])) < 2
 
 
-def _latest_reading_received(
-    order: HappensBefore, edges: Edges, reading: Int64, counts: Bool
-) -> Int64:
-    """Shape (receives,): the largest reading that messages have carried to each receive.
+def needs_real_time(trace: Trace) -> bool:
+    """Whether a log has calls or locks, whose verdicts depend on which came first."""
+    return bool(_are_calls(trace).any()) or "lock.grant" in trace.names
 
-    They may have carried it directly or indirectly.
 
-    counts: shape (n,), the events whose readings are followed.
+def _are_calls(trace: Trace) -> NDArray[np.bool_]:
+    return trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)
+
+
+# Which end of a log is its start
+
+
+class Direction(Enum):
+    """How a source is to be read."""
+
+    FORWARD = auto()
+    EITHER = auto()
+    BACKWARD = auto()
+
+
+def choose_direction(falls: int, rises: int) -> Direction:
+    """Decides by how often the time falls and rises from one line to the next.
+
+    A single fall may be a clock that was set back, and a few rises are threads that swapped lines.
     """
-    process = order.trace.process
-    _, counted, last_counted = order.program.last_of(process, counts)
-    receive = order.last_receive[edges.targets].astype(np.int64)
-    lamport = order.clocks[receive]
-    ordered = np.flatnonzero(lamport > 0)  # A receive on or after a cycle has no Lamport timestamp.
-    ordered = ordered[order_by(lamport[ordered])]
-    sources = edges.sources[ordered]
-    receive = receive[ordered]
-    sent = np.append(reading[counted], NO_READING)[last_counted[sources]]
-    previous = np.where(receive > order.starts[process[order.receives[receive]]], receive - 1, -1)
-    before_send = order.last_receive[sources].astype(np.int64)
-    latest = np.full(len(order.receives) + 1, NO_READING)
-    kernels("physical", work=len(receive)).propagate_max(
-        receive, sent, before_send, previous, latest
+    if falls > max(1, 10 * rises):
+        return Direction.BACKWARD
+    return Direction.EITHER if falls > 2 * rises else Direction.FORWARD
+
+
+def _direction_of(evidence: Evidence) -> Direction:
+    """Only a fall within a process counts. Any other may be the start of another log."""
+    if evidence.trace.numbered or evidence.first_fall is None or not evidence.is_set_back:
+        return Direction.FORWARD
+    steps = np.diff(evidence.readings)
+    if choose_direction(int((steps < 0).sum()), int((steps > 0).sum())) is Direction.BACKWARD:
+        return Direction.BACKWARD
+
+    falls, rises = evidence.own_steps
+    direction = choose_direction(int(falls.sum()), int(rises.sum()))
+    has_reversed_process = ((falls > 1) & (rises == 0)).any()
+    if direction is Direction.FORWARD and has_reversed_process:
+        return Direction.EITHER
+    return direction
+
+
+def settle_order(trace: Trace, gather: Gather) -> Trace:
+    """Returns a log with its oldest event first, and with the columns that order it. O(n log n)."""
+    index = _recorded_index(trace)
+    if index and _direction_of(index) is Direction.BACKWARD:
+        return with_statement(_follow_times(reverse(trace), gather), _guess_backwards(index))
+    return _follow_times(trace, gather)
+
+
+def _follow_times(trace: Trace, gather: Gather) -> Trace:
+    evidence = gather(trace)
+    direction = _direction_of(evidence) if evidence else Direction.FORWARD
+    if evidence is None or direction is Direction.FORWARD:
+        return _order_processes(trace, evidence)
+
+    index = _recorded_index(trace)
+    is_disputed = (index and not index.has_repeats) or evidence.trust is Trust.NOT_UNDERSTOOD
+    if direction is Direction.BACKWARD and not is_disputed:
+        turned = reverse(trace)
+        return with_statement(_order_processes(turned, gather(turned)), _guess_backwards(evidence))
+    newest_first = Alternative(
+        "the newest comes first", _cite_fall(evidence), BY_TIMES, partial(sort_by_time, evidence)
     )
-    return latest[:-1]
+    return with_statement(trace, guess_order("the oldest line comes first", BY_LINES, newest_first))
+
+
+def _guess_backwards(evidence: Evidence) -> Guess:
+    trace = evidence.trace
+    is_odd = (np.diff(evidence.times.array) >= 0) & (np.diff(number_lines(trace)) > 0)
+    as_sorted = partial(sort_by_time, evidence, reverses_ties=False)
+    others = [
+        offer_sorted(evidence.cite(row + 1), as_sorted)
+        for row in np.flatnonzero(is_odd)[:1].tolist()
+    ]
+    return guess_backwards(f"{evidence.name} falls", partial(replace, trace), *others)
+
+
+def _recorded_index(trace: Trace) -> Evidence | None:
+    index = None if has_line_order(trace) else trace.get("index")
+    return None if index is None else Evidence(trace, index, "`index`", are_ns=False)
+
+
+def _cite_fall(evidence: Evidence) -> str:
+    row = evidence.pasted_at or evidence.first_fall or 0
+    if evidence.trust is Trust.NOT_UNDERSTOOD:
+        return f"{evidence.name} is not understood, and seems to go back at {evidence.cite(row)}"
+    return f"{evidence.name} goes back at {evidence.cite(row)}"
+
+
+# What orders different processes
+
+
+class Winner(Enum):
+    """What orders a source that has both lines and times."""
+
+    LINES = auto()
+    EITHER = auto()
+    TIMES = auto()
+
+
+def choose_winner(evidence: Evidence) -> Winner:
+    """Lines that agree with their times are the finer order, since they also break ties."""
+    if evidence.first_fall is None:
+        return Winner.LINES
+    is_set_back = evidence.is_set_back and _direction_of(evidence) is not Direction.BACKWARD
+    if is_set_back or evidence.trust is Trust.NOT_UNDERSTOOD:
+        return Winner.EITHER
+    if evidence.trust is Trust.LIKELY and evidence.pasted_at is None:
+        return Winner.EITHER
+    return Winner.TIMES
+
+
+def _order_processes(trace: Trace, evidence: Evidence | None) -> Trace:
+    if has_fact(trace, DECLARED):
+        return trace
+    index = _recorded_index(trace)
+    if index and index.has_repeats:
+        return _replace_index(index, evidence)
+    if evidence is None:
+        return trace
+    if index or evidence.trust is Trust.RECORDED:
+        counts_rows = index.only_rises if index else "index" in trace
+        return _doubt_lines(evidence) if counts_rows and evidence.pasted_at else trace
+    if needs_real_time(trace) or ("index" in trace and evidence.pasted_at):
+        return _weigh_lines(evidence)
+    return trace
+
+
+def _replace_index(index: Evidence, evidence: Evidence | None) -> Trace:
+    """An index with repeats is no recorder's. It may still rank the events, as coarse times do."""
+    trace = index.trace
+    if evidence and evidence.trust is not Trust.NOT_UNDERSTOOD:
+        guess = guess_order(f"{evidence.name} orders the events", BY_TIMES, why="`index` repeats")
+        return with_statement(by_times(evidence), guess)
+
+    row = index.pasted_at
+    starts_again = row is not None and index.times.array[row] == index.readings[0]
+    counts_own_events = not np.ptp(index.times.array - trace.seq)
+    if starts_again or counts_own_events:
+        where = f" at {index.cite(row)}" if row else " for each process"
+        return _keep_apart(trace, in_no_order(trace), f"`index` starts again{where}")
+    return trace
+
+
+def _weigh_lines(evidence: Evidence) -> Trace:
+    """Orders a log whose reader has given it no times."""
+    winner = choose_winner(evidence)
+    if winner is Winner.EITHER:
+        return _doubt_lines(evidence)
+    if winner is Winner.TIMES:
+        chosen = f"{evidence.name} orders the events, not the lines"
+        guess = guess_order(chosen, BY_TIMES, why=_cite_fall(evidence))
+        return with_statement(by_times(evidence), guess)
+    if evidence.trust is Trust.NAMED:  # The times will place this log among others.
+        note = Statement(Assumed.READER, f"{evidence.name} is the time of each event (assumed)")
+        return break_ties(with_statement(by_times(evidence), note))
+    return evidence.trace
+
+
+def _doubt_lines(evidence: Evidence) -> Trace:
+    trace = evidence.trace
+    if evidence.trust is Trust.NOT_UNDERSTOOD:
+        reading = "they are not"
+        advice = "mark a number as {time_s} or {time_ms}, or give the time a `unit` in a mapping"
+        reread = partial(in_no_order, trace)
+    else:
+        reading = "the times order them"
+        advice = BY_TIMES
+        reread = partial(by_times, evidence)
+    other = Alternative(reading, _cite_fall(evidence), advice, reread)
+    return with_statement(trace, guess_order("the lines are in real-time order", BY_LINES, other))
+
+
+def break_ties(trace: Trace) -> Trace:
+    """If the lines are in the order of their times, they also order events with equal times.
+
+    That is not so in a file that was merged by sorting. There, equal times always have the
+    processes in one order.
+    """
+    time = trace.get("time_ns")
+    line = trace.get("line")
+    if time is None or "index" in trace:
+        return trace
+    steps = np.diff(time.array[time.filled])
+    if (steps < 0).any() or (line is not None and (np.diff(line.array) < 0).any()):
+        return trace
+
+    rank = inverse_permutation(np.argsort(trace.processes))[trace.process[time.filled]]
+    turns = np.diff(rank)[(steps == 0) & (np.diff(rank) != 0)]
+    if time.filled.all() and not len(turns):
+        return trace
+    ordered = by_lines(trace, "some have equal times")
+    if len(turns) < MANY_TIES or (turns < 0).any():
+        return ordered
+    merged = Alternative(
+        "it was merged by sorting",
+        "equal times always have the processes in the same order",
+        "give the original files",
+        partial(replace, trace),
+        reverses=(VIOLATION,),
+    )
+    guess = Guess(Assumed.READER, "one program wrote the file", "assumed", BY_LINES, [merged])
+    return with_statement(ordered, guess)
+
+
+# What a wrapper adds
+
+
+def order_sources(trace: Trace, source: Codes, all_sources: Codes) -> Trace:
+    """Takes back line order between containers or hosts that were printed one after another.
+
+    source: that of each event. all_sources: that of each line in the file.
+    """
+    if has_fact(trace, DECLARED) or _recorded_index(trace) or len(unique(source)) < 2:
+        return trace
+    if not find_seams(all_sources[isin(all_sources, source)]).any():
+        return trace
+    if physical_clock(trace) or not needs_real_time(trace):
+        return without_line_order(trace)
+    are_calls_together = len(unique(source[_are_calls(trace)])) == 1
+    apart = without_index(trace) if are_calls_together else in_no_order(trace)
+    place = trace.place(int(np.argmax(source != source[0])))
+    return _keep_apart(trace, apart, f"another log starts at {place}")
+
+
+def _keep_apart(trace: Trace, apart: Trace, why: str) -> Trace:
+    in_turn = Alternative(
+        "they ran one after another",
+        "they have no times",
+        BY_LINES,
+        partial(by_lines, trace),
+        reverses=(),
+    )
+    advice = "record times, or print the logs with --timestamps"
+    chosen = f"the file has separate logs, since {why}"
+    return with_statement(apart, guess_order(chosen, advice, in_turn))
+
+
+def is_too_coarse(own: Int64) -> bool:
+    """Whether a wrapper's times could be finer than those of a program."""
+    return measure_precision(own) > COLLECTION_NS
+
+
+def use_finer_times(collected: Evidence) -> Trace:
+    """Replaces a program's times with those at which its lines were collected, if these are finer.
+
+    They are moved to the program's day and zone, so that they can be compared with other logs.
+    """
+    trace = collected.trace
+    time = trace.get("time_ns")
+    assert time is not None, "the program has times"
+    own = time.array[time.filled].astype(np.int64)
+    precision = measure_precision(own)
+    if measure_precision(collected.times.array) >= precision:
+        return trace
+    delays = collected.times.array[time.filled] - own
+    shift = (int(delays[0]) + ZONE_NS // 2) // ZONE_NS * ZONE_NS
+    delays -= shift
+    if abs(delays[0]) > ZONE_NS // 15:  # The program counts from its start, or replays old events.
+        return trace
+
+    slack = precision // 10
+    late_rows = np.flatnonzero(time.filled)[(delays < -slack) | (delays > precision + slack)]
+    others = [
+        Alternative(
+            "the program's own times are right",
+            f"the two differ at {collected.cite(row)}",
+            "print the logs without --timestamps",
+            partial(replace, trace),
+        )
+        for row in late_rows[:1].tolist()
+    ]
+    chosen = "the time of each event is when its line was collected"
+    guess = Guess(Assumed.READER, chosen, "finer than the program's time", BY_TIMES, others)
+    finer = trace if has_fact(trace, DECLARED) else without_line_order(trace)
+    columns = {**finer.columns, "time_ns": Column(collected.times.array - shift)}
+    return with_statement(replace(finer, columns=columns), guess)
+
+
+# Logs that are read in pieces, and what the user declares
+
+
+def doubt_order(trace: Trace, gather: Gather) -> list[Guess]:
+    """Questions some rows of a log that is read in pieces, if `settle_order` would not leave them."""
+    guesses = guesses_among(settle_order(trace, gather).inferred)
+    for guess in guesses:
+        if guess.facts.get(SETTLED) and guess not in trace.inferred:
+            is_doubt = guess.declare == BY_LINES
+            return [_doubt_pieces(guess.alternatives[0].evidence if is_doubt else guess, BY_LINES)]
+    return []
+
+
+def _doubt_pieces(evidence: str, declare: str) -> Guess:
+    other = Alternative("it is not", str(evidence), READ_WHOLE)
+    return guess_order("a log that is read in pieces is in order", declare, other)
+
+
+def declare_order(trace: Trace, order: str) -> Trace:
+    """Orders a log as the user says: by its ``lines`` or by its ``times``."""
+    option = f"--order {order}"
+    return in_every_reading(partial(_declare, option=option), settle_guesses(trace, option))
+
+
+def _declare(trace: Trace, option: str) -> Trace:
+    if WEIGHT in trace:  # A sample's columns must stay those of its chunks.
+        doubt = _doubt_pieces(f"{option} needs the whole log", READ_WHOLE)
+        return trace if _is_in_effect(trace, option) else with_statement(trace, doubt)
+    if option == BY_LINES:
+        return by_lines(trace, "declared", is_declared=True)
+    return trace if _is_in_effect(trace, option) else without_index(trace)
+
+
+def _is_in_effect(trace: Trace, option: str) -> bool:
+    index = trace.get("index")
+    if option == BY_TIMES:
+        return index is None or not physical_clock(trace)
+    return not physical_clock(trace) if index is None else Evidence(trace, index).only_rises

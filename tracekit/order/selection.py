@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from tracekit.order.binder import Binder
 from tracekit.order.conditions import Local, States
 from tracekit.order.expressions import FieldOf, parse_condition
+from tracekit.order.real_time import physical_clock
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -34,11 +35,10 @@ def events_where(trace: Trace, expression: str) -> tuple[NDArray[np.int64], tupl
 
 def seconds(trace: Trace) -> Column | None:
     """The time of each event in seconds since the first; None if no times are recorded."""
-    for name in ("true_time_ns", "time_ns"):
-        column = trace.get(name)
-        if column is not None and column.filled.any():
-            return Column((column.array - column.array[column.filled].min()) / 1e9, column.mask)
-    return None
+    column = trace.get(physical_clock(trace))
+    if not column:
+        return None
+    return Column((column.array - column.array[column.filled].min()) / 1e9, column.mask)
 
 
 class _EventBinder(Binder):

@@ -18,6 +18,7 @@ from tracekit.base.arrays import Int64, factorize
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.order.happens_before import HappensBefore
+from tracekit.order.real_time import physical_clock
 from tracekit.trace.schema import NEMESIS
 
 NO_READING = np.iinfo(np.int64).min
@@ -132,7 +133,7 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     without a reading are ordered by their neighbors.
     """
     trace = order.trace
-    clock = "true_time_ns" if skew_ns == 0 and trace.get("true_time_ns") is not None else "time_ns"
+    clock = "time_ns" if skew_ns else physical_clock(trace) or "time_ns"
     column = trace.get(clock)
     if column is None or column.array.dtype != np.int64:
         return Statement(Why.FIELD_MISSING, f"the trace has no clock readings ({clock})")

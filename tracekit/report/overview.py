@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import order_by
 from tracekit.base.words import clean, count
 from tracekit.execution import Execution
+from tracekit.order.real_time import physical_clock
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 
@@ -68,10 +69,9 @@ def _axis(execution: Execution, columns: int) -> tuple[NDArray[np.int64], str, s
     The bar is -1 for an event that has no time.
     """
     trace = execution.trace
-    for name in ("true_time_ns", "time_ns"):
-        column = trace.get(name)
-        if column is not None and column.filled.any() and column.array.dtype == np.int64:
-            return _bin(column, name, columns, seconds=True)
+    name = physical_clock(trace)
+    if column := trace.get(name):
+        return _bin(column, name, columns, seconds=True)
     positions = Column(np.arange(len(trace), dtype=np.int64), None)
     return _bin(positions, "file order", columns, seconds=False)
 

@@ -6,12 +6,19 @@ import numpy as np
 
 from tracekit.base.arrays import Rows
 from tracekit.execution import Execution
+from tracekit.order.real_time import PHYSICAL_CLOCKS, axis_clock
+from tracekit.trace.columns import Column
+
+LABELS = {
+    "true_time_ns": "the simulator's clock",
+    "time_ns": "each process's own clock",
+    "index": "the recorder's index",
+    "": "position in the file",
+}
 
 
 class Times:
     """A page's time axis.
-
-    It is the simulator's clock, or else the processes' clocks, the index, or the row numbers.
 
     Attributes
     ----------
@@ -22,28 +29,14 @@ class Times:
     origin: the smallest value. `at` and `since` count from it.
     """
 
-    COLUMNS = (
-        ("true_time_ns", "the simulator's clock", "ns"),
-        ("time_ns", "each process's own clock", "ns"),
-        ("index", "the recorder's index", ""),
-    )
-
     def __init__(self, execution: Execution) -> None:
         trace = execution.trace
-        self.label = "position in the file"
-        self.unit = ""
-        self.name = ""
-        self.values: Rows = np.arange(len(trace))
-        self.present = np.ones(len(trace), np.bool_)
-        for name, label, unit in self.COLUMNS:
-            column = trace.get(name)
-            if column is not None and column.texts is None and bool(column.filled.any()):
-                self.label = label
-                self.unit = unit
-                self.name = name
-                self.values = column.array.astype(np.int64)
-                self.present = column.filled
-                break
+        self.name = axis_clock(trace)
+        self.label = LABELS[self.name]
+        self.unit = "ns" if self.name in PHYSICAL_CLOCKS else ""
+        column = trace.get(self.name) or Column(np.arange(len(trace)))
+        self.values: Rows = column.array.astype(np.int64)
+        self.present = column.filled
         known = self.values[self.present]
         self.origin = int(known.min()) if len(known) else 0
         self.end = int(known.max()) if len(known) else 0

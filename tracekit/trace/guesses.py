@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import field, replace
+from functools import partial
 from typing import TYPE_CHECKING, Any, Self
 
 from tracekit.base.immutable import immutable
@@ -26,6 +27,7 @@ VIOLATION = "violated"
 RIVALS = "rivals"
 """The fact of a guess whose alternatives have other checks, so that only the verdicts of the whole
 run compare."""
+READ_WHOLE = "analyze the log without --max-memory or --follow"
 
 
 @immutable
@@ -41,7 +43,7 @@ class Alternative:
     options: the fields of `Options` that this reading sets.
     reverses: the verdicts that it may reverse.
     fields: for a reading that cannot be tried, the fields that it changes. Only checks that read
-        one are affected.
+        one are affected. A reading without fields is not tried: it is there to be declared.
     """
 
     reading: str
@@ -60,7 +62,9 @@ class Alternative:
     def then(self, change: Callable[[Trace], Trace]) -> Alternative:
         """The same reading of a trace that is changed after it was read."""
         reread = self.reread
-        return self if reread is None else replace(self, reread=lambda: change(reread()))
+        if reread is None:
+            return self
+        return replace(self, reread=partial(_read_and_change, reread, change))
 
 
 class Guess(Statement):
@@ -164,6 +168,10 @@ def in_every_reading(change: Callable[[Trace], Trace], trace: Trace) -> Trace:
         for phrase in changed.inferred
     )
     return replace(changed, inferred=inferred)
+
+
+def _read_and_change(reread: Callable[[], Trace], change: Callable[[Trace], Trace]) -> Trace:
+    return in_every_reading(change, reread())
 
 
 def joint_guesses(

@@ -22,7 +22,7 @@ from tracekit.errors import TracekitError
 from tracekit.trace.accounts import about_whole_run, joint_accounts
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_alike, from_arrow
 from tracekit.trace.guesses import joint_guesses
-from tracekit.trace.run import Run
+from tracekit.trace.run import DECLARED, Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.subjects import joint_claims, joint_questions
 from tracekit.trace.trace import SetAsides, Trace, process_order
@@ -55,7 +55,7 @@ def with_coverage(trace: Trace, first: Mapping[str, int], mentioned: Iterable[st
     )
 
 
-def index_from_line_order(why: str = "") -> Statement:
+def index_from_line_order(why: str = "", *, is_declared: bool = False) -> Statement:
     """Says that a reader made up `index` from line order.
 
     `join` drops this statement together with the column.
@@ -64,6 +64,7 @@ def index_from_line_order(why: str = "") -> Statement:
         Assumed.READER,
         "events are in the order of their lines" + (f" ({why})" if why else ""),
         about="index",
+        **({DECLARED: True} if is_declared else {}),
     )
 
 

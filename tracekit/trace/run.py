@@ -38,6 +38,10 @@ has the evidence."""
 NAMED_ONLY = frozenset({"broadcast.causal-order", "channel.causal-order", "snapshot.consistent"})
 """The checks that a glob such as ``channel.*`` leaves out, so that it requires what it did in
 earlier releases."""
+DECLARED = "one_recorder"
+"""The fact that the user has declared line order to be real time."""
+UNORDERED = "unordered"
+"""The fact that line order says nothing about different processes."""
 
 
 def names_check(claim: str, check: str) -> bool:

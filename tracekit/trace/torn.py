@@ -288,10 +288,8 @@ def _contain(column: Column, rows: Int64, text: str) -> Bool:
 
 
 def _distances(trace: Trace, rows: Int64, row: int) -> Int64:
-    clocks = (trace.get(name) for name in ("time_ns", "true_time_ns", "index"))
-    times = next(
-        (clock.array for clock in clocks if clock is not None and clock.at(row) is not None), None
-    )
+    clock = trace.get("time_ns")
+    times = None if clock is None or clock.at(row) is None else clock.array
     distances: Int64 = np.abs(
         rows - row if times is None else times[rows].astype(np.int64) - int(times[row])
     )

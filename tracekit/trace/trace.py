@@ -17,13 +17,13 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable, immutable_value
-from tracekit.base.statements import Statement
+from tracekit.base.statements import Statement, facts_of
 from tracekit.base.words import count
 from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.fingerprints import Fingerprint
 from tracekit.trace.guesses import PASS, VIOLATION, guesses_among, in_every_reading
-from tracekit.trace.run import EXCERPT, Run
+from tracekit.trace.run import DECLARED, EXCERPT, UNORDERED, Run
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 from tracekit.trace.skip_codes import count_by_code, skip_code
 
@@ -55,6 +55,8 @@ NO_CONTEXT = "the line has no traceparent"
 DROPPED = "journald's rate limit dropped the message"
 DROPPED_EARLIER = "journald's rate limit dropped an earlier message"
 WITHHELD = "the message is missing or incomplete; run journalctl with --all"
+WEIGHT = "tracekit.weight"
+"""In the sample of a large run, how many rows of the run a row stands for. It is 0 for examples."""
 
 
 class SkipKind(Enum):
@@ -660,7 +662,9 @@ def _run_to_store(trace: Trace) -> Run:
 
     Converting a file must not settle them.
     """
-    run = trace.run
+    facts = {fact for statement in trace.inferred for fact in facts_of(statement)}
+    order = dict.fromkeys(sorted(facts & {DECLARED, UNORDERED}), True)
+    run = replace(trace.run, other={**trace.run.other, **order}) if order else trace.run
     for guess in guesses_among(trace.inferred):
         if guess.facts.get("about") == "repeats":  # The stored rows still show it.
             run = replace(run, repeats="unknown")

@@ -14,6 +14,7 @@ from tracekit.execution import Execution
 from tracekit.history.operations import Operations, Outcome
 from tracekit.history.sessions import READS
 from tracekit.inputs.recognize.mentions import MAX_LENGTH
+from tracekit.order.real_time import physical_clock
 from tracekit.results import Violation
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.trace import Trace
@@ -72,10 +73,7 @@ class Miss:
 
 def clock_of(trace: Trace) -> Column | None:
     """The best physical time that the trace has."""
-    columns = map(trace.get, ("true_time_ns", "time_ns"))
-    return next(
-        (column for column in columns if column is not None and column.dtype == np.int64), None
-    )
+    return trace.get(physical_clock(trace))
 
 
 def time_at(trace: Trace, row: int) -> int | None:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from tracekit.analysis.causes.calls import Call, clock_of
+from tracekit.analysis.causes.calls import Call
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.words import duration
 from tracekit.checks.leaders.check import leaderships
@@ -16,6 +16,7 @@ from tracekit.checks.leaders.reigns import Reign
 from tracekit.checks.leaders.roles import has_leaders
 from tracekit.execution import Execution
 from tracekit.order.episodes import FAULTS, Episode, episodes
+from tracekit.order.real_time import axis_clock, physical_clock
 from tracekit.trace.schema import Kind
 
 STATES = {
@@ -52,9 +53,8 @@ class Disturbances:
     def __init__(self, execution: Execution) -> None:
         self.execution = execution
         self.trace = execution.trace
-        clock = clock_of(self.trace)
-        self.is_timed = clock is not None
-        self.clock = clock if clock is not None else self.trace.get("index")
+        self.is_timed = bool(physical_clock(self.trace))
+        self.clock = self.trace.get(axis_clock(self.trace))
 
     @cached_property
     def episodes(self) -> list[Episode]:

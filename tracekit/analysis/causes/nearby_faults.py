@@ -8,7 +8,7 @@ from tracekit.base.arrays import unique
 from tracekit.base.words import duration, listed
 from tracekit.execution import Execution
 from tracekit.order.episodes import Episode
-from tracekit.order.real_time import compare_clocks
+from tracekit.order.shared_clock import compare_clocks
 
 Remark = tuple[int, str]
 """The row at which a fault began, and a sentence about it."""

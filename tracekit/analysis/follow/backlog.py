@@ -27,7 +27,6 @@ from tracekit.analysis.parts.rows import (
     where,
     without_columns,
 )
-from tracekit.analysis.parts.sample import WEIGHT
 from tracekit.analysis.parts.stats import ChunkStats, largest
 from tracekit.analysis.parts.traffic import without_send
 from tracekit.base.arrays import Bool, Int64, order_by
@@ -39,11 +38,11 @@ from tracekit.inputs.chunked.adapter import doubt
 from tracekit.inputs.config import Config
 from tracekit.inputs.recognize.catalog import formats
 from tracekit.order.matching import Messages
-from tracekit.order.real_time import compare_clocks
+from tracekit.order.shared_clock import compare_clocks
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.join import in_folder
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import WEIGHT, Trace
 
 LATEST = int(np.iinfo(np.int64).max)
 LOGICAL = ("lamport", "vclock")

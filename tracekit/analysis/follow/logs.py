@@ -13,6 +13,7 @@ from tracekit.analysis.parts.rows import stack
 from tracekit.analysis.parts.sample import sample_of
 from tracekit.analysis.parts.stats import ChunkSummary, sample_of_log
 from tracekit.base.statements import facts_of
+from tracekit.inputs.assemble.ordering import in_real_order, with_doubts_of_order
 from tracekit.inputs.config import Config
 from tracekit.inputs.read.chunk_scope import not_in_chunks
 from tracekit.inputs.recognize.choice import has_lines
@@ -22,7 +23,7 @@ from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import SetAside, SetAsides, Trace
+from tracekit.trace.trace import WEIGHT, SetAside, SetAsides, Trace
 
 SPREAD = 256
 """How many evenly spread rows a log's sample has."""
@@ -221,6 +222,7 @@ def _join(traces: Mapping[str, Trace], logs: Sequence[Log], config: Config) -> T
     origins: Origins = {}
     for log in (log for log in logs if log.name in traces):
         rows = traces[log.name] if Mode.REREAD in log.state else as_one_log(traces[log.name])
+        rows = with_doubts_of_order(rows) if WEIGHT in rows else in_real_order(rows)
         origins[rows.declaring(config.settings(log.name).complete, None)] = (log.name,)
     run = as_run(_only_run(origins), config)
     for log in logs:

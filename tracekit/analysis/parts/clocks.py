@@ -1,6 +1,6 @@
 """Decides once for a large run whether its messages refute that all processes share a clock.
 
-A part without the messages cannot tell (`tracekit.order.real_time`). If no message arrives before
+A part without the messages cannot tell (`tracekit.order.shared_clock`). If no message arrives before
 it was sent, no chain of messages does either, as long as each process's own clock goes forward.
 """
 
@@ -17,7 +17,8 @@ from tracekit.analysis.parts.shuffling import load_part
 from tracekit.analysis.parts.splitter import Labels, Partitioner, labels_of
 from tracekit.execution import Execution
 from tracekit.order.matching import Messages
-from tracekit.order.real_time import Basis, compare_clocks
+from tracekit.order.real_time import ordering_clock
+from tracekit.order.shared_clock import Basis, compare_clocks
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 
@@ -36,7 +37,7 @@ def clocks_may_differ(schedule: Schedule, sample: Execution) -> bool:
     That takes a pass over the messages, unless something is declared.
     """
     trace = sample.trace
-    is_used = "time_ns" in trace and not {"index", "true_time_ns"} & trace.columns.keys()
+    is_used = ordering_clock(trace) == "time_ns"
     if not is_used or not ("vclock" in trace or trace.is_kind(Kind.RECEIVE).any()):
         return False
     processes = np.arange(len(trace.processes))

@@ -24,7 +24,6 @@ from tracekit.analysis.parts.estimate import TEXT_FACTOR, analysis_bytes, file_b
 from tracekit.analysis.parts.large_run import LOG, LargeRun, has_moved_times
 from tracekit.analysis.parts.linking import is_unlinked
 from tracekit.analysis.parts.rows import with_columns, without_columns
-from tracekit.analysis.parts.sample import WEIGHT
 from tracekit.analysis.parts.scanning import Log, log_in_memory, log_of, scan_chunks, scan_text
 from tracekit.analysis.parts.schedule import Sizes
 from tracekit.analysis.parts.scratch import scratch_folder
@@ -33,6 +32,7 @@ from tracekit.base.usercode import names_file
 from tracekit.base.words import size
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.execution import Execution, Options
+from tracekit.inputs.assemble.ordering import with_doubts_of_order
 from tracekit.inputs.chunked.choose_adapter import choices_by_file
 from tracekit.inputs.chunked.kept_lines import read_sifted
 from tracekit.inputs.config import Config
@@ -56,7 +56,7 @@ from tracekit.trace.guesses import guesses_among
 from tracekit.trace.join import shared_without_seq
 from tracekit.trace.memory import BASE, too_large
 from tracekit.trace.parquet import MAGIC
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import WEIGHT, Trace
 
 # The largest chunk of a table, and of a text. Larger ones are no faster.
 CHUNK_ROWS = 1 << 19
@@ -135,7 +135,7 @@ class LargeInput:
             failure = next((outcome for outcome in own if isinstance(outcome, TracekitError)), None)
             log = failure or log_of([scanned for outcome in own for scanned in outcome], file)
             if isinstance(log, Log):
-                log = replace(log, sample=replace(log.sample, path=str(file)))
+                log = replace(log, sample=with_doubts_of_order(replace(log.sample, path=str(file))))
             self._outcomes[key] = log
 
     def _tasks(self, file: Path, choices: Sequence[Choice]) -> list[Task]:

@@ -17,15 +17,14 @@ from tracekit.analysis.parts.splitter import first_of_each, last_of_each
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.history.operations import client_rows
 from tracekit.inputs.read.descriptions.linking.names import NAMES
+from tracekit.order import real_time
 from tracekit.trace.columns import Column, matching
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import WEIGHT, Trace
 
-WEIGHT = "tracekit.weight"
-"""How many rows of the run a row of the even selection stands for. It is 0 for the examples."""
 MAX_SORTS = 4096
 """Beyond this many, the sorts of events are no longer told apart by process, and then no longer by
 their fields."""
-CLOCKS = ("index", "true_time_ns", "time_ns", "lamport")
+CLOCKS = (*real_time.CLOCKS, "lamport")
 
 
 def sample_of(trace: Trace, size: int) -> Trace:

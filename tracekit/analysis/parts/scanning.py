@@ -28,6 +28,7 @@ from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
 from tracekit.inputs.recognize.choice import Choice
+from tracekit.order.real_time import ordering_clock
 from tracekit.trace.guesses import Alternative, Guess
 from tracekit.trace.parquet import Progress, open_parquet, skipped_before
 from tracekit.trace.trace import Trace
@@ -140,7 +141,7 @@ def _describe_table(
     sample = replace(
         with_metadata_of_all(sample, chunks, path.name, skipped_before(metadata)), path=str(path)
     )
-    is_timed = any(name in sample for name in ("index", "time_ns", "true_time_ns"))
+    is_timed = bool(ordering_clock(sample))
     goes_back = any(
         getattr(phrase, "facts", {}).get("about") == "repeats" for phrase in sample.inferred
     )

@@ -9,7 +9,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.analysis.parts.rows import stack, with_columns, without_columns
-from tracekit.analysis.parts.sample import CLOCKS, WEIGHT, sample_of
+from tracekit.analysis.parts.sample import CLOCKS, sample_of
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.history.operations import client_rows
@@ -19,7 +19,7 @@ from tracekit.trace.columns import Column
 from tracekit.trace.guesses import Guess
 from tracekit.trace.repetitions import equal_rows, guess_separate_events
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import SetAsides, Trace
+from tracekit.trace.trace import WEIGHT, SetAsides, Trace
 
 CHUNK = "tracekit.chunk"
 """The column that says which chunk a row of a sample is from."""

@@ -39,6 +39,7 @@ from tracekit.checks.atomic_commit.transactions import (
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.rule import MAX_NAMED, Finding, compared, every, one, rule
 from tracekit.execution import Execution
+from tracekit.order.real_time import physical_clock
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
@@ -507,8 +508,7 @@ def blocking(transactions: Transactions) -> Finding:
     }
 
     method = "from yes vote to pre-commit or decision"
-    clocks = (name for name in ("true_time_ns", "time_ns") if transactions.present(name).any())
-    if clock := next(clocks, ""):
+    if clock := physical_clock(transactions.trace):
         method += f", by {clock}"
         facts |= _measure_waits(transactions, clock, yes_votes, blocked_at, ended_at)
     return Finding(

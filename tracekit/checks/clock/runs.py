@@ -17,6 +17,7 @@ from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.clock.logical import CountingClocks
 from tracekit.checks.rules.rule import Finding, together
 from tracekit.execution import Execution
+from tracekit.order.real_time import ordering_clock, physical_clock
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -110,10 +111,9 @@ def _overlap_in_time(trace: Trace, runs: list[Int64]) -> bool:
 
     The order of concatenated logs says nothing.
     """
-    column = trace.get("true_time_ns") or trace.get("time_ns")
     is_concatenated = np.count_nonzero(np.diff(trace.process)) < len(unique(trace.process))
-    if column is None and not is_concatenated:
-        column = trace.get("index")
+    clock = "" if is_concatenated else ordering_clock(trace, np.concatenate(runs))
+    column = trace.get(clock or physical_clock(trace))
     if column is None:
         return False
     times = [column.array[rows[column.has(rows)]] for rows in runs]

@@ -26,7 +26,6 @@ from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.words import listed
 from tracekit.checks.consistency.history import (
     History,
-    from_several_logs,
     history_of,
     transactional,
 )
@@ -273,7 +272,8 @@ def _unclosed_log(execution: Execution) -> Statement | None:
         return None
     if len(trace.accounts) > 1:
         return _events_missing(f"the log of {min(unclosed)} is not marked complete")
-    by_lines = execution.operations.real_time.column is None and not from_several_logs(execution)
+    real_time = execution.operations.real_time
+    by_lines = real_time.column is None and not real_time.is_unknown
     return None if by_lines and not trace.is_kind(Kind.RECEIVE).any() else gaps.cut_file
 
 

@@ -11,6 +11,7 @@ from tracekit.base.arrays import Int64
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.history.operations import BEGINNING, Operations, Outcome
+from tracekit.order.real_time import PHYSICAL_CLOCKS
 
 MILLISECOND = 10**6
 MINUTE = 60 * 10**9
@@ -51,7 +52,7 @@ def why_no_real_time(operations: Operations) -> Statement | None:
     start = operations.start[done]
     end = operations.end[done]
     process = operations.process[done]
-    timed = operations.real_time.column in ("time_ns", "true_time_ns")
+    timed = operations.real_time.column in PHYSICAL_CLOCKS
     if not timed or not len(start):
         return None
     some_are_ordered = end.min() < start.max()

@@ -450,15 +450,6 @@ def _operations_of_run(execution: Execution) -> Operations:
     return Execution(trace.whole, execution.options).operations
 
 
-def from_several_logs(execution: Execution) -> bool:
-    """Whether the operations were read from more than one file."""
-    source = execution.trace.whole.get("source")
-    return (
-        source is not None
-        and len(np.unique(source.array[execution.derive(_operations_of_run).row])) > 1
-    )
-
-
 def transactional(execution: Execution) -> bool:
     """Whether the operations are transactions, which `tracekit.checks.isolation` judges.
 

@@ -16,7 +16,6 @@ from tracekit.checks.consistency.history import (
     BEFORE,
     GIVE_SKEW,
     History,
-    from_several_logs,
     history_of,
 )
 from tracekit.checks.consistency.tally import ACKNOWLEDGED, LOST_WRITES, describe_tally
@@ -100,7 +99,7 @@ def _why_uncertain(execution: Execution, unreadable: Sequence[Statement]) -> Ite
         yield Statement(Why.UNSUPPORTED, "some operations cannot be read")
     if ABANDONED in operations.problems:
         yield Statement(Why.AMBIGUOUS, "a response may belong to an earlier call of its client")
-    if operations.real_time.column is None and from_several_logs(execution):
+    if operations.real_time.is_unknown:
         yield Statement(Why.ORDER_UNKNOWN, "the logs have no timestamps")
     gaps = execution.derive(Gaps)
     with_gaps = execution.trace.process[gaps.rows_after_gap]

@@ -19,7 +19,6 @@ from tracekit.checks.leaders.reigns import (
     Reign,
     Reigns,
     Vacancies,
-    clock_of,
     reigns_of,
     times_of,
     vacancies_of,
@@ -36,6 +35,7 @@ from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.check import check
 from tracekit.checks.rules.facts import Groups
 from tracekit.execution import Execution, Options
+from tracekit.order.real_time import physical_clock
 from tracekit.results import CheckResult
 from tracekit.trace.trace import Trace
 
@@ -141,7 +141,7 @@ class Leadership:
         return sorted(at.tolist(), key=lambda one: (self._time(one) or 0, self.rows[one]))
 
     def _time(self, at: int) -> int | None:
-        clock = self.trace.get(clock_of(self.roles.view.trace) or "")
+        clock = self.trace.get(physical_clock(self.roles.view.trace))
         time = None if clock is None else clock.at(int(self.rows[at]))
         return time if isinstance(time, int) else None
 
@@ -233,7 +233,7 @@ def leaders(execution: Execution, options: Options) -> CheckResult:
     }
     facts = {
         "term is called": groups[0].roles.word or None,
-        "clock": clock_of(execution.trace),
+        "clock": physical_clock(execution.trace) or None,
         "leaders": _first(entry for group in groups for entry in group.leaders()),
         "without leader": _first(entry for group in groups for entry in group.without_leader()),
         "failed elections": _first(entry for group in groups for entry in group.failed_elections()),

@@ -17,6 +17,7 @@ from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
+from tracekit.order.real_time import physical_clock
 from tracekit.trace.trace import Trace
 
 MAX_LISTED = 3
@@ -45,7 +46,7 @@ def real_elections(execution: Execution) -> bool:
     A simulated failover only reflects the settings.
     """
     trace = execution.trace
-    is_real = "time_ns" in trace and "true_time_ns" not in trace
+    is_real = physical_clock(trace) == "time_ns"
     return (
         "raft.become_leader" in trace.names
         and is_real

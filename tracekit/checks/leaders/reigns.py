@@ -11,8 +11,8 @@ from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.roles import Roles
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.timeline import Timeline
+from tracekit.order.real_time import physical_clock
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
 
 ENDINGS = ("unknown", "crashed", "stepped down", "still leading")
 ENDING_CODES = ("unknown", "crashed", "stepped-down", "still-leading")
@@ -87,14 +87,9 @@ class Vacancies(Facts):
     certain: Bool
 
 
-def clock_of(trace: Trace) -> str | None:
-    """The column with the run's best clock."""
-    return next((name for name in ("true_time_ns", "time_ns") if name in trace), None)
-
-
 def times_of(view: Timeline) -> Int64:
     """The time of each event by that clock; -1 where it is absent."""
-    return view.numbers(clock_of(view.trace) or "")
+    return view.numbers(physical_clock(view.trace))
 
 
 def _ends_section(section: Int64) -> Bool:

@@ -19,6 +19,7 @@ from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.raft.hearsay import NO_LEADER
 from tracekit.checks.raft.state import MESSAGES, ROLE_EVENTS
+from tracekit.order.real_time import axis_clock, readings_in_order
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, having
@@ -92,15 +93,14 @@ class Life:
 
 
 def clock_of(trace: Trace) -> str:
-    """The column that orders the events of different servers; empty if there is none."""
-    has_term = terms_of(trace) > 0
-    clocks = (name for name in ("true_time_ns", "time_ns", "index") if name in trace)
-    return next((name for name in clocks if trace.columns[name].filled[has_term].all()), "")
+    """The column that places the events of different servers; empty if there is none."""
+    return axis_clock(trace, terms_of(trace) > 0)
 
 
 def times_of(trace: Trace) -> Int64:
     """The time of each row by that clock; -1 if it has none."""
-    return _numbers(trace, clock_of(trace))
+    clock = trace.get(clock_of(trace))
+    return np.full(len(trace), -1) if clock is None else readings_in_order(trace, clock)
 
 
 def terms_of(trace: Trace) -> Int64:

@@ -39,6 +39,7 @@ from tracekit.base.words import count
 from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution
 from tracekit.order.program import ProgramOrder
+from tracekit.order.real_time import rank_clocks
 from tracekit.order.recovered import own_components
 from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.schema import NEMESIS, Kind
@@ -261,9 +262,8 @@ class Gaps:
         if len(self.trace.accounts) > 1:
             return False
         sections = self.execution.derive(sections_of)
-        for name in ("index", "true_time_ns", "time_ns"):
-            column = self.trace.get(name)
-            if column is not None and column.texts is None and not sections.any(~column.filled):
+        for name, column in rank_clocks(self.trace):
+            if not sections.any(~column.filled):
                 steps = np.diff(column.array)
                 out_of_order = 1 + np.flatnonzero(~(steps == 1 if name == "index" else steps >= 0))
                 return not sections.any(out_of_order[~isin(out_of_order, sections.bounds)])

@@ -10,7 +10,8 @@ from tracekit.base.words import duration
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.order.offsets import UNBOUNDED, Offsets, offsets_of
-from tracekit.order.real_time import MAX_READING, Basis, Clocks, compare_clocks
+from tracekit.order.real_time import PHYSICAL_CLOCKS, has_file_order
+from tracekit.order.shared_clock import MAX_READING, Basis, Clocks, compare_clocks
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.trace.guesses import Guess
 
@@ -47,7 +48,7 @@ class RealTime:
         self.timeline = timeline
 
         # Read the best clock that all the events have.
-        usable = (name for name in ("true_time_ns", "time_ns") if _usable(timeline, name, at))
+        usable = (name for name in PHYSICAL_CLOCKS if _usable(timeline, name, at))
         self.clock = next(usable, "")
         if self.clock:
             has_reading = timeline.present(self.clock)
@@ -72,7 +73,7 @@ class RealTime:
         elif self.clock == "true_time_ns":
             self._time = self.reading
             source = "the simulator's clock"
-        elif in_file_order and not self.clock:
+        elif in_file_order and not self.clock and has_file_order(timeline.trace):
             self._time = timeline.rows
             source = "file order (assumed to come from one recorder)"
         else:

@@ -11,6 +11,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.statements import Link, Statement
 from tracekit.execution import Execution
+from tracekit.order.real_time import ordering_clock, rank_clocks
 from tracekit.results import Edge, Violation
 from tracekit.trace.trace import Trace
 
@@ -65,11 +66,8 @@ def _to_json(value: Any) -> Any:
 
 def clock_at(trace: Trace, rows: Int64) -> Int64:
     """The times of some rows by the best clock that they all have; 0 for all if there is none."""
-    for name in ("true_time_ns", "index", "time_ns"):
-        column = trace.get(name)
-        if column is not None and column.texts is None and bool(column.has(rows).all()):
-            return column.gather(rows, np.int64)
-    return np.zeros(len(rows), np.int64)
+    column = trace.get(ordering_clock(trace, rows))
+    return np.zeros(len(rows), np.int64) if column is None else column.gather(rows, np.int64)
 
 
 def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:
@@ -78,9 +76,8 @@ def in_causal_order(execution: Execution, rows: Sequence[int]) -> list[int]:
     A recorder's order or a global clock orders concurrent ones.
     """
     at = np.asarray(rows, np.int64)
-    for name in ("index", "true_time_ns"):
-        column = execution.trace.get(name)
-        if column is not None and bool(column.filled[at].all()):
+    for name, column in rank_clocks(execution.trace):
+        if name != "time_ns" and bool(column.filled[at].all()):
             ordered = at[order_by(column.array[at], at)]
             later, earlier = np.triu_indices(len(ordered), 1)[::-1]
             if not bool(execution.happens_before.precedes(ordered[later], ordered[earlier]).any()):

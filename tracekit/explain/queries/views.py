@@ -15,6 +15,7 @@ from tracekit.checks.consistency.history import transactional
 from tracekit.checks.isolation.transactions import F, Transactions
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
+from tracekit.order.real_time import physical_clock
 from tracekit.trace.columns import Column
 from tracekit.trace.parquet import to_table
 from tracekit.trace.schema import Kind
@@ -156,7 +157,7 @@ def _names(trace: Trace, rows: Int64) -> pa.Array:
 
 def _times(trace: Trace, rows: Int64) -> pa.Array:
     """The times of events: the simulator's if there are any, or else each process's own."""
-    clock = trace.get("true_time_ns") or trace.get("time_ns")
+    clock = trace.get(physical_clock(trace))
     if clock is None:
         return pa.nulls(len(rows), pa.int64())
     return _take(clock.to_arrow(), rows).cast(pa.int64())

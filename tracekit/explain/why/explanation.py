@@ -6,8 +6,9 @@ from enum import Enum, auto
 
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.words import duration
-from tracekit.checks.consistency.history import History, from_several_logs
+from tracekit.checks.consistency.history import History
 from tracekit.history.operations import BEGINNING, NEVER, Outcome
+from tracekit.order.real_time import PHYSICAL_CLOCKS
 from tracekit.results import Violation, WitnessEvent
 
 MAX_MENTIONED = 2
@@ -129,15 +130,7 @@ class Phrases:
         operations = self.history.operations
         start = self.history.operations.start
         end = self.history.operations.end
-        untimed = operations.real_time.column is None and self.history.execution.derive(
-            from_several_logs
-        )
-        if (
-            self.history.skew is None
-            or untimed
-            or operations.doubtful[one]
-            or operations.doubtful[other]
-        ):
+        if self.history.skew is None or operations.doubtful[one] or operations.doubtful[other]:
             return Timing.UNKNOWN
         if end[one] < start[other]:
             return Timing.BEFORE
@@ -161,7 +154,7 @@ class Phrases:
 
         first, second = (one, other) if timing is Timing.BEFORE else (other, one)
         gap = int(operations.start[second]) - int(operations.end[first])
-        if operations.real_time.column in ("time_ns", "true_time_ns"):
+        if operations.real_time.column in PHYSICAL_CLOCKS:
             by = f" {duration(gap)}"
         else:
             by = ""

@@ -14,6 +14,7 @@ from tracekit.inputs.config import Config
 from tracekit.inputs.open.compression import compression_of
 from tracekit.inputs.open.encodings import is_wide
 from tracekit.inputs.open.memory_files import MemoryPath
+from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
 from tracekit.inputs.read.chunk_scope import not_in_chunks
@@ -33,6 +34,7 @@ from tracekit.inputs.recognize.choose_reader import choose_reader, validate_choi
 from tracekit.inputs.whole.one_file import (
     read_with_best_choice,
 )
+from tracekit.order.reordering import OLDEST_FIRST
 from tracekit.trace.parquet import MAGIC
 
 if TYPE_CHECKING:
@@ -78,6 +80,8 @@ def choose_from_start(
     if len(choices) > 1:
         choice, _ = read_with_best_choice(sample, choices, None)
     _refuse_wrapper(path, head, choice)
+    if find_reversed(sample):
+        raise not_in_chunks(str(path), "a log whose newest line comes first", OLDEST_FIRST)
     return choose_reader(path if can_open else sample, head, choice, sample=sample)
 
 

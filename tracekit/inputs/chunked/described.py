@@ -18,9 +18,10 @@ from tracekit.inputs.chunked.mapped import Mapped
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.open.text import clean_text, head_of
 from tracekit.inputs.parse.lines import split_lines
+from tracekit.inputs.parse.times.columns import SAMPLE
+from tracekit.inputs.parse.times.finding import SPELLINGS, at_start
 from tracekit.inputs.read.chunk_scope import ChunkScope, not_in_chunks
 from tracekit.inputs.read.descriptions.reader import read_described
-from tracekit.inputs.read.descriptions.times import SAMPLE, SPELLINGS, at_start
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.events.building import OP_NAME

@@ -13,6 +13,7 @@ import orjson
 
 from tracekit.base.arrays import Int64, isin, unique
 from tracekit.errors import TracekitError
+from tracekit.inputs.assemble.ordering import doubt_chunk
 from tracekit.inputs.chunked.adapter import Adapter, Reading, doubt
 from tracekit.inputs.chunked.context import digests, examples, has_fixed_type
 from tracekit.inputs.chunked.raw import Line, RawChunk
@@ -178,6 +179,7 @@ class Stream:
                     evidence = f"{raw.relocate_text(shape.place)} has an unmatched quotation mark"
                     yield doubt(evidence, "that line is the rest of a row")
 
+        yield from doubt_chunk(reading.trace, MemoryPath.of_file(self.path, raw.text))
         for evidence in scope.doubts:
             yield doubt(evidence, "that matters")
 

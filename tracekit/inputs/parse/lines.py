@@ -49,6 +49,13 @@ def all_lines(data: bytes) -> pa.LargeBinaryArray:
     return slices(data, np.append(0, offsets_of(b"\n", data) + 1)).view(pa.large_binary())
 
 
+def lines_by_number(data: bytes) -> pa.LargeStringArray:
+    """Like `split_lines`, but keeps the empty lines, so that line k is at position k - 1."""
+    data = with_line_feeds(data).removesuffix(b"\n")
+    starts = np.append(0, offsets_of(b"\n", data) + 1)
+    return slices(data.replace(b"\n", b""), starts - np.arange(len(starts)))
+
+
 def with_line_feeds(data: bytes) -> bytes:
     """Makes lines end in LF. CR alone ends a line only if the text has no LF."""
     if b"\r" not in data:  # Finding one byte is ten times faster than finding two.

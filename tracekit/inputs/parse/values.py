@@ -389,3 +389,11 @@ def _parse_all(distinct: pa.StringArray) -> Any:
         return orjson.loads(joined) if plain else _DECODER.decode(joined)
     except (ValueError, RecursionError):
         return [text if too_deep(text) else parse(text) for text in texts]
+
+
+def with_strings(values: Values, distinct: pa.Array) -> Values:
+    """Replaces a column's distinct values. Equal strings get one code, and nulls become absent."""
+    encoded = Values.of_texts(distinct)
+    return Values(
+        np.append(encoded.codes, np.int32(-1))[values.codes], encoded.distinct, unique=True
+    )

@@ -11,8 +11,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.errors import ErrorKind, TracekitError
-
-READ_WHOLE = "analyze the log without --max-memory or --follow"
+from tracekit.trace.guesses import READ_WHOLE
 
 
 @dataclass(eq=False)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from tracekit.base import shell
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.memory_files import MemoryPath
+from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.text import head_of, is_binary
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
 from tracekit.inputs.read.tables.as_text import as_json_lines, first_rows
@@ -38,6 +39,8 @@ def logs_in(file: Path) -> list[Path]:
             else []
         )
         return [log for log in logs if _needs_draft(log)]
+    if text := find_reversed(file):
+        file = text.oldest_first()
     if is_wrapped(head):
         from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 

@@ -12,10 +12,12 @@ from typing import TypeGuard
 
 from tracekit.base.line_options import Lines, as_lines
 from tracekit.errors import TracekitError
+from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.assemble.thread_order import in_vector_order
 from tracekit.inputs.find.paths import existing, only_recording
 from tracekit.inputs.find.table_parts import as_file, with_missing_parts, without_false_order
 from tracekit.inputs.open.memory_files import with_origin
+from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
 from tracekit.inputs.recognize.catalog import format_of_folder
@@ -112,6 +114,21 @@ def read_file(
             return owner.read(file)
         return read_file(only_recording(file), choices, progress)
 
+    read = partial(_read_logs, choices=choices, progress=progress)
+    if not find_function(choices) and (text := find_reversed(file)):
+        from tracekit.inputs.whole.reversed_file import read_backwards
+
+        traces = read_backwards(text, read)
+    else:
+        traces = read(file)
+
+    logs = [with_missing_parts(in_vector_order(trace), source) for trace in traces]
+    if logs and UNLINKED in logs[0].run.other:
+        return _finish_described(file, logs, choices)
+    return logs
+
+
+def _read_logs(file: Path, choices: Sequence[Choice], progress: Progress | None) -> list[Trace]:
     if find_function(choices):
         from tracekit.inputs.whole.user_function import read_with_function
 
@@ -120,12 +137,8 @@ def read_file(
         _, traces = read_with_best_choice(file, choices, progress)
     else:
         traces = _read_with(file, choices[0] if choices else None, progress)
-
-    traces = [with_origin(without_false_order(trace, file), file) for trace in traces]
-    logs = [with_missing_parts(in_vector_order(trace), source) for trace in traces]
-    if logs and UNLINKED in logs[0].run.other:
-        return _finish_described(file, logs, choices)
-    return logs
+    ordered = [in_real_order(without_false_order(trace, file), file) for trace in traces]
+    return [with_origin(trace, file) for trace in ordered]
 
 
 def _finish_described(file: Path, logs: list[Trace], choices: Sequence[Choice]) -> list[Trace]:

@@ -18,6 +18,7 @@ from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import plain
 from tracekit.history.intervals import REQUIRED, Operation, Values, columns_of, trace_of_operations
+from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.assemble.thread_order import in_vector_order
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.recognize.choice import INFER, NATIVE, Choice
@@ -70,11 +71,12 @@ def trace_of(
 
 def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:
     if isinstance(source, Trace):
-        return [source]
+        return [in_real_order(source)]
     if isinstance(source, str | os.PathLike):
         return [os.fspath(source)]
     if hasattr(source, "__arrow_c_stream__"):
-        return [in_vector_order(without_repetitions(_read_table(source, settings.from_)))]
+        table = without_repetitions(_read_table(source, settings.from_))
+        return [in_vector_order(in_real_order(table))]
     if not isinstance(source, Iterable) or isinstance(source, Mapping | bytes):
         raise not_a_run(source)
     members: list[Any] = list(source)

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from tracekit.base.statements import facts_of
 from tracekit.errors import ErrorKind, TracekitError
+from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files, existing, find_files
 from tracekit.inputs.open.text import head_of
@@ -292,7 +293,11 @@ def _read_with_function(
     from tracekit.inputs.whole.user_function import read_with_function
 
     by_file = read_with_function(choices, list(map(existing, files.values())), join=join)
-    return {log: (path,) for path, logs in zip(files, by_file, strict=True) for log in logs}
+    return {
+        in_real_order(log): (path,)
+        for path, logs in zip(files, by_file, strict=True)
+        for log in logs
+    }
 
 
 def _server_logs(
@@ -406,7 +411,8 @@ def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
     settings = config.settings(*files)
     # Joining looks again for absent processes and late starts, so this must be declared after it.
     complete = settings.complete and all(config.settings(file).complete for file in files)
-    run = join_aligned(list(logs), is_asked=is_asked)
+    ordered = [config.settings(*own).declare_order(log) for log, own in logs.items()]
+    run = join_aligned(ordered, is_asked=is_asked)
     if UNLINKED in run.run.other:
         from tracekit.inputs.assemble.linking import finish_run
 

@@ -15,21 +15,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import numpy as np
-import pyarrow as pa
-import pyarrow.compute as pc
 
-from tracekit.base.arrays import inverse_permutation, order_by
-from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.assemble.aligning import align, time_range
+from tracekit.inputs.assemble.aligning import align
+from tracekit.inputs.assemble.wrapper_times import has_own_times, in_wrapper_order, needs_finer_ends
 from tracekit.inputs.open.memory_files import MemoryPath, with_origin
 from tracekit.inputs.open.text import HEAD, head_of
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
-from tracekit.inputs.parse.times import rollovers
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
-from tracekit.inputs.read.formats.jepsen import line_times
 from tracekit.inputs.read.formats.tracing.span_files import merge_traced
 from tracekit.inputs.recognize.catalog import format_named
 from tracekit.inputs.recognize.choice import INFER, ByDraft, Choice, WithMapping
@@ -43,10 +38,11 @@ from tracekit.inputs.whole.one_log import (
     skipped_rows,
     try_each,
 )
+from tracekit.order.real_time import needs_real_time, order_sources, ordering_clock
+from tracekit.order.reordering import by_lines
 from tracekit.trace.accounts import UNREAD, Account
-from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.guesses import in_every_reading
-from tracekit.trace.join import has_line_order, index_from_line_order, join, without_line_order
+from tracekit.trace.join import has_line_order, join, without_line_order
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.trace import Trace
 
@@ -168,7 +164,10 @@ def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
     in_utf8 = mapping.with_layout(encoding="")
     read = partial(read_described, mapping=in_utf8, writers=writers)
     traces = _together(unwrapped, sources, read, with_times=False)
-    if unwrapped.adds_times and not any("time_ns" in trace for trace in traces):
+    if any(needs_finer_ends(trace, unwrapped) for trace in traces):
+        unwrapped.adds_times = True
+        traces = _together(unwrapped, sources, read, with_times=True)
+    elif unwrapped.adds_times and not any(map(has_own_times, traces)):
         traces = _together(unwrapped, sources, read, with_times=True)
     if mapping.unwrap or all(use.count for use in traces[0].accounts[0].templates):
         return traces
@@ -221,33 +220,12 @@ def _together(
     unwrapped: Unwrapped, sources: Sequence[str], read: Read, with_times: bool
 ) -> list[Trace]:
     log = unwrapped.log(sources, with_times=with_times)
-    add_times = partial(_with_line_times, unwrapped=unwrapped, sources=sources)
+    add_times = partial(in_wrapper_order, unwrapped=unwrapped, sources=sources)
     traces = [
         without_repetitions(with_origin(in_every_reading(add_times, trace), log))
         for trace in read(log)
     ]
     return [_with_losses(trace, unwrapped, sources) for trace in traces]
-
-
-def _with_line_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> Trace:
-    """Gives a Jepsen history the wrapper's times, which order it among other files."""
-    if not any(account.reader in line_times.READERS for account in trace.accounts):
-        return trace
-    return line_times.with_line_times(trace, _written_times(trace, unwrapped, sources))
-
-
-def _written_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> pa.Array:
-    """Returns the wrapper's time for each event of some sources' log.
-
-    A line without one has that of the line above.
-    """
-    line = trace.get("line")
-    if line is None:
-        return pa.nulls(len(trace))
-    written = pc.fill_null_backward(
-        pc.fill_null_forward(unwrapped.lines.times.take(unwrapped.rows_of(sources)))
-    )
-    return written.take(np.clip(line.array - 1, 0, len(written) - 1))
 
 
 def _with_losses(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> Trace:
@@ -286,7 +264,7 @@ def _each(
 
     parts = [
         in_every_reading(
-            partial(_with_added_times, unwrapped=unwrapped, source=source),
+            partial(in_wrapper_order, unwrapped=unwrapped, sources=[source]),
             without_repetitions(trace),
         )
         for source, traces in outcomes.items()
@@ -305,52 +283,25 @@ def _each(
 
 
 def _join(parts: list[Trace], unwrapped: Unwrapped, logs: Mapping[str, Path]) -> Trace:
-    """Joins the sources' traces.
-
-    Lines without times are in the order of their events only if the sources alternate.
-    """
-    by_lines = all(has_line_order(part) and "time_ns" not in part for part in parts)
-    alternate = np.count_nonzero(np.diff(unwrapped.source_codes)) >= len(unwrapped.sources)
+    """Joins the sources' traces."""
+    has_lines_only = all(has_line_order(part) and "time_ns" not in part for part in parts)
     if len(parts) > 1:
         parts = [in_every_reading(without_line_order, part) for part in parts]
     run = join(align(merge_traced(parts)))
     for log in logs.values():
         run = with_origin(run, log)
-    if by_lines and alternate and "index" not in run:
-        run = in_every_reading(_in_line_order, run)
+    if not ordering_clock(run) and (has_lines_only or needs_real_time(run)):
+        run = in_every_reading(partial(_in_line_order, unwrapped=unwrapped), run)
     return replace(run, path=str(unwrapped.path))
 
 
-def _in_line_order(trace: Trace) -> Trace:
+def _in_line_order(trace: Trace, unwrapped: Unwrapped) -> Trace:
     line = trace.get("line")
     if line is None:
         return trace
-    columns = {
-        **trace.columns,
-        "index": Column(inverse_permutation(order_by(line.array)).astype(np.int64)),
-    }
-    return replace(trace, columns=columns, inferred=(*trace.inferred, index_from_line_order()))
-
-
-def _with_added_times(trace: Trace, unwrapped: Unwrapped, source: str) -> Trace:
-    """Gives events without times those of the wrapper, so that sources can be compared."""
-    trace = _with_line_times(trace, unwrapped, [source])
-    if time_range(trace) or not len(trace):
-        return trace
-    written = _written_times(trace, unwrapped, [source])
-    if written.null_count:
-        return trace
-    times, period = line_times.parse_times(written)
-    if times.null_count:
-        return trace
-    numbers = numbers_of(times)
-    if period == rollovers.YEAR:
-        numbers = numbers + rollovers.unwrap_years(numbers, np.zeros(len(numbers), np.int32))
-    columns = {**trace.columns, "time_ns": Column(numbers)}
-    note = Statement(
-        Assumed.READER, "the time of each event is when its line was collected (assumed)"
-    )
-    return replace(trace, columns=columns, inferred=(*trace.inferred, note))
+    rows = np.searchsorted(unwrapped.lines.numbers, line.array)
+    source = unwrapped.source_codes.take(rows, mode="clip")
+    return order_sources(by_lines(trace), source, unwrapped.source_codes)
 
 
 def _with_unread(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str], clues: Clues) -> Trace:

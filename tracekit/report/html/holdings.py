@@ -9,7 +9,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import isin
 from tracekit.checks.lock.holdings import Holdings, decided, held
-from tracekit.order.real_time import MAX_READING
+from tracekit.order.shared_clock import MAX_READING
 from tracekit.registry import checks
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import numbers, shorten

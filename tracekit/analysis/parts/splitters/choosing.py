@@ -11,6 +11,7 @@ from tracekit.analysis.parts.splitter import SHARED, UNREAD, Labels, labels_of
 from tracekit.base.arrays import Bool
 from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
+from tracekit.order.real_time import PHYSICAL_CLOCKS
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, VALUE_SPELLING, Trace, having
@@ -112,4 +113,4 @@ def all_or_none(sample: Trace, rows: Bool, *names: str) -> bool:
 
 def evenly_timed(sample: Execution, rows: Bool) -> bool:
     """Whether every part orders these rows by the same clock."""
-    return all_or_none(sample.trace, rows, "true_time_ns", "time_ns")
+    return all_or_none(sample.trace, rows, *PHYSICAL_CLOCKS)

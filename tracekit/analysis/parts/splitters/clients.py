@@ -31,6 +31,7 @@ from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.history.operations import client_rows, pair_calls
 from tracekit.order.program import ProgramOrder
+from tracekit.order.real_time import rank_clocks
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -80,13 +81,9 @@ def _has_one_clock(sample: Execution) -> bool:
     trace = sample.trace
     calls = client_rows(trace)
     clock = trace.get(sample.operations.real_time.column or "")
-    rivals = ("index",) if clock is trace.get("index") else ("index", "true_time_ns")
-    for name in rivals:
-        column = trace.get(name)
-        if column is None or not column.filled[calls].any():
-            continue
-        if column is not clock or not column.filled[calls].all():
-            return False
+    for name, column in rank_clocks(trace):
+        if column.filled[calls].any():
+            return name == "time_ns" or (column is clock and bool(column.filled[calls].all()))
     return True
 
 

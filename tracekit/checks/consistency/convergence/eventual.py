@@ -27,10 +27,11 @@ from tracekit.checks.consistency.session_history import (
     session_history,
     why_not,
 )
-from tracekit.checks.consistency.staleness.measure import CLOCKS, staleness_of
+from tracekit.checks.consistency.staleness.measure import staleness_of
 from tracekit.execution import Execution, Options
 from tracekit.history.operations import NEVER
 from tracekit.history.sessions import READS, UNWRITTEN
+from tracekit.order.real_time import PHYSICAL_CLOCKS
 from tracekit.results import CheckResult, Violation
 
 MAX_SHOWN = 5
@@ -66,7 +67,7 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
         why = f"it is not known which reads came after the last write ({real_time.text})"
         return CheckResult(reasons=(Statement(Why.CLOCKS_DIFFER, why),))
     settle = run.bounds.get(SETTLE)
-    if settle is not None and real_time.column not in CLOCKS:
+    if settle is not None and real_time.column not in PHYSICAL_CLOCKS:
         why = (
             f"{SETTLE} is declared, but the operations are not ordered by a clock "
             f"({real_time.text})"

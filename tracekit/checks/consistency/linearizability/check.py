@@ -17,7 +17,7 @@ from tracekit.checks.consistency.client_check import client_check
 from tracekit.checks.consistency.durability import converging
 from tracekit.checks.consistency.examined import FINER_TIMES, why_no_real_time, why_no_response
 from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
-from tracekit.checks.consistency.history import GIVE_SKEW, History, from_several_logs, history_of
+from tracekit.checks.consistency.history import GIVE_SKEW, History, history_of
 from tracekit.checks.consistency.linearizability import readings, responses_only, skewed
 from tracekit.checks.consistency.linearizability.picture import operations_around
 from tracekit.checks.consistency.linearizability.readings import Judgement
@@ -78,14 +78,23 @@ def linearizable(execution: Execution, options: Options) -> CheckResult:
     its response.
     """
     operations = execution.operations
-    if operations.real_time.column is None and from_several_logs(execution):
-        why = "the logs have no timestamps, so calls in different logs cannot be ordered"
-        return CheckResult(
-            reasons=(Statement(Why.ORDER_UNKNOWN, why),), tried=responses_only.ADVICE[1:]
-        )
+    if operations.real_time.is_unknown:
+        return _judge_without_times(execution, options)
     if len(operations) and not (operations.invoke >= 0).any():
         return responses_only.judge_without_invocations(execution, options, _judge)
     return _judge(execution, options)
+
+
+def _judge_without_times(execution: Execution, options: Options) -> CheckResult:
+    """Finds only the violations that remain however the logs interleave."""
+    if (execution.operations.invoke >= 0).any():
+        result = _judge(execution, options)
+        if result.violations:
+            return result
+    why = "the logs have no timestamps, so calls in different logs cannot be ordered"
+    return CheckResult(
+        reasons=(Statement(Why.ORDER_UNKNOWN, why),), tried=responses_only.ADVICE[1:]
+    )
 
 
 def _judge(execution: Execution, options: Options) -> CheckResult:

@@ -17,8 +17,7 @@ from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.history.sessions import INITIAL
 from tracekit.kernels import atomicity
 from tracekit.kernels.engine import kernels
-
-CLOCKS = ("true_time_ns", "time_ns")
+from tracekit.order.real_time import physical_clock
 
 MAX_STEPS = 50
 """The steps per operation that the test for 2-atomicity may take."""
@@ -256,10 +255,9 @@ def _clock(execution: Execution) -> str | None:
     It is the one that orders the history, or a clock recorded along with the index.
     """
     own = execution.operations.real_time.column
-    if own in CLOCKS:
-        return own
-    recorded = [name for name in CLOCKS if name in execution.trace]
-    return recorded[0] if recorded and own == "index" else None
+    if own == "index":
+        return physical_clock(execution.trace) or None
+    return own
 
 
 def _done(source: Int64, write: Bool, end: Int64, reads: Int64) -> tuple[Int64, Int64]:

@@ -17,7 +17,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Int64
 from tracekit.base.nesting import NestingError
 from tracekit.errors import TracekitError
-from tracekit.inputs.parse.lines import joined_lines
+from tracekit.inputs.parse.lines import joined_lines, split_lines
 from tracekit.trace.columns import numbers_of
 
 _DECODER = json.JSONDecoder()
@@ -174,3 +174,23 @@ def _keys_of_only_array(whole: Any) -> set[str]:
         keys = {key for row in lists[0] for key in row}
         whole = lists[0][0] if len(lists[0]) == 1 else None
     return keys
+
+
+def at_first_lines(data: bytes, names: Collection[str], at: str) -> bytes:
+    """Moves each record of indented JSON to its first line.
+
+    The others become blank, so all keep their numbers. names: see `split_documents`.
+    """
+    records = split_documents(*split_lines(data), names, at)
+    if records is None or not np.diff(records[0]).all():
+        return data
+    numbers, texts = records
+    record_at = np.full(numbers[-1], -1)
+    record_at[numbers - 1] = np.arange(len(numbers))
+    joined = pc.replace_substring_regex(texts, r"\s*\n\s*", " ")
+    return joined_lines(joined.take(pa.array(record_at, mask=record_at < 0)).fill_null("")) + b"\n"
+
+
+def is_indented(data: bytes) -> bool:
+    """Whether a text starts like JSON with a line for each key."""
+    return re.match(rb"\s*(?:\[\s*)?\{[ \r]*\n", data) is not None

@@ -5,8 +5,8 @@ This happens at midnight, at New Year, or when summer time ends.
 The functions take the times of one log in line order, and return what to add to each. They cost one
 pass over a log whose times never go back.
 
-Several logs may have been concatenated. A *seam* is a place that no process has lines on both sides
-of, so the times may go back there without any clock doing so.
+Several logs may have been concatenated. At a seam between them (`tracekit.order.evidence`), the
+times may go back without any clock doing so.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from itertools import pairwise
 from typing import NamedTuple
 
 import numpy as np
-from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.order.evidence import Codes, find_seams
 
 HOUR = 3600 * 10**9
 DAY = 24 * HOUR
@@ -37,8 +37,6 @@ MANY_LINES = 20
 """Stretches of this many lines do not end together by chance."""
 AUTUMNS = (3, 4, 9, 10, 11)
 """The months in which summer time ends, in either hemisphere."""
-
-Codes = NDArray[np.integer]
 
 
 def period_of(unit: str) -> int:
@@ -87,7 +85,7 @@ def unwrap(times: Int64, process: Codes, period: int) -> Int64:
     shifts = np.append(0, np.cumsum(turns)) * period
 
     is_jump = np.abs(steps + turns * period) > period // 1000
-    seams = np.flatnonzero(_seams(process)[1:] & is_jump) + 1
+    seams = np.flatnonzero(find_seams(process)[1:] & is_jump) + 1
     begin = 0
     for seam in seams[:MAX_STEPS].tolist():
         # The next log either continues this one, or starts when it did.
@@ -185,7 +183,7 @@ def in_winter_time(times: Int64, process: Codes, hour: int) -> Bool:
     is_jump = (steps < 0) | (steps > HOUR // 2)
 
     # Any other jump at a seam starts another log, which is judged on its own.
-    log_starts = np.flatnonzero(_seams(process) & is_jump & ~is_clock_change)[:MAX_STEPS]
+    log_starts = np.flatnonzero(find_seams(process) & is_jump & ~is_clock_change)[:MAX_STEPS]
     bounds = pairwise([0, *log_starts, len(times)])
     return np.concatenate([_in_winter_time(times[begin:end], hour) for begin, end in bounds])
 
@@ -218,7 +216,7 @@ def steps_back(first: Int64, last: Int64, process: Codes, *, local: bool) -> Int
     if rows is None or not len(rows):
         return np.zeros(0, np.int64)
 
-    starts_another_log = _seams(process)[1:] & (first[:-1] > last[1:])
+    starts_another_log = find_seams(process)[1:] & (first[:-1] > last[1:])
     log_count = 1 + int(starts_another_log.sum())
     most_steps = min(log_count + len(first) // 20, MAX_STEPS)
     is_reversed = len(first) > 2 and any((np.diff(times) <= 0).all() for times in (first, last))
@@ -342,7 +340,7 @@ def _starts_over(times: Int64, is_known: Bool, begin: int, row: int) -> bool:
 def in_line_order(first: Int64, last: Int64, process: Codes, steps: Int64) -> Int64:
     """Returns what to add to the times so that each of the `steps_back` follows earlier lines."""
     goes_back = np.diff(first, prepend=first[0]) < 0
-    log_starts = np.setdiff1d(np.flatnonzero(_seams(process) & goes_back), steps)
+    log_starts = np.setdiff1d(np.flatnonzero(find_seams(process) & goes_back), steps)
     bounds = np.array([0, *log_starts, len(first)])
 
     # A step moves only the rest of its own log.
@@ -358,11 +356,3 @@ def in_line_order(first: Int64, last: Int64, process: Codes, steps: Int64) -> In
         else:
             shifts[row:end] += max(least_shift, 0)
     return shifts
-
-
-def _seams(process: Codes) -> Bool:
-    """Returns the rows, except the first, before which every process so far has its last line."""
-    rows = np.arange(len(process))
-    last = np.zeros(int(process.max()) + 2, np.int64)
-    last[process] = rows
-    return np.append(False, np.maximum.accumulate(last[process])[:-1] < rows[1:])

@@ -1,13 +1,19 @@
-"""The spellings of times that need no declaration."""
+"""Names the format of some times, from a list of usual ones or else from their words and numbers.
+
+pandas can name formats too, but takes longer to import than most analyses, and gives up on dates
+without a year or with a short one.
+"""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from functools import partial
 
 import pyarrow as pa
 
-from tracekit.inputs.parse.times.dates import nanoseconds
+from tracekit.inputs.parse.times.dates import MAX_LENGTH, nanoseconds
+from tracekit.inputs.parse.times.looks import MONTH
 from tracekit.inputs.parse.values import Values
 
 TIMES = (
@@ -45,6 +51,23 @@ TIMES = (
 )
 """The formats of times, each with the `unit` that a mapping uses for it."""
 
+_PARTS = re.compile(
+    r"(?:(?P<date>.*?\D)??\d\d?(?P<colon>:)\d\d:\d\d"
+    r"|(?P<compact>20\d\d-?\d\d-?\d\d[T _-]?)\d\d(?P<mark>[-.]?)\d\d[-.]?\d\d)"
+    r"(?P<rest>(?:[.,]\d+)?(?P<half> ?[AaPp][Mm])?(?: ?[A-Z]{1,5})?(?: ?[+-][\d:]{4,5})?(?: \d{4})?)"
+)
+_DIRECTIVES = (
+    (r"(?<=%S[.,])\d+", "%f"),
+    (r"(%[Sf] ?)[AaPp][Mm]", r"\1%p"),
+    (r"(%S.*?)(?:Z$|[+-][\d:]{4,5})", r"\1%z"),
+    (r"^[A-Z][a-z]{2,5}day", "%A"),
+    (r"^(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)", "%a"),
+    (MONTH, "%b"),
+    (r"(?<!\d)(?:19|20)\d\d", "%Y"),
+)
+"""Each replaces a part of a time with its directive."""
+_HAS_FIELD = {"y": "%Y", "m": "%b", "d": "%d"}
+
 
 def unit_of_times(sample: list[str]) -> str | None:
     """Returns the unit in which most of the strings are times, if there is one."""
@@ -53,9 +76,38 @@ def unit_of_times(sample: list[str]) -> str | None:
         for look, unit in TIMES
         if sum(bool(re.fullmatch(look, t)) for t in sample) > 0.8 * len(sample)
     ]
-    if units:
-        return min(units, key=partial(_misfit, sample)) if len(units) > 1 else units[0]
-    return None
+    if not units and sample:
+        units = [unit for unit in _derive_formats(sample[0]) if _fits_most(sample, unit)]
+    if len(units) > 1:
+        return min(units, key=partial(_misfit, sample))
+    return units[0] if units else None
+
+
+def _derive_formats(text: str) -> Iterator[str]:
+    """Yields the formats for ``strptime`` that a date with a time of day may have."""
+    parts = _PARTS.fullmatch(text) if len(text) < MAX_LENGTH and "%" not in text else None
+    if parts is None:
+        return
+    clock = (parts["colon"] or parts["mark"]).join(["%I" if parts["half"] else "%H", "%M", "%S"])
+    template = (parts["date"] or parts["compact"] or "") + clock + parts["rest"]
+    for expression, directive in _DIRECTIVES:
+        template = re.sub(expression, directive, template)
+    if re.search(r"[^\W\d_]{3}", re.sub(r"%.|[A-Z]+", " ", template.partition(clock)[0])):
+        return  # It may be a month in another language.
+
+    # What remains are numbers of one or two digits.
+    for order in ("mdy", "ymd", "dmy", "md", "dm"):
+        missing = [field for field in order if not re.search(_HAS_FIELD[field], template)]
+        unit = template
+        for field in missing:
+            unit = re.sub(r"\d\d?", f"%{field}", unit, count=1)
+        if len(re.findall(r"\d\d?", template)) in (0, len(missing)):
+            yield from (unit, unit.replace("%b", "%B"))
+
+
+def _fits_most(texts: list[str], unit: str) -> bool:
+    unread, _ = _misfit(texts, unit)
+    return unread < 0.2 * len(texts)
 
 
 def _misfit(texts: list[str], unit: str) -> tuple[int, int]:

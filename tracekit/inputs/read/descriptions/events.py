@@ -16,14 +16,14 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.base.words import shorten
 from tracekit.inputs.parse.numbers import parse_integer
-from tracekit.inputs.parse.values import Values
+from tracekit.inputs.parse.times.columns import Times, parse_times
+from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.columns import NULL
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, are_vectors
-from tracekit.inputs.read.descriptions.log import Log, deduplicate, scatter, with_strings
-from tracekit.inputs.read.descriptions.times import Times, parse_times
+from tracekit.inputs.read.descriptions.log import Log, deduplicate, scatter
 from tracekit.inputs.read.language.description import (
     INSTANCES,
     RESPONSES,

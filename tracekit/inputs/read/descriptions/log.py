@@ -13,7 +13,7 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.words import clean, shorten
 from tracekit.errors import TracekitError
-from tracekit.inputs.parse.values import Values
+from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.trace.assemble import file_order
 
@@ -100,14 +100,6 @@ def scatter(parts: Sequence[tuple[Int64, Values]], size: int) -> Values:
     if len(types) == 1 and None not in types:
         return Values(codes, pa.concat_arrays([values.distinct for _, values in parts]))
     return Values.of(codes, [item for _, values in parts for item in values.items])
-
-
-def with_strings(values: Values, distinct: pa.Array) -> Values:
-    """Replaces a column's distinct values. Equal strings get one code, and nulls become absent."""
-    encoded = Values.of_texts(distinct)
-    return Values(
-        np.append(encoded.codes, np.int32(-1))[values.codes], encoded.distinct, unique=True
-    )
 
 
 def deduplicate(values: Values) -> Values:

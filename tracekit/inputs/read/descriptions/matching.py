@@ -14,9 +14,9 @@ from tracekit.base.immutable import immutable
 from tracekit.inputs.open.encodings import UNDECODED
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
 from tracekit.inputs.parse.regex.expressions import Expression
-from tracekit.inputs.parse.values import Values
+from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.ledger import sample
-from tracekit.inputs.read.descriptions.log import Log, with_strings
+from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.misreadings import as_misread
 from tracekit.inputs.read.descriptions.templates import Expressions, compile_line, fixed_words
 from tracekit.inputs.read.language.description import TIME_FIELD, Description

@@ -11,24 +11,25 @@ from pathlib import Path
 import numpy as np
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.arrays import Int64, order_by
 from tracekit.base.statements import Assumed
 from tracekit.inputs.open.encodings import may_be_undecoded
 from tracekit.inputs.open.text import read_text
 from tracekit.inputs.parse.columns import collector_paused
-from tracekit.inputs.parse.json.documents import split_documents
+from tracekit.inputs.parse.json.documents import at_first_lines, is_indented
 from tracekit.inputs.parse.json.steps import first_names
-from tracekit.inputs.parse.lines import joined_lines, split_lines
+from tracekit.inputs.parse.lines import split_lines
+from tracekit.inputs.parse.times.looks import COLUMNS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.descriptions import times
 from tracekit.inputs.read.descriptions.account import Accountant
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.events import Translator, select
-from tracekit.inputs.read.descriptions.fields import Batch, Fields
-from tracekit.inputs.read.descriptions.log import Log, scatter
+from tracekit.inputs.read.descriptions.fields import Fields
+from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matcher, Matches
+from tracekit.inputs.read.descriptions.times import find_line_times
 from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import COUNTER
@@ -65,7 +66,8 @@ def read_described(
     if data is None:
         data = read_text(path, mapping.layout.encoding)
     if writers is None and _uses_columns_of_documents(mapping, data):
-        data = _with_one_record_per_line(data, mapping, path, scope)
+        scope.require_whole("JSON that is not one object per line", "write one object per line")
+        data = at_first_lines(data, first_names(_column_names(mapping)), path.name)
     log = _split(path, data, mapping, scope, writers)
     ledger = Ledger(path.name, DRAFTED if mapping.drafted else mapping.name, data, scope=scope)
     with collector_paused():
@@ -79,7 +81,7 @@ def _read(path: Path, log: Log, ledger: Ledger, mapping: MappingFile, reread: Re
     references = [
         name for line in mapping.lines for clause in line.clauses for name in clause.references
     ]
-    columns = Columns(log, dict.fromkeys([*references, *times.COLUMNS]))
+    columns = Columns(log, dict.fromkeys([*references, *COLUMNS]))
     matcher = Matcher(log, description, is_drafted=mapping.drafted)
     if columns.table is not None:
         matcher.is_free[columns.header] = False
@@ -94,7 +96,7 @@ def _read(path: Path, log: Log, ledger: Ledger, mapping: MappingFile, reread: Re
     fields = Fields(log, description, matches, columns)
     batches = list(fields.batches(matches))
     translator = Translator(
-        log, description, _line_times(log, batches, columns, mapping.zone), mapping.zone
+        log, description, find_line_times(columns, matches, batches, mapping.zone), mapping.zone
     )
     events = translator.translate(batches)
     if not mapping.drafted:  # This names the value that is not a number.
@@ -128,30 +130,10 @@ def _column_names(mapping: MappingFile) -> set[str]:
 
 def _uses_columns_of_documents(mapping: MappingFile, data: bytes) -> bool:
     """Whether the log starts like JSON with a line per key, and the lines describe its objects."""
-    is_indented = re.match(rb"\s*(?:\[\s*)?\{[ \r]*\n", data) is not None
     return (
-        is_indented
+        is_indented(data)
         and bool(_column_names(mapping))
         and all(line.height == 1 for line in mapping.lines)
-    )
-
-
-def _with_one_record_per_line(
-    data: bytes, mapping: MappingFile, path: Path, scope: ChunkScope
-) -> bytes:
-    """Moves each object of indented JSON to its first line.
-
-    The others become blank, so all keep their numbers.
-    """
-    scope.require_whole("JSON that is not one object per line", "write one object per line")
-    records = split_documents(*split_lines(data), first_names(_column_names(mapping)), path.name)
-    if records is None or not np.diff(records[0]).all():
-        return data
-    numbers, texts = records
-    joined = Values.of_texts(pc.replace_substring_regex(texts, r"\s*\n\s*", " "))
-    return (
-        joined_lines(scatter([(numbers - 1, joined)], int(numbers[-1])).texts().fill_null(""))
-        + b"\n"
     )
 
 
@@ -175,48 +157,6 @@ def _split(
         Values.constant(name or without_extensions(path), len(numbers)),
         scope,
     )
-
-
-def _line_times(
-    log: Log, batches: Sequence[Batch], columns: Columns, zone: int | None
-) -> times.Times | None:
-    """Returns the time of each row, unless all events give their own.
-
-    A line without one has that of the line above.
-    """
-    untimed = [batch for batch in batches if not any(name in times.FIELDS for name in batch.fields)]
-    if not untimed:
-        return None
-    rows = unique(np.concatenate([batch.rows for batch in untimed]))
-    for written, unit in _time_candidates(log, rows, columns):
-        if not written.present[rows].all():
-            written = log.carry_down(written)
-        elif log.scope.is_chunked:
-            log.carry_down(written)
-        if not len(written.distinct) or (parsed := times.parse_times(written, unit, zone)) is None:
-            continue
-        unread = rows[(written.present & ~parsed.ns.present)[rows]]
-        if len(unread):
-            summary = "the line's time is invalid, or is not spelled like the others"
-            raise log.misfit(
-                unread[0], summary, log.name, "correct the line, or mark the time to use as {time}"
-            )
-        return parsed
-    return None
-
-
-def _time_candidates(
-    log: Log, rows: Int64, columns: Columns
-) -> Iterator[tuple[Values, str | None]]:
-    """Yields the strings that may be the rows' times, each with the unit in its column's name."""
-    if columns.table is None:
-        yield times.leading_times(log, rows), None
-    for name, sample in columns.at(rows[: times.SAMPLE], times.COLUMNS).items():
-        if sample.present.all():
-            yield (
-                scatter([(rows, columns.at(rows, [name])[name])], len(log)),
-                name.partition("_")[2] or None,
-            )
 
 
 def split_runs(events: Events, runs: Int64) -> Iterator[tuple[int, Events]]:

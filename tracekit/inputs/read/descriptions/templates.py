@@ -10,7 +10,7 @@ from collections.abc import Mapping
 
 from tracekit.base.immutable import immutable_value
 from tracekit.inputs.parse.regex.expressions import Expression
-from tracekit.inputs.read.descriptions.times import TIMESTAMP
+from tracekit.inputs.parse.times.finding import TIMESTAMP
 from tracekit.inputs.read.language.description import TIME_FIELD, Description
 from tracekit.inputs.read.language.line import EVERY_LINE, PART, Line
 from tracekit.inputs.read.language.message_templates import (

@@ -1,149 +1,113 @@
-"""Reads the times in a described log: at the start of a line, in a column, or in a placeholder."""
+"""Gives the lines of a described log their times: from their start, a column, or their middle."""
 
 from __future__ import annotations
 
-import re
-from dataclasses import replace
+from collections.abc import Iterator, Sequence
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64
-from tracekit.base.immutable import immutable
-from tracekit.inputs.parse.regex.captures import extract_groups
-from tracekit.inputs.parse.times.dates import UNITS, nanoseconds, resolution, zones_of
-from tracekit.inputs.parse.times.spellings import TIMES, unit_of_times
+from tracekit.base.arrays import Int64, unique
+from tracekit.inputs.parse.times.columns import SAMPLE, Times, parse_times
+from tracekit.inputs.parse.times.finding import (
+    TIMESTAMP,
+    as_word,
+    at_start,
+    extract_times,
+    find_spelling,
+)
+from tracekit.inputs.parse.times.looks import COLUMNS, FIELDS
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.descriptions.log import Log, scatter, with_strings
-from tracekit.trace.columns import matching, numbers_of
-
-SAMPLE = 50
-FIELDS = ("time", "time_ns", "time_us", "time_ms", "time_s")
-COLUMNS = (*FIELDS, "timestamp", "ts", "@timestamp", "datetime", "asctime")
-"""The names of the columns that may hold a line's time."""
-_CLOCK = r"\d\d?:\d\d:\d\d(?:[.,:]\d+)?"
-_CLOCK_IN_TIMES = re.compile(r"\\d\\d\??:\\d\\d:\\d\\d(?:\(\?:\[\.,\]\\d\+\)\?)?")
-SPELLINGS = tuple(
-    dict.fromkeys(
-        _CLOCK_IN_TIMES.sub(lambda _: _CLOCK, look) for look, unit in TIMES if "%f" not in unit
-    )
-)
-"""The known spellings, each with or without a fraction of a second."""
-TIMESTAMP = "|".join(look for look in SPELLINGS if _CLOCK in look)
-PREFIX = (
-    r"^[ \t\[(<]*(?:(?:[^\[\]]{1,30}\]|[A-Z]{1,8}\d{0,4}|[A-Z][a-z]{2}\b|\d[\d/.-]{4,8}\d)[ \t\[(<,:|_-]+"
-    r"|[A-Za-z][\w.-]{0,30} *[|:][ \t\[(<]*){0,3}?"
-)
-"""Matches what may precede a line's timestamp: a level, a day, or the name of a logger."""
-_WITH_UNIT = r"^(?:[\d.]+ ?(?:ns|us|µs|μs|ms|s|m|h))+$"
+from tracekit.inputs.read.descriptions.columns import Columns
+from tracekit.inputs.read.descriptions.fields import Batch
+from tracekit.inputs.read.descriptions.log import Log, scatter
+from tracekit.inputs.read.descriptions.matching import Matches
+from tracekit.trace.columns import matching
 
 
-@immutable
-class Times:
-    """A column of times.
+def find_line_times(
+    columns: Columns, matches: Sequence[Matches], batches: Sequence[Batch], zone: int | None
+) -> Times | None:
+    """Returns the time of each row, unless all events give their own.
 
-    Attributes
-    ----------
-    ns: absent where a value is not a time.
-    unit: their spelling, as a mapping would declare it.
-    step: their precision in ns.
-    zones: the UTC offsets that they name; see `zones_of`.
+    A line without one has that of the line above. Times of an unknown spelling stay in the lines,
+    where `tracekit.inputs.assemble.ordering` finds them.
     """
-
-    ns: Values
-    unit: str
-    step: int
-    zones: set[int | None]
-
-    @property
-    def axis(self) -> str:
-        """Times can be compared only if this is equal."""
-        return "a number" if UNITS.get(self.unit) else self.unit
-
-    def take(self, rows: Int64) -> Times:
-        """Returns the times of some rows."""
-        return replace(self, ns=self.ns.take(rows))
-
-
-def parse_times(written: Values, unit: str | None, zone: int | None) -> Times | None:
-    """Converts strings to times. Returns None if they have no unit and no known spelling."""
-    sample = written.distinct[:SAMPLE]
-    has_odd_fraction = matching(sample, r"[T ]\d\d:\d\d:\d\d:\d").any()
-    unit = unit or unit_of_times(sample.to_pylist())
-    if unit in UNITS and not has_odd_fraction:
-        return _convert(written, unit, zone)
-    if len(sample) and matching(written.distinct, _WITH_UNIT).all():
-        return _convert(written, "s", zone)
-    return _parse_by_seconds(written, zone)
-
-
-def _convert(written: Values, unit: str, zone: int | None) -> Times:
-    times = nanoseconds(written, unit, zone)
-    ns = Values(written.codes, times.fill_null(0))
-    if times.null_count:
-        ns = ns.only(np.append(numbers_of(times.is_valid()), False)[written.codes])
-    return Times(ns, unit, resolution(written, unit), zones_of(written, unit))
-
-
-def _parse_by_seconds(written: Values, zone: int | None) -> Times | None:
-    """Converts each distinct second once, and adds the fractions.
-
-    Some libraries leave out a fraction of zero.
-    """
-    expression = r"^(?P<head>.*?\d:\d\d:\d\d)(?:(?P<mark>[.,:])(?P<digits>\d{1,9})\d*)?(?P<tail>(?:[^\d:].*)?)$"
-    head, mark, digits, tail = extract_groups(written.distinct, expression).flatten()
-    seconds = with_strings(written, pc.binary_join_element_wise(head, tail, ""))
-    seconds = with_strings(
-        seconds, pc.replace_substring_regex(seconds.distinct, r"(^|[T ])(\d:)", r"\10\2")
-    )
-    unit = unit_of_times(seconds.labels[:SAMPLE])
-    if unit is None:
+    log = columns.log
+    untimed = [batch for batch in batches if not any(name in FIELDS for name in batch.fields)]
+    if not untimed:
         return None
-    # After a colon comes a count of milliseconds, which may lack its leading zeros.
-    digits = pc.if_else(pc.equal(mark, ":"), pc.utf8_lpad(digits, 3, "0"), digits).fill_null("")
-    fractions = numbers_of(pc.utf8_rpad(digits, 9, "0").cast(pa.int64()))
-    whole = _convert(seconds, unit, zone)
-    ns = pa.array(whole.ns.integers() + fractions[written.codes], mask=~whole.ns.present)
-    step = 10 ** (9 - pc.max(pc.binary_length(digits)).as_py())
-    return replace(whole, ns=Values.of_numbers(ns, bulk=True), step=step)
+    rows = unique(np.concatenate([batch.rows for batch in untimed]))
+    for written, unit in _find_candidates(columns, matches, rows):
+        if not written.present[rows].all():
+            written = log.carry_down(written)
+        elif log.scope.is_chunked:
+            log.carry_down(written)
+        if not len(written.distinct) or (parsed := parse_times(written, unit, zone)) is None:
+            continue
+        unread = rows[(written.present & ~parsed.ns.present)[rows]]
+        if len(unread):
+            summary = "the line's time is invalid, or is not spelled like the others"
+            raise log.misfit(
+                unread[0], summary, log.name, "correct the line, or mark the time to use as {time}"
+            )
+        return parsed
+    return None
 
 
-def leading_times(log: Log, rows: Int64) -> Values:
-    """Returns the timestamp at the start of each line, as written.
+def _find_candidates(
+    columns: Columns, matches: Sequence[Matches], rows: Int64
+) -> Iterator[tuple[Values, str | None]]:
+    """Yields the strings that may be the rows' times, each with the unit in its column's name."""
+    log = columns.log
+    if columns.table is None and (expression := _choose_expression(log, matches, rows)):
+        yield _extract(log, rows, expression), None
+    for name, sample in columns.at(rows[:SAMPLE], COLUMNS).items():
+        if sample.present.all():
+            yield (
+                scatter([(rows, columns.at(rows, [name])[name])], len(log)),
+                name.partition("_")[2] or None,
+            )
 
-    Only the given rows are sure to get theirs.
-    """
-    spelling = _usual_spelling(log, rows) or _usual_spelling(log, np.arange(len(log)))
-    if spelling is None:
-        return Values.absent(len(log))
-    extracted = _extract(log.texts_at(rows), spelling)
+
+def _choose_expression(log: Log, matches: Sequence[Matches], rows: Int64) -> str | None:
+    """Prefers the start of the events' lines, then their middle, then the start of other lines."""
+    sample = _take_sample(log, rows)
+    leading = find_spelling(sample, at_start)
+    if leading and matching(sample, leading).all():
+        return leading
+    inner = find_spelling(sample, as_word)
+    if inner and _is_in_prefix(inner, sample, log, matches):
+        return inner
+    return leading or find_spelling(_take_sample(log, np.arange(len(log))), at_start)
+
+
+def _take_sample(log: Log, rows: Int64) -> pa.Array:
+    return log.texts_at(rows[:: len(rows) // SAMPLE + 1])
+
+
+def _is_in_prefix(expression: str, sample: pa.Array, log: Log, matches: Sequence[Matches]) -> bool:
+    """Whether each line has such a time before its message. In quotes, it is a column's value."""
+    if not matching(sample, expression).all() or matching(sample, f'".*{expression}').any():
+        return False
+    return all(_precedes_match(log, some, expression) for some in matches if len(some.rows))
+
+
+def _precedes_match(log: Log, matches: Matches, expression: str) -> bool:
+    """A time within or after the message may be a value, a deadline or a duration."""
+    times = extract_times(log.texts.take(matches.rows[:1]), expression).labels
+    first = np.zeros(1, np.int64)
+    values = [own.take(first).texts()[0].as_py() or "" for own in matches.values.values()]
+    message = " ".join([*values, matches.behind[0].as_py() or ""])
+    return not any(time.split()[-1] in message for time in times)
+
+
+def _extract(log: Log, rows: Int64, expression: str) -> Values:
+    """Returns the time of each line, as written. Only the given rows are sure to get theirs."""
+    extracted = extract_times(log.texts_at(rows), expression)
     if extracted.present.all():
         return scatter([(rows, extracted)], len(log))
     # An event whose time is spelled differently must not get that of the line above.
     others = rows[~extracted.present]
-    odd = scatter([(others, _extract(log.texts_at(others), TIMESTAMP))], len(log))
-    return _extract(log.texts, spelling).or_else(odd)
-
-
-def at_start(spelling: str) -> str:
-    """Returns the expression for a line's leading time.
-
-    A bare number is a time only if nothing precedes it.
-    """
-    prefix = PREFIX if _CLOCK in spelling else r"^[ \t\[(<]*"
-    return rf"{prefix}(?P<time>{spelling})(?:\D|$)"
-
-
-def _usual_spelling(log: Log, rows: Int64) -> str | None:
-    texts = log.texts_at(rows[:: len(rows) // SAMPLE + 1])
-    # With its prefix, an expression takes many times longer to compile.
-    occurring = [spelling for spelling in SPELLINGS if matching(texts, spelling).any()]
-    counts = {spelling: int(matching(texts, at_start(spelling)).sum()) for spelling in occurring}
-    # The first spellings are the longest, and the bare clock also fits their lines.
-    most = max(counts.values(), default=0)
-    return next((spelling for spelling, number in counts.items() if 2 * number > most), None)
-
-
-def _extract(texts: pa.Array, spelling: str) -> Values:
-    return Values.of_bulk(extract_groups(texts, at_start(spelling)).flatten()[0])
+    odd = scatter([(others, extract_times(log.texts_at(others), at_start(TIMESTAMP)))], len(log))
+    return extract_times(log.texts, expression).or_else(odd)

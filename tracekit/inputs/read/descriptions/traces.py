@@ -4,13 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
-import numpy as np
-
-from tracekit.base.arrays import inverse_permutation
 from tracekit.base.statements import Assumed
+from tracekit.inputs.parse.times.columns import Times
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.calls import complete_calls, take_process_from_call
 from tracekit.inputs.read.descriptions.events import ORIGIN, WHOLE, Translator
@@ -19,7 +16,6 @@ from tracekit.inputs.read.descriptions.linking.single_process import FILE, PLACE
 from tracekit.inputs.read.descriptions.linking.snapshots import BY_CHANNEL, BY_PROCESS
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, with_processes
 from tracekit.inputs.read.descriptions.log import Log, deduplicate
-from tracekit.inputs.read.descriptions.times import Times
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Clause, Line
 from tracekit.inputs.read.language.mapping import Source
@@ -29,13 +25,13 @@ from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.events.timing import Timeline
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
-from tracekit.trace.columns import Column, from_arrow
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
-from tracekit.trace.join import index_from_line_order, without_line_order
+from tracekit.order.real_time import break_ties
+from tracekit.trace.columns import from_arrow
+from tracekit.trace.guesses import Guess
+from tracekit.trace.join import without_line_order
 from tracekit.trace.run import DESCRIBED, UNLINKED, Run
 from tracekit.trace.trace import Trace
 
-MANY_TIES = 10
 RECENT_NS = 10**18
 """A larger number counts from 1970. A smaller one may be an uptime, which can start again."""
 
@@ -90,7 +86,7 @@ def build_run(
         trace = with_processes(trace, list(dict.fromkeys([*trace.processes, *idle])))
     if not len(trace):
         return without_line_order(trace)
-    return trace if guesses.mapping.drafted else _order_ties(trace, guesses)
+    return trace if guesses.mapping.drafted else break_ties(trace)
 
 
 def _declare(events: Events, description: Description, guesses: Guesses, number: int) -> Run:
@@ -182,40 +178,3 @@ def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Ev
         guesses.mapping = replace(guesses.mapping, in_order=False)
     Timeline([columns], zones, translator.log.numbers[events.rows], guesses).settle()
     return replace(events, columns=columns)
-
-
-def _order_ties(trace: Trace, guesses: Guesses) -> Trace:
-    """If the lines are in the order of their times, they also order events with equal times.
-
-    That is not so in a file that was merged by sorting. There, equal times always have the
-    processes in one order.
-    """
-    time = trace.get("time_ns")
-    line = trace.get("line")
-    if time is None or line is None or "index" in trace:
-        return trace
-    steps = np.diff(time.array[time.filled])
-    if (steps < 0).any() or (np.diff(line.array) < 0).any():
-        return trace
-
-    rank = inverse_permutation(np.argsort(trace.processes))[trace.process[time.filled]]
-    turns = np.diff(rank)[(steps == 0) & (np.diff(rank) != 0)]
-    if time.filled.all() and not len(turns):
-        return trace
-    inferred = (*trace.inferred, index_from_line_order("some have equal times"))
-    if len(turns) >= MANY_TIES and (turns > 0).all():
-        evidence = "equal times always have the processes in the same order"
-        other = Alternative(
-            "it was merged by sorting",
-            evidence,
-            "give the original files",
-            partial(replace, trace),
-            reverses=(VIOLATION,),
-        )
-        declare = f"in {guesses.mapping.title}, write one_recorder = true"
-        inferred += (
-            Guess(Assumed.READER, "one program wrote the file", "assumed", declare, [other]),
-        )
-    return replace(
-        trace, columns={**trace.columns, "index": Column(np.arange(len(trace)))}, inferred=inferred
-    )

@@ -6,6 +6,7 @@ import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 
+from tracekit.inputs.parse.times.looks import DATES
 from tracekit.inputs.parse.times.spellings import TIMES
 from tracekit.inputs.read.drafts.guesses import any_of, is_named, outcome_of, printed_structures
 from tracekit.inputs.read.mappings.rows.table import PAIRS
@@ -33,6 +34,7 @@ PARTS = (
         for expression, _ in TIMES
         if ":" in expression
     ),
+    *((rf"(?:[A-Z][a-z]{{2}},? )?{expression}(?!\d)", "time", r"\S+") for expression in DATES),
     (r"[A-Z], \[\S+(?= #\d+\])", "time", r"\w, \[(?<>[^ ]+)"),  # Ruby's format, followed by the pid
     (r"#\d+\]", "pid", r"#(?<>\d+)\]"),
     (r"\[(?:t|ts|time)= *[\d.]+\w*\]", "time", r"\[\w+= *(?<>[^\]]*)\]"),
@@ -147,8 +149,9 @@ def _next_part(rests: Sequence[str], has_time: bool) -> tuple[str, str, str] | N
 
 def _widen_time(look: str, short: str, rests: Sequence[str]) -> str:
     """Makes the short pattern of a time match as many words as the log's times have."""
-    words = max(len(match[0].split()) for line in rests if (match := re.match(look, line)))
-    last_word = "[AP]M" if "[AP]M" in look else r"\S*\d\S*"
+    times = [match[0] for line in rests if (match := re.match(look, line))]
+    words = max(len(time.split()) for time in times)
+    last_word = "[AP]M" if times[0].endswith((" AM", " PM")) else r"\S*\d\S*"
     return short.replace(r"\S+", r"\S+ +" * (words - 1) + last_word)
 
 

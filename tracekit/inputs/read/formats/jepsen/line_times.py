@@ -15,7 +15,7 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.statements import Assumed, Statement, facts_of
-from tracekit.trace.columns import Column, numbers_of
+from tracekit.trace.columns import Column
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess, in_every_reading
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -23,8 +23,6 @@ from tracekit.trace.trace import Trace
 READERS = ("jepsen-edn", "jepsen-log")
 LOGGER = r"^[A-Z\[\] ]*(?P<time>[\d/-]+[T :.][\d:.,+-]*[\dZ])"
 """Matches the time at the start of a logger's line, which may follow the level."""
-EPOCH_UNITS = {13: "ms", 16: "us", 19: "ns"}
-"""The unit of a time since 1970, by its digits. Any other number is in seconds."""
 STARTS_TEST = "starts_test"
 """The fact that the log shows Jepsen setting up its test, so it continues no earlier file."""
 LINE_TIMES = "line_times"
@@ -54,43 +52,19 @@ def with_line_times(trace: Trace, written: pa.Array, *, starts_test: bool = Fals
     """Gives a history without times of its own those of its lines, if each event's line has one."""
     if "time_ns" in trace or not len(trace) or written.null_count:
         return trace
-    times, period = parse_times(written)
-    if times.null_count:
+    from tracekit.inputs.parse.times.columns import parse_stamps
+
+    times = parse_stamps(written)
+    if times is None:
         return trace
     sentence = "the times in front of the lines only order different files"
     note = Statement(
         Assumed.READER,
         sentence,
-        **{LINE_TIMES: True, STARTS_TEST: starts_test, "period_ns": period},
+        **{LINE_TIMES: True, STARTS_TEST: starts_test, "period_ns": times.period},
     )
-    columns = {**trace.columns, "time_ns": Column(numbers_of(times))}
+    columns = {**trace.columns, "time_ns": Column(times.ns.integers())}
     return replace(trace, columns=columns, inferred=(*trace.inferred, note))
-
-
-def parse_times(written: pa.Array) -> tuple[pa.Array, int]:
-    """Returns the times in front of some lines, in nanoseconds.
-
-    It also returns the period after which they start again, or 0.
-    """
-    import pyarrow.compute as pc
-
-    from tracekit.inputs.parse.times.dates import iso_column, nanoseconds
-    from tracekit.inputs.parse.times.rollovers import DAY, YEAR
-    from tracekit.inputs.parse.values import Values
-
-    written = written.cast(pa.string())
-    first = written[0].as_py()
-    if re.match(r"\d{4}[-/]", first):
-        return iso_column(written), 0
-    if re.match(r"\d\d:", first):
-        return iso_column(pc.binary_join_element_wise("1970-01-01", written, "T")), DAY
-
-    values = Values.of_texts(written)
-    if first[0].isalpha():
-        layout = "%b %d %H:%M:%S.%f" if "." in first else "%b %d %H:%M:%S"
-        return nanoseconds(values, layout).take(values.codes), YEAR
-    unit = EPOCH_UNITS.get(len(first.partition(".")[0]), "s")
-    return nanoseconds(values, unit).take(values.codes), 0
 
 
 def past_rollovers(log: Trace) -> Trace:

@@ -17,6 +17,7 @@ from tracekit.history.canonical import json_text, value_columns
 from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.vector_clocks import Clocks, order_by_clocks
+from tracekit.inputs.read.language.mapping import LIBRARY
 from tracekit.inputs.read.language.message_templates import UNFITTED
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader, type_of
 from tracekit.inputs.read.mappings.events.from_rows import Events
@@ -60,7 +61,8 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
     if "index" not in columns and (mapping.one_recorder or not has_times):
         columns["index"] = Column(np.arange(len(events.rows)))
         why = "the mapping sets one_recorder" if mapping.one_recorder else ""
-        inferred.append(index_from_line_order(why))
+        is_users = not mapping.drafted and mapping.path.parent != LIBRARY
+        inferred.append(index_from_line_order(why, is_declared=mapping.one_recorder and is_users))
 
     run = mapping.run
     if events.error_ns:

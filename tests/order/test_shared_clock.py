@@ -14,7 +14,7 @@ import pytest
 import tracekit
 from tests.selection import Search
 from tracekit.execution import Execution, Options
-from tracekit.order.real_time import Basis, compare_clocks
+from tracekit.order.shared_clock import Basis, compare_clocks
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run

@@ -1,0 +1,140 @@
+"""Finds the times that a reader has left in a table's further columns, or in the text of lines."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.arrays import unique
+from tracekit.base.words import clean, shorten
+from tracekit.inputs.open.text import HEAD, head_of, read_start, read_text
+from tracekit.inputs.parse.json.documents import at_first_lines, is_indented
+from tracekit.inputs.parse.lines import lines_by_number
+from tracekit.inputs.parse.times.columns import SAMPLE, parse_times, rank_times
+from tracekit.inputs.parse.times.dates import as_typed
+from tracekit.inputs.parse.times.finding import extract_times, find_candidates
+from tracekit.inputs.parse.times.looks import COLUMNS, NAME
+from tracekit.inputs.parse.times.rollovers import MAX_UPTIME
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.tables.as_text import as_json_lines
+from tracekit.order.evidence import Evidence, Trust, measure_precision
+from tracekit.trace.columns import Column, matching
+from tracekit.trace.parquet import MAGIC, open_parquet
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+PLACES = {"line", "index"}
+
+
+def find_in_columns(log: Trace, names: Sequence[str]) -> Evidence | None:
+    """Returns the best of some columns: the most trusted, and then the finest."""
+
+    def rank(evidence: Evidence) -> tuple[int, int]:
+        return evidence.trust.value, measure_precision(evidence.readings[:SAMPLE])
+
+    return min(filter(None, (_read_column(log, name) for name in names)), key=rank, default=None)
+
+
+def _read_column(log: Trace, name: str) -> Evidence | None:
+    column = log.get(name)
+    if column is None or column.dtype == np.bool_:
+        return None
+    if column.texts is None:
+        numbers = pa.array(column.array, mask=~column.filled | ~np.isfinite(column.array))
+        written = Values.of_numbers(numbers, bulk=True)
+    else:
+        written = as_typed(Values.of_texts(column.to_arrow()).without_unused(), None)
+    if 2 * np.count_nonzero(written.present) <= np.count_nonzero(log.kind != Kind.FAULT):
+        return None  # It describes only some events, as the timestamp of a commit does.
+
+    named = re.search(r"_([mun]?s)$", name.lower())
+    evidence = _read(log, written, named[1] if named else None, column.to_arrow())
+    if evidence is None:
+        return None
+    is_date = evidence.are_ns and np.abs(evidence.readings[:1]).sum() > MAX_UPTIME
+    if not is_date and not _runs_like_a_clock(evidence):  # It may be a duration.
+        is_odd_date = written.is_text and matching(written.distinct, r"\d:\d\d").any()
+        return replace(evidence, name=f"`{name}`") if is_odd_date else None
+    trust = evidence.trust if written.is_text else Trust.LIKELY
+    if evidence.are_ns and name.lower() in COLUMNS:
+        trust = Trust.NAMED
+    return replace(evidence, name=f"`{name}`", trust=trust)
+
+
+def find_in_lines(log: Trace, file: Path) -> Evidence | None:
+    """Returns what looks most like a time in the lines of a log's events."""
+    line = log.get("line")
+    if line is None or not file.is_file():
+        return None
+    rows = line.array - 1
+    texts = _read_records(file, rows.min() + SAMPLE)
+    sample = texts.take(unique(rows[rows < len(texts)])[:SAMPLE])
+    if not len(sample):
+        return None
+
+    for expression in find_candidates(texts[0].as_py(), sample):
+        if len(texts) <= rows.max():
+            texts = _read_records(file, sys.maxsize)
+        own = texts.take(np.minimum(rows, len(texts) - 1))
+        written = extract_times(own, expression)
+        evidence = _read(log, written, None, own)
+        if evidence and _is_time(evidence, written):
+            return evidence
+    return None
+
+
+def _read_records(file: Path, lines: int) -> pa.Array:
+    """Returns the text of what starts at each line or row, for at least the first `lines`."""
+    head = head_of(file)
+    if head.startswith(MAGIC):
+        with open_parquet(file) as table:
+            names = [name for name in table.schema_arrow.names if re.fullmatch(NAME, name)]
+            return lines_by_number(
+                read_text(as_json_lines(file, table.read(names))) if names else b""
+            )
+    if b"\0" in head:
+        return lines_by_number(b"")
+    if is_indented(head):
+        return lines_by_number(at_first_lines(read_text(file), (), file.name))
+    start = lines_by_number(read_start(file, HEAD).text)[:-1]
+    return start if len(start) >= lines else lines_by_number(read_text(file))
+
+
+def _read(log: Trace, written: Values, unit: str | None, texts: pa.Array) -> Evidence | None:
+    def quote(row: int) -> str:
+        return clean(shorten(str(texts[row].as_py())))
+
+    times = parse_times(written, unit)
+    if times and times.reads_all(written):
+        column = Column(times.continued(), None if written.present.all() else written.present)
+        return Evidence(log, column, "the time", Trust.LIKELY, True, quote)
+    ranks = rank_times(written)
+    return Evidence(log, ranks, "the time", Trust.NOT_UNDERSTOOD, False, quote) if ranks else None
+
+
+def _is_time(evidence: Evidence, written: Values) -> bool:
+    """A number in a line is more often something else: a field, a duration or a counter."""
+    log = evidence.trace
+    rows = np.flatnonzero(written.present)[:SAMPLE].tolist()
+    texts = written.take(np.array(rows, np.int64)).without_unused().texts().to_pylist()
+    for name in log.columns.keys() - PLACES:
+        values = (str(log.columns[name].at(row)).strip('"') for row in rows)
+        if 2 * sum(map(str.__eq__, values, texts)) >= len(rows):
+            return False
+    if evidence.are_ns or any(":" in text for text in texts):
+        return True
+    may_be_counter = all(text.isdecimal() and len(text) < 4 for text in texts)
+    is_suspicious = evidence.pasted_at is not None or evidence.is_set_back
+    return _runs_like_a_clock(evidence) and (is_suspicious or not may_be_counter)
+
+
+def _runs_like_a_clock(evidence: Evidence) -> bool:
+    """Whether some numbers change within a process, and always in the same direction."""
+    falls, rises = evidence.own_steps
+    return bool(falls.any() != rises.any())

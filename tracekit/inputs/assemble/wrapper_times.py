@@ -1,0 +1,100 @@
+"""Reports what a wrapper shows about order: each event's source, and when it was collected."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import combine_codes, factorize, unique
+from tracekit.base.statements import Assumed, Statement
+from tracekit.inputs.assemble.aligning import time_range
+from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
+from tracekit.inputs.parse.times import rollovers
+from tracekit.inputs.parse.times.columns import SAMPLE, parse_stamps
+from tracekit.inputs.read.formats.jepsen import line_times
+from tracekit.order.evidence import Evidence, measure_precision
+from tracekit.order.real_time import is_too_coarse, order_sources, use_finer_times
+from tracekit.order.reordering import has_fact, with_statement
+from tracekit.trace.columns import Column
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
+
+COLLECTED = Statement(
+    Assumed.READER, "the time of each event is when its line was collected (assumed)"
+)
+
+
+def has_own_times(trace: Trace) -> bool:
+    """Whether the reader of a log has found times in it."""
+    return "time_ns" in trace and COLLECTED not in trace.inferred
+
+
+def _written_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> pa.Array:
+    """Returns the wrapper's time for each event of some sources' log.
+
+    A line without one has that of the line above.
+    """
+    line = trace.get("line")
+    assert line is not None, "the events have lines"
+    written = pc.fill_null_backward(
+        pc.fill_null_forward(unwrapped.lines.times.take(unwrapped.rows_of(sources)))
+    )
+    return written.take(np.clip(line.array - 1, 0, len(written) - 1))
+
+
+def in_wrapper_order(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> Trace:
+    """Orders the trace that was read from the log of some sources."""
+    line = trace.get("line")
+    if not line:
+        return trace
+    timed = _with_times(trace, unwrapped, sources)
+    source_of_line = unwrapped.source_codes[unwrapped.rows_of(sources)]
+    source = source_of_line.take(line.array - 1, mode="clip")
+    return order_sources(timed, source, source_of_line)
+
+
+def _with_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> Trace:
+    if any(account.reader in line_times.READERS for account in trace.accounts):
+        return line_times.with_line_times(trace, _written_times(trace, unwrapped, sources))
+    has_own = time_range(trace) is not None
+    is_wanted = _can_be_replaced(trace) if has_own else len(unwrapped.sources) > 1
+    if not is_wanted:
+        return trace
+    written = _written_times(trace, unwrapped, sources)
+    times = None if written.null_count else parse_stamps(written)
+    if times is None:
+        return trace
+
+    readings = times.ns.integers()
+    if times.period == rollovers.YEAR:
+        readings = readings + rollovers.unwrap_years(readings, trace.process)
+    column = Column(readings)
+    if has_own:
+        return use_finer_times(Evidence(trace, column, written=lambda row: written[row].as_py()))
+    timed = replace(trace, columns={**trace.columns, "time_ns": column})
+    return with_statement(timed, COLLECTED)
+
+
+def _can_be_replaced(trace: Trace) -> bool:
+    """Whether a log's times are coarse, and no line has two, such as the start and end of a call."""
+    time = trace.get("time_ns")
+    line = trace.get("line")
+    if time is None or line is None or not is_too_coarse(time.array[time.filled]):
+        return False
+    pairs = combine_codes(line.array, factorize(time.array)[1])
+    return not has_fact(trace, "error_ns") and len(unique(pairs)) == len(unique(line.array))
+
+
+def needs_finer_ends(trace: Trace, unwrapped: Unwrapped) -> bool:
+    """Whether the starts of calls were computed from ends that the wrapper knows more precisely."""
+    time = trace.get("time_ns")
+    if time is None or not has_fact(trace, "error_ns"):
+        return False
+    ends = time.array[time.filled & ~trace.is_kind(Kind.INVOKE)]
+    stamps = unwrapped.lines.times.drop_null()[:SAMPLE]
+    times = parse_stamps(stamps) if len(stamps) else None
+    return times is not None and is_too_coarse(ends) and times.step < measure_precision(ends)
