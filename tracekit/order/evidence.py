@@ -46,6 +46,7 @@ class Evidence:
     name: what messages call a time, such as ``the time`` or the name of a column.
     are_ns: whether the times are nanoseconds. Otherwise only their order has a meaning.
     written: returns the text in which a row's time was found.
+    period: after how many ns the times repeat as they are written, or 0 if never.
     """
 
     trace: Trace
@@ -54,6 +55,7 @@ class Evidence:
     trust: Trust = Trust.RECORDED
     are_ns: bool = True
     written: Callable[[int], str] | None = None
+    period: int = 0
 
     @cached_property
     def _rows(self) -> Int64 | slice:
@@ -117,9 +119,17 @@ class Evidence:
         stays = (np.diff(self.readings) == 0) & (np.diff(self._process) == 0)
         return len(unique(self.readings)) + int(stays.sum()) < len(self.readings)
 
+    def refines(self, other: Evidence) -> bool:
+        """Whether these times order all events that the others do, and in the same way."""
+        rows = np.flatnonzero(self.times.filled & other.times.filled)
+        rows = rows[order_by(self.times.array[rows])]
+        steps = np.diff(other.times.array[rows])
+        is_tie = np.diff(self.times.array[rows]) == 0
+        return not (steps < 0).any() and not steps[is_tie].any()
+
     def cite(self, row: int) -> str:
         """Returns a row's place, with the text of its time."""
-        text = self.written(row) if self.written else self.times.at(row)
+        text = (self.written and self.written(row)) or self.times.at(row)
         return f"{self.trace.place(row)} ({text})"
 
 

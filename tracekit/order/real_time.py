@@ -26,6 +26,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Int64, inverse_permutation, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.order.evidence import Codes, Evidence, Trust, find_seams, measure_precision
+from tracekit.order.program import ProgramOrder
 from tracekit.order.reordering import (
     BY_LINES,
     BY_TIMES,
@@ -62,6 +63,7 @@ PHYSICAL_CLOCKS = ("true_time_ns", "time_ns")
 CLOCKS = ("index", *PHYSICAL_CLOCKS)
 """The columns that order the events of different processes, best first."""
 
+HOW_TO_READ = "mark a number as {time_s} or {time_ms}, or give the time a `unit` in a mapping"
 MANY_TIES = 10
 COLLECTION_NS = 10**6
 """Collecting a line takes up to this long, so a wrapper's time is no more precise."""
@@ -110,7 +112,7 @@ def readings_in_order(trace: Trace, clock: Column) -> Int64:
     rows = np.flatnonzero(clock.filled)
     best = trace.get(ordering_clock(trace, rows)) or clock
     readings = np.where(clock.filled, clock.array, -1)
-    if best is not clock:
+    if best is not clock and not Evidence(trace, best).has_repeats:
         readings[rows[order_by(best.array[rows])]] = np.sort(readings[rows])
     return readings
 
@@ -121,7 +123,9 @@ def has_file_order(trace: Trace) -> bool:
     if has_fact(run, UNORDERED):
         return False
     source = run.get("source")
-    return source is None or len(unique(source.array[_are_calls(run)])) < 2
+    if source is None or (source.texts is not None and len(source.texts) < 2):
+        return True
+    return len(unique(source.array[_are_calls(run)])) < 2
 
 
 def needs_real_time(trace: Trace) -> bool:
@@ -185,7 +189,7 @@ def _follow_times(trace: Trace, gather: Gather) -> Trace:
         return _order_processes(trace, evidence)
 
     index = _recorded_index(trace)
-    is_disputed = (index and not index.has_repeats) or evidence.trust is Trust.NOT_UNDERSTOOD
+    is_disputed = (index and not index.has_repeats) or not evidence.are_ns
     if direction is Direction.BACKWARD and not is_disputed:
         turned = reverse(trace)
         return with_statement(_order_processes(turned, gather(turned)), _guess_backwards(evidence))
@@ -246,9 +250,9 @@ def _order_processes(trace: Trace, evidence: Evidence | None) -> Trace:
         return trace
     index = _recorded_index(trace)
     if index and index.has_repeats:
-        return _replace_index(index, evidence)
+        return _replace_index(index, evidence) if needs_real_time(trace) else trace
     if evidence is None:
-        return trace
+        return _doubt_shuffled(trace)
     if index or evidence.trust is Trust.RECORDED:
         counts_rows = index.only_rises if index else "index" in trace
         return _doubt_lines(evidence) if counts_rows and evidence.pasted_at else trace
@@ -257,20 +261,37 @@ def _order_processes(trace: Trace, evidence: Evidence | None) -> Trace:
     return trace
 
 
+def _doubt_shuffled(trace: Trace) -> Trace:
+    """Rows that are not even in the order of `seq` say nothing about different processes."""
+    if "index" in trace or not trace.numbered or len(unique(trace.process[_are_calls(trace)])) < 2:
+        return trace
+    program = ProgramOrder.of(trace)
+    if program.in_file_order or len(program.repeated(trace)):
+        return trace
+    return in_no_order(trace, "the rows are not in the order of `seq`")
+
+
 def _replace_index(index: Evidence, evidence: Evidence | None) -> Trace:
     """An index with repeats is no recorder's. It may still rank the events, as coarse times do."""
     trace = index.trace
+    if evidence and index.refines(evidence) and not _starts_again(index):
+        return trace
     if evidence and evidence.trust is not Trust.NOT_UNDERSTOOD:
         guess = guess_order(f"{evidence.name} orders the events", BY_TIMES, why="`index` repeats")
         return with_statement(by_times(evidence), guess)
 
-    row = index.pasted_at
-    starts_again = row is not None and index.times.array[row] == index.readings[0]
-    counts_own_events = not np.ptp(index.times.array - trace.seq)
-    if starts_again or counts_own_events:
-        where = f" at {index.cite(row)}" if row else " for each process"
-        return _keep_apart(trace, in_no_order(trace), f"`index` starts again{where}")
+    if _starts_again(index):
+        where = f"at {trace.place(index.pasted_at)}" if index.pasted_at else "for each process"
+        return _keep_apart(trace, f"`index` starts again {where}")
     return trace
+
+
+def _starts_again(index: Evidence) -> bool:
+    """Whether each process, or each of some pasted logs, has counted its own events."""
+    counts = index.times.array
+    if index.pasted_at and counts[index.pasted_at] == index.readings[0]:
+        return True
+    return not np.ptp(counts - index.trace.seq)
 
 
 def _weigh_lines(evidence: Evidence) -> Trace:
@@ -280,11 +301,18 @@ def _weigh_lines(evidence: Evidence) -> Trace:
         return _doubt_lines(evidence)
     if winner is Winner.TIMES:
         chosen = f"{evidence.name} orders the events, not the lines"
-        guess = guess_order(chosen, BY_TIMES, why=_cite_fall(evidence))
+        why = f"it goes back at {evidence.trace.place(evidence.first_fall or 0)}"
+        guess = guess_order(chosen, BY_TIMES, why=why)
         return with_statement(by_times(evidence), guess)
     if evidence.trust is Trust.NAMED:  # The times will place this log among others.
-        note = Statement(Assumed.READER, f"{evidence.name} is the time of each event (assumed)")
+        sentence = f"{evidence.name} is the time of each event (assumed)"
+        note = Statement(Assumed.READER, sentence, period_ns=evidence.period)
         return break_ties(with_statement(by_times(evidence), note))
+    if evidence.trust is Trust.NOT_UNDERSTOOD:
+        first = evidence.cite(int(evidence.times.filled.argmax()))
+        why = f"it is not understood at {first}; {HOW_TO_READ}"
+        guess = Guess(Assumed.READER, f"{evidence.name} is not used", why, HOW_TO_READ)
+        return with_statement(evidence.trace, guess)
     return evidence.trace
 
 
@@ -292,8 +320,8 @@ def _doubt_lines(evidence: Evidence) -> Trace:
     trace = evidence.trace
     if evidence.trust is Trust.NOT_UNDERSTOOD:
         reading = "they are not"
-        advice = "mark a number as {time_s} or {time_ms}, or give the time a `unit` in a mapping"
-        reread = partial(in_no_order, trace)
+        advice = HOW_TO_READ
+        reread = partial(in_no_order, trace, "the times are not understood")
     else:
         reading = "the times order them"
         advice = BY_TIMES
@@ -346,25 +374,18 @@ def order_sources(trace: Trace, source: Codes, all_sources: Codes) -> Trace:
         return trace
     if not find_seams(all_sources[isin(all_sources, source)]).any():
         return trace
-    if physical_clock(trace) or not needs_real_time(trace):
-        return without_line_order(trace)
     are_calls_together = len(unique(source[_are_calls(trace)])) == 1
-    apart = without_index(trace) if are_calls_together else in_no_order(trace)
+    if physical_clock(trace) or are_calls_together or not needs_real_time(trace):
+        return without_line_order(trace)
     place = trace.place(int(np.argmax(source != source[0])))
-    return _keep_apart(trace, apart, f"another log starts at {place}")
+    return _keep_apart(trace, f"another log starts at {place}")
 
 
-def _keep_apart(trace: Trace, apart: Trace, why: str) -> Trace:
-    in_turn = Alternative(
-        "they ran one after another",
-        "they have no times",
-        BY_LINES,
-        partial(by_lines, trace),
-        reverses=(),
-    )
-    advice = "record times, or print the logs with --timestamps"
-    chosen = f"the file has separate logs, since {why}"
-    return with_statement(apart, guess_order(chosen, advice, in_turn))
+def _keep_apart(trace: Trace, why: str) -> Trace:
+    evidence = f"the only sign of that is that {why}"
+    as_written = partial(by_lines, trace)
+    in_turn = Alternative("they do", evidence, BY_LINES, as_written, reverses=())
+    return in_no_order(trace, why, in_turn)
 
 
 def is_too_coarse(own: Int64) -> bool:

@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Int64, inverse_permutation, order_by
-from tracekit.base.statements import Assumed, Statement, facts_of
+from tracekit.base.statements import Assumed, facts_of
 from tracekit.order.evidence import Evidence
 from tracekit.trace.assemble import file_order
 from tracekit.trace.columns import Column
@@ -63,12 +63,13 @@ def offer_sorted(place: str, as_sorted: Callable[[], Trace]) -> Alternative:
 
 
 def without_index(trace: Trace) -> Trace:
-    """Returns a log that `index` does not order."""
+    """Takes back a log's `index`, or the finding that it has no order."""
     trace = without_line_order(trace)
     columns = dict(trace.columns)
     if "index" in columns:
         columns[UNUSED_INDEX] = columns.pop("index")
-    return replace(trace, columns=columns)
+    inferred = tuple(one for one in trace.inferred if UNORDERED not in facts_of(one))
+    return replace(trace, columns=columns, inferred=inferred)
 
 
 def by_lines(trace: Trace, why: str = "", *, is_declared: bool = False) -> Trace:
@@ -93,11 +94,12 @@ def by_times(evidence: Evidence) -> Trace:
     return replace(trace, columns={**trace.columns, name: evidence.times})
 
 
-def in_no_order(trace: Trace) -> Trace:
+def in_no_order(trace: Trace, why: str, *others: Alternative) -> Trace:
     """Leaves only the order of each process, and that of messages."""
-    sentence = "the order of the lines does not show which process came first"
-    statement = Statement(Assumed.READER, sentence, **{UNORDERED: True})
-    return with_statement(without_index(trace), statement)
+    chosen = "the lines do not show which process came first"
+    advice = "record times; Docker and kubectl add them with --timestamps"
+    guess = Guess(Assumed.READER, chosen, why, advice, others, **{SETTLED: True, UNORDERED: True})
+    return with_statement(without_index(trace), guess)
 
 
 def reverse(trace: Trace) -> Trace:

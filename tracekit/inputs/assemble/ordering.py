@@ -10,6 +10,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from tracekit.inputs.open.text import head_of
 from tracekit.inputs.parse.times.looks import NAME
 from tracekit.order.evidence import Evidence
 from tracekit.order.real_time import doubt_order, physical_clock, settle_order
@@ -18,13 +19,16 @@ from tracekit.trace.guesses import Guess, in_every_reading
 from tracekit.trace.join import has_line_order
 from tracekit.trace.trace import Trace
 
+READ_IN_FULL = {"tracekit-jsonl", "tracekit-csv", "parquet", "jepsen-edn"}
+
 
 def in_real_order(log: Trace, file: Path | None = None) -> Trace:
     """Settles the order of a whole log.
 
     file: the text that its line numbers refer to.
     """
-    if len(log) < 2 or log.fragment or has_fact(log, SETTLED):
+    is_settled = file is None and has_fact(log, SETTLED)
+    if len(log) < 2 or log.fragment or is_settled:
         return log
     return in_every_reading(partial(settle_order, gather=partial(_gather, file=file)), log)
 
@@ -46,9 +50,9 @@ def doubt_chunk(chunk: Trace, file: Path) -> list[Guess]:
 
 def _gather(log: Trace, file: Path | None = None) -> Evidence | None:
     if clock := log.get(physical_clock(log)):
-        return Evidence(log, clock)
+        return Evidence(log, clock, written=partial(_quote_line, log, file))
     names = [name for name in log.columns if re.fullmatch(NAME, name)]
-    has_unread_text = file and not log.numbered and not _is_read_in_full(log)
+    has_unread_text = file and _may_have_unread_times(log, file)
     if not names and not has_unread_text:
         return None
     from tracekit.inputs.assemble.unread_times import find_in_columns, find_in_lines
@@ -57,6 +61,19 @@ def _gather(log: Trace, file: Path | None = None) -> Evidence | None:
     return find_in_lines(log, file) if evidence is None and file and has_unread_text else evidence
 
 
-def _is_read_in_full(log: Trace) -> bool:
-    """Whether a log's format has a place for everything in its lines."""
-    return all(account.reader.startswith(("jepsen-", "tracekit-")) for account in log.accounts)
+def _quote_line(log: Trace, file: Path | None, row: int) -> str:
+    """Returns nothing if the event's line is not in this file."""
+    name, _, number = log.place(row).rpartition(":")
+    if file is None or name != file.name or not number.isdecimal():
+        return ""
+    from tracekit.inputs.assemble.unread_times import quote, read_records
+
+    return quote(read_records(file, int(number)), int(number) - 1)
+
+
+def _may_have_unread_times(log: Trace, file: Path) -> bool:
+    """Some formats have a place for everything in their lines, apart from what a logger adds."""
+    readers = {account.reader for account in log.accounts}
+    if log.numbered or readers <= READ_IN_FULL or not file.is_file():
+        return False
+    return "jepsen-log" not in readers or re.search(rb"\d[:h.]\d\d", head_of(file)) is not None

@@ -6,6 +6,7 @@ import re
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import numpy as np
@@ -50,19 +51,18 @@ def _read_column(log: Trace, name: str) -> Evidence | None:
         written = Values.of_numbers(numbers, bulk=True)
     else:
         written = as_typed(Values.of_texts(column.to_arrow()).without_unused(), None)
-    if 2 * np.count_nonzero(written.present) <= np.count_nonzero(log.kind != Kind.FAULT):
-        return None  # It describes only some events, as the timestamp of a commit does.
-
     named = re.search(r"_([mun]?s)$", name.lower())
     evidence = _read(log, written, named[1] if named else None, column.to_arrow())
-    if evidence is None:
+    if evidence is None or not (_has_dates(evidence, written) or _runs_like_a_clock(evidence)):
+        return None  # It may be a duration.
+
+    # The timestamp of a commit or a version has a name of its own, or is in only some rows.
+    is_in_most_rows = 2 * len(evidence.readings) > np.count_nonzero(log.kind != Kind.FAULT)
+    is_of_events = is_in_most_rows and (name.lower() in COLUMNS or written.is_text)
+    if not is_of_events and evidence.pasted_at is None and not _only_falls(evidence):
         return None
-    is_date = evidence.are_ns and np.abs(evidence.readings[:1]).sum() > MAX_UPTIME
-    if not is_date and not _runs_like_a_clock(evidence):  # It may be a duration.
-        is_odd_date = written.is_text and matching(written.distinct, r"\d:\d\d").any()
-        return replace(evidence, name=f"`{name}`") if is_odd_date else None
     trust = evidence.trust if written.is_text else Trust.LIKELY
-    if evidence.are_ns and name.lower() in COLUMNS:
+    if evidence.are_ns and is_in_most_rows and name.lower() in COLUMNS:
         trust = Trust.NAMED
     return replace(evidence, name=f"`{name}`", trust=trust)
 
@@ -70,17 +70,17 @@ def _read_column(log: Trace, name: str) -> Evidence | None:
 def find_in_lines(log: Trace, file: Path) -> Evidence | None:
     """Returns what looks most like a time in the lines of a log's events."""
     line = log.get("line")
-    if line is None or not file.is_file():
+    if line is None:
         return None
     rows = line.array - 1
-    texts = _read_records(file, rows.min() + SAMPLE)
+    texts = read_records(file, rows.min() + SAMPLE)
     sample = texts.take(unique(rows[rows < len(texts)])[:SAMPLE])
     if not len(sample):
         return None
 
     for expression in find_candidates(texts[0].as_py(), sample):
         if len(texts) <= rows.max():
-            texts = _read_records(file, sys.maxsize)
+            texts = read_records(file, sys.maxsize)
         own = texts.take(np.minimum(rows, len(texts) - 1))
         written = extract_times(own, expression)
         evidence = _read(log, written, None, own)
@@ -89,7 +89,7 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
     return None
 
 
-def _read_records(file: Path, lines: int) -> pa.Array:
+def read_records(file: Path, lines: int) -> pa.Array:
     """Returns the text of what starts at each line or row, for at least the first `lines`."""
     head = head_of(file)
     if head.startswith(MAGIC):
@@ -106,16 +106,19 @@ def _read_records(file: Path, lines: int) -> pa.Array:
     return start if len(start) >= lines else lines_by_number(read_text(file))
 
 
-def _read(log: Trace, written: Values, unit: str | None, texts: pa.Array) -> Evidence | None:
-    def quote(row: int) -> str:
-        return clean(shorten(str(texts[row].as_py())))
+def quote(texts: pa.Array, row: int) -> str:
+    """Returns a line or a cell for a message, or nothing if there is no such row."""
+    return clean(shorten(str(texts[row].as_py()))) if 0 <= row < len(texts) else ""
 
+
+def _read(log: Trace, written: Values, unit: str | None, texts: pa.Array) -> Evidence | None:
+    cite = partial(quote, texts)
     times = parse_times(written, unit)
     if times and times.reads_all(written):
         column = Column(times.continued(), None if written.present.all() else written.present)
-        return Evidence(log, column, "the time", Trust.LIKELY, True, quote)
+        return Evidence(log, column, "the time", Trust.LIKELY, True, cite, times.period)
     ranks = rank_times(written)
-    return Evidence(log, ranks, "the time", Trust.NOT_UNDERSTOOD, False, quote) if ranks else None
+    return Evidence(log, ranks, "the time", Trust.NOT_UNDERSTOOD, False, cite) if ranks else None
 
 
 def _is_time(evidence: Evidence, written: Values) -> bool:
@@ -127,11 +130,23 @@ def _is_time(evidence: Evidence, written: Values) -> bool:
         values = (str(log.columns[name].at(row)).strip('"') for row in rows)
         if 2 * sum(map(str.__eq__, values, texts)) >= len(rows):
             return False
-    if evidence.are_ns or any(":" in text for text in texts):
+    if _has_dates(evidence, written):
         return True
     may_be_counter = all(text.isdecimal() and len(text) < 4 for text in texts)
-    is_suspicious = evidence.pasted_at is not None or evidence.is_set_back
-    return _runs_like_a_clock(evidence) and (is_suspicious or not may_be_counter)
+    if may_be_counter and evidence.pasted_at is None:
+        return _only_falls(evidence)
+    return _runs_like_a_clock(evidence)
+
+
+def _has_dates(evidence: Evidence, written: Values) -> bool:
+    """Whether some times are dates or times of day, as opposed to bare numbers."""
+    if evidence.are_ns:
+        return bool((np.abs(evidence.readings[:SAMPLE]) > MAX_UPTIME).any())
+    return written.is_text and bool(matching(written.distinct[:SAMPLE], r"\d:\d\d\b").any())
+
+
+def _only_falls(evidence: Evidence) -> bool:
+    return evidence.is_set_back and _runs_like_a_clock(evidence)
 
 
 def _runs_like_a_clock(evidence: Evidence) -> bool:

@@ -17,9 +17,11 @@ from tracekit.inputs.parse.times import rollovers
 from tracekit.inputs.parse.times.columns import SAMPLE, parse_stamps
 from tracekit.inputs.read.formats.jepsen import line_times
 from tracekit.order.evidence import Evidence, measure_precision
-from tracekit.order.real_time import is_too_coarse, order_sources, use_finer_times
+from tracekit.order.real_time import break_ties, is_too_coarse, order_sources, use_finer_times
 from tracekit.order.reordering import has_fact, with_statement
 from tracekit.trace.columns import Column
+from tracekit.trace.join import has_line_order, without_line_order
+from tracekit.trace.run import DECLARED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -76,6 +78,8 @@ def _with_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> T
     if has_own:
         return use_finer_times(Evidence(trace, column, written=lambda row: written[row].as_py()))
     timed = replace(trace, columns={**trace.columns, "time_ns": column})
+    if has_line_order(trace) and not has_fact(trace, DECLARED):
+        timed = break_ties(without_line_order(timed))
     return with_statement(timed, COLLECTED)
 
 

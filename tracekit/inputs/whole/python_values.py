@@ -71,7 +71,8 @@ def trace_of(
 
 def _logs_of(source: Source, settings: Settings) -> list[str | Trace]:
     if isinstance(source, Trace):
-        return [in_real_order(source)]
+        # Only rows that were read from somewhere can have been rearranged.
+        return [in_real_order(source) if source.accounts else source]
     if isinstance(source, str | os.PathLike):
         return [os.fspath(source)]
     if hasattr(source, "__arrow_c_stream__"):

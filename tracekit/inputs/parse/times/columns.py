@@ -53,7 +53,7 @@ class Times:
     def continued(self) -> Int64:
         """Returns each row's time, or 0, counted on past midnight or New Year in both directions."""
         times = self.ns.integers().copy()
-        if self.period:
+        if self.period and (np.diff(times[self.ns.present]) < 0).any():
             times[self.ns.present] = np.unwrap(times[self.ns.present], period=self.period)
         return times
 

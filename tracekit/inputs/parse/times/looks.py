@@ -8,7 +8,7 @@ from __future__ import annotations
 FIELDS = ("time", "time_ns", "time_us", "time_ms", "time_s")
 COLUMNS = (*FIELDS, "timestamp", "ts", "@timestamp", "datetime", "asctime")
 """The usual names of a column with each line's time."""
-NAME = r"(?i:(?:\w*[_@ ])?(?:time|timestamp|datetime|asctime|ts|date|at|when|t)(?:_?[mun]?s)?)"
+NAME = r"(?i:@?(?:\w*(?:time|stamp)|(?:\w*_)?(?:ts|date|at|when|t))(?:[_ ]?\(?(?:[mun]?s|utc)\)?)?)"
 """Matches any name that such a column may have."""
 
 MONTH = r"(?i:(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6})"
@@ -39,7 +39,7 @@ SINCE_1970 = r"1[2-9]\d{8}(?:\d{3}){0,3}(?:\.\d+)?"
 
 _NUMBER = r"\d+(?:\.\d+)?"
 MARKS = (
-    r"(?P<time>(?:\d+[-/.]\d+[-/.]\d+[T _-]?)?\b\d\d?(?:[:hm時时分_-]\d\d|\.\d\d\.\d\d\b)+(?:[.,]\d+)?)",
+    r"(?P<time>(?:\d+[-/.]\d+[-/.]\d+[T _-]?)?\b\d\d?(?:[:hm時时分_-]\d\d|\.\d\d\.\d\d\b)+(?:[.,]\d+)?)(?:\D|$)",
     rf"\b(?P<time>{SINCE_1970})\b",
     rf"^\W{{0,8}}(?P<time>{_NUMBER}) ?(?:[mun]?s)?\b",
     rf"(?:\b{NAME}\W{{1,4}}|[@+]|\[ *)(?P<time>{_NUMBER})",

@@ -35,6 +35,7 @@ PARTS = (
         if ":" in expression
     ),
     *((rf"(?:[A-Z][a-z]{{2}},? )?{expression}(?!\d)", "time", r"\S+") for expression in DATES),
+    (r"\d\d?[:h]\d\d[m.,][\d.]+s?(?= )", "time", r"\S+"),  # Even if unread, it names no process.
     (r"[A-Z], \[\S+(?= #\d+\])", "time", r"\w, \[(?<>[^ ]+)"),  # Ruby's format, followed by the pid
     (r"#\d+\]", "pid", r"#(?<>\d+)\]"),
     (r"\[(?:t|ts|time)= *[\d.]+\w*\]", "time", r"\[\w+= *(?<>[^\]]*)\]"),
