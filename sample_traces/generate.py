@@ -14,7 +14,7 @@ from recipes.sample import FOLDER, Sample
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
-from tracekit.trace.parquet import read_parquet, to_table, write_parquet
+from tracekit.trace.parquet import read_parquet, read_table, to_table, write_parquet
 from tracekit.trace.trace import Trace
 
 
@@ -45,6 +45,7 @@ def write_if_changed(trace: Trace, path: Path) -> bool:
     """
     try:
         unchanged = to_table(read_parquet(path)).equals(to_table(trace), check_metadata=True)
+        unchanged &= read_table(path).schema.metadata == to_table(trace).schema.metadata
     except TracekitError:
         unchanged = False
     if not unchanged:

@@ -28,8 +28,11 @@ from tracekit.registry import (
     select_checks,
 )
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.accounts import Account
 from tracekit.trace.guesses import Guess
+from tracekit.trace.parquet import UNDECLARED
 from tracekit.trace.run import DEFAULTS, NAMED_ONLY, names_check
+from tracekit.trace.trace import Trace
 
 
 @immutable
@@ -183,6 +186,35 @@ def require_examined(
     if _any_holds(results):
         missed += _undeclared(request, ran, execution)
     return list((ran | {result.check: result for result in missed}).values())
+
+
+def note_unclaimed(
+    request: Request, execution: Execution, results: Sequence[CheckResult]
+) -> tuple[Account, ...]:
+    """Returns the run's accounts. That of a table without declarations names optional checks."""
+    accounts = execution.trace.accounts
+    if request.asked or not _is_bare_table(execution.trace):
+        return accounts
+
+    required = {result.check for result in results if result.required}
+    implied = {weaker for name in required & ladder.RELATED for weaker in ladder.implied(name)}
+    applicable = replace(request, everything=True).applicable(execution)
+    optional = sorted(applicable.keys() - required - implied)
+    if not optional:
+        return accounts
+
+    note = (
+        "the table claims no checks, so these apply but are not required: "
+        f"{', '.join(optional)}; require one with --check NAME"
+    )
+    *others, last = accounts
+    return (*others, replace(last, notes=(*last.notes, note)))
+
+
+def _is_bare_table(trace: Trace) -> bool:
+    if trace.run.claims is not None or not trace.accounts:
+        return False
+    return UNDECLARED in trace.inferred or trace.accounts[-1].reader in ("tracekit-csv", "a table")
 
 
 def _withdraw_excuses(

@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from tracekit.analysis.blame import assign_blame
-from tracekit.analysis.request import Request, require_examined
+from tracekit.analysis.request import Request, note_unclaimed, require_examined
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.strength import count_operations
 from tracekit.analysis.weighing import guesses_of_run, require_shown, weigh
@@ -110,8 +110,9 @@ def conclude(
         results = require_shown(results, execution)
     results = require_examined(request, sorted(results, key=lambda result: result.check), execution)
     results = assign_blame(results, execution, execution.trace.run.broken_assumptions)
+    summary = _summarize(execution.trace, digest)
     return RunResult(
-        trace=_summarize(execution.trace, digest),
+        trace=amend(summary, accounts=note_unclaimed(request, execution, results)),
         checks=tuple(amend(result, rests_on=frozen(result.rests_on)) for result in results),
         rests_on=frozen(_rests_on(execution, results)),
         not_checked=not_checked,

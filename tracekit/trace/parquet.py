@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import numpy as np
 import pyarrow as pa
 
 from tracekit.errors import TracekitError
@@ -33,7 +34,7 @@ from tracekit.trace.output import write_whole
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, REQUIRED, VERSION, Kind, Type
 from tracekit.trace.storage import RemotePath, as_path
-from tracekit.trace.trace import SetAside, SetAsides, Trace, metadata_of
+from tracekit.trace.trace import ROW_COUNT, ROW_NUMBER, SetAside, SetAsides, Trace, metadata_of
 from tracekit.trace.vectors import VECTORS, NamedClocks
 
 # Arrow's Parquet module imports its clients for cloud storage, which text files should not pay for.
@@ -47,6 +48,8 @@ BYTES_PER_EVENT = 64
 """The memory that analyzing an event takes in addition to its columns."""
 BYTES_PER_CELL = 64
 """The same for a value of a table that is read with a mapping."""
+UNDECLARED = f"schema version {VERSION} (not declared)"
+"""What is inferred about a file that another program wrote."""
 Progress = Callable[[int, int], None]
 
 
@@ -174,16 +177,21 @@ def from_table(table: pa.Table) -> Trace:
 
     O(n). Raises TracekitError like `read_parquet`.
     """
+    from tracekit.trace.table_metadata import declarations_in
+
     metadata = {
-        b"tracekit.version": str(VERSION),
-        b"tracekit.complete": "true",
-        **(table.schema.metadata or {}),
+        "tracekit.version": str(VERSION),
+        "tracekit.complete": "true",
+        **declarations_in(table.schema),
     }
     return from_rows(table.replace_schema_metadata(metadata), "table")
 
 
-def from_rows(table: pa.Table, place: str) -> Trace:
-    """Reads some rows of a file, which have its metadata, as if they were the whole file."""
+def from_rows(table: pa.Table, place: str, total_rows: int | None = None) -> Trace:
+    """Reads some rows of a file, which have its metadata, as if they were the whole file.
+
+    total_rows: the size of the whole table, if these are not all its rows.
+    """
     table = table if _has_own_types(table.schema) else _converted(table)
 
     def read(
@@ -191,7 +199,9 @@ def from_rows(table: pa.Table, place: str) -> Trace:
     ) -> dict[str, AnyColumn]:
         return {name: _from_array(name, table[name], processes, skipped, place) for name in names}
 
-    return _assemble(table.schema, len(table), place, None, read, lambda: table["process"].chunks)
+    return _assemble(
+        table.schema, len(table), place, None, read, lambda: table["process"].chunks, total_rows
+    )
 
 
 def _from_array(
@@ -246,7 +256,9 @@ def _read(
 
 def _wanted(names: list[str], columns: Collection[str] | None, place: str) -> list[str]:
     wanted = [
-        name for name in names if columns is None or name in columns or name in (*REQUIRED, "seq")
+        name
+        for name in names
+        if columns is None or name in columns or name in (*REQUIRED, "seq", ROW_NUMBER)
     ]
     validate_columns(wanted, place)
     return wanted
@@ -259,17 +271,27 @@ def _assemble(
     columns: Collection[str] | None,
     read: Callable[[list[str], list[str], list[SetAside]], dict[str, AnyColumn]],
     process_batches: Callable[[], Iterable[pa.Array]],
+    total_rows: int | None = None,
 ) -> Trace:
     """Builds the trace of a file or a table.
 
     read: returns the columns with some names. It extends the components of the clocks, and the
         clocks that it skips.
     """
-    metadata = {
-        k.decode(): v.decode("utf-8", "replace") for k, v in (schema.metadata or {}).items()
-    }
+    from tracekit.trace.row_order import in_written_order
+    from tracekit.trace.table_metadata import (
+        as_filtered,
+        declarations_in,
+        removed_rows,
+        restore_integers,
+    )
+
+    metadata = declarations_in(schema)
     inferred = _check_version(metadata, place)
+    removed = removed_rows(metadata, total_rows or rows, place)
     wanted = _wanted(schema.names, columns, place)
+    if ROW_COUNT in metadata:  # The labels that pandas gave a trace's rows are not a field.
+        wanted = [name for name in wanted if not name.startswith("__index_level_")]
     processes = _processes(metadata, place)
     run = Run.from_json(metadata.get("tracekit.run", "{}"), place)
     for name in (name for name in wanted if _are_named_clocks(name, schema.field(name).type)):
@@ -280,6 +302,7 @@ def _assemble(
 
     twice_named: list[SetAside] = []
     data = read(wanted, processes, twice_named)
+    data |= restore_integers(metadata, data)
     unsigned = _handle_unsigned(schema, data)
     trace = assemble(
         data,
@@ -292,10 +315,13 @@ def _assemble(
         inferred=inferred,
         unsigned=unsigned,
     )
+    trace = in_written_order(trace)
+    if removed.count:
+        trace = as_filtered(trace)
     accounts, unreadable = _read_accounts(metadata)
     return replace(
         trace,
-        set_aside=skipped_before(metadata) + unreadable + trace.set_aside,
+        set_aside=skipped_before(metadata) + removed + unreadable + trace.set_aside,
         accounts=(
             *accounts,
             account_of_rows(trace, rows, len(trace), "a table" if place == "table" else "parquet"),
@@ -454,7 +480,7 @@ def _first_line(error: BaseException) -> str:
 def _check_version(metadata: dict[str, str], place: str) -> tuple[str, ...]:
     text = metadata.get("tracekit.version")
     if text is None:
-        return (f"schema version {VERSION} (not declared)",)
+        return (UNDECLARED,)
     if not text.isdecimal() or not 1 <= int(text[:9]) <= VERSION:
         raise TracekitError(
             "TK108",
@@ -630,6 +656,9 @@ def write_parquet(trace: Trace, path: str | os.PathLike[str]) -> None:
 
 def to_table(trace: Trace) -> pa.Table:
     """Returns the trace as the Arrow table, with metadata, that a native file holds."""
+    from tracekit.trace.row_order import rests_on_row_order
+    from tracekit.trace.table_metadata import with_pandas_attrs
+
     arrays: dict[str, Any] = {
         "process": pa.DictionaryArray.from_arrays(
             pa.array(trace.process), pa.array(trace.processes, pa.string())
@@ -640,4 +669,6 @@ def to_table(trace: Trace) -> pa.Table:
         ),
     }
     arrays.update((name, column.to_arrow()) for name, column in trace.columns.items())
-    return pa.table(arrays).replace_schema_metadata(metadata_of(trace))
+    if rests_on_row_order(trace):
+        arrays[ROW_NUMBER] = pa.array(np.arange(len(trace)))
+    return with_pandas_attrs(pa.table(arrays), metadata_of(trace))

@@ -162,6 +162,7 @@ REASONS: Mapping[Skipped, tuple[str, ...]] = {
         "journald's rate limit dropped the message",
         "the message is missing or incomplete; run journalctl with --all",
         "lines may have been lost",
+        "the row was filtered out of the table",
         "the receiver refused a request, so spans are missing",
     ),
 }

@@ -37,6 +37,11 @@ CSV_ESCAPED = "tracekit.escaped"
 """An empty column that marks a CSV file whose formulas are escaped
 (`tracekit.base.spreadsheet`)."""
 
+ROW_COUNT = "tracekit.rows"
+"""The metadata entry that says how many rows a table had when it was written."""
+ROW_NUMBER = "tracekit.row"
+"""The column that keeps a table's order through sorting (`tracekit.trace.row_order`)."""
+
 RUN_SEQ = "tracekit.seq"
 """The column in which a part keeps each event's `seq` in the whole run. Events are named by it."""
 
@@ -55,6 +60,7 @@ NO_CONTEXT = "the line has no traceparent"
 DROPPED = "journald's rate limit dropped the message"
 DROPPED_EARLIER = "journald's rate limit dropped an earlier message"
 WITHHELD = "the message is missing or incomplete; run journalctl with --all"
+FILTERED = "the row was filtered out of the table"
 
 
 class SkipKind(Enum):
@@ -79,7 +85,7 @@ _SKIP_KINDS = {
     **dict.fromkeys((NOT_AN_EVENT, NO_EVENT, NOT_MATCHED, NO_CONTEXT), SkipKind.OTHER_OUTPUT),
     IGNORED: SkipKind.IGNORED,
     TORN: SkipKind.TORN,
-    **dict.fromkeys((DROPPED, DROPPED_EARLIER, WITHHELD), SkipKind.LOST),
+    **dict.fromkeys((DROPPED, DROPPED_EARLIER, WITHHELD, FILTERED), SkipKind.LOST),
 }
 """Stored traces identify a reason by its sentence. The sentences therefore never change."""
 
@@ -181,6 +187,8 @@ class SetAsides:
         lost = self.losses
         if not lost.count:
             return ""
+        if lost.counts.keys() == {FILTERED}:
+            return f"a filter has removed {count(lost.count, 'row')} from the table"
         first = f" (first: {lost.first[0].place})" if lost.first else ""
         return f"the log has lost {count(lost.count, 'line')}{first}"
 
@@ -576,7 +584,8 @@ class Trace:
         Strings become categories, and optional integers ``Int64``.
 
         The frame's `attrs` keep the run's declarations, so it can be passed back to
-        `tracekit.analyze`.
+        `tracekit.analyze` or saved with `to_parquet`. If you remove rows, the run no longer counts
+        as complete. The last column, ``tracekit.row``, restores the order of sorted rows.
         """
         import pandas as pd
 
@@ -594,6 +603,7 @@ class Trace:
                 frame[name] = pd.arrays.IntegerArray(column.array.copy(), ~column.mask)
             else:
                 frame[name] = column.to_arrow().to_pandas()
+        frame[ROW_NUMBER] = np.arange(len(self))
         table = pd.DataFrame(frame)
         table.attrs = metadata_of(self)
         return table
@@ -641,6 +651,7 @@ def metadata_of(trace: Trace) -> dict[str, str]:
         "tracekit.processes": _json(list(trace.processes[: trace.components])),
         "tracekit.run": _run_to_store(trace).to_json(),
         "tracekit.complete": "true" if trace.complete else "false",
+        ROW_COUNT: str(len(trace)),
     }
     if trace.set_aside.count:
         first = [

@@ -13,14 +13,18 @@ import pyarrow as pa
 
 from tracekit.analysis.parts.rows import without_columns
 from tracekit.analysis.parts.scratch import Scratch, StoredChunk
+from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.find.rotation import JoinedPath
 from tracekit.inputs.find.table_parts import partition_columns, parts_of
 from tracekit.trace.arrow_types import schema_spelling
+from tracekit.trace.columns import numbers_of
 from tracekit.trace.parquet import damaged, from_rows, open_parquet
 from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.row_order import has_times
 from tracekit.trace.schema import REQUIRED
-from tracekit.trace.trace import SetAsides, Trace
+from tracekit.trace.trace import ROW_NUMBER, SetAsides, Trace
 
 
 class ChunkReader(Protocol):
@@ -42,6 +46,7 @@ class RowGroups:
     first_row: the number of their first row in the log.
     chunk_rows: the size of a chunk.
     partition: the columns that the names of the file's folders give.
+    total_rows: the size of the whole log.
     """
 
     path: Path
@@ -49,6 +54,7 @@ class RowGroups:
     first_row: int
     chunk_rows: int
     partition: Mapping[str, pa.Scalar]
+    total_rows: int = 0
 
     def chunks(self, columns: Collection[str] | None = None) -> Iterator[Trace]:
         """See `ChunkReader`.
@@ -64,11 +70,12 @@ class RowGroups:
                 for old, new in spelled
                 if columns is None or new in (*columns, *REQUIRED, "seq")
             ]
+            names = [name for name in names if name != ROW_NUMBER]  # A chunk keeps its order.
             batches = file.iter_batches(
                 self.chunk_rows, list(self.groups), names, use_threads=False
             )
             while (table := self._next(batches, file.schema_arrow.metadata)) is not None:
-                chunk = from_rows(table, str(self.path))
+                chunk = from_rows(table, str(self.path), self.total_rows)
                 size = len(table)
                 del table  # The trace has a copy.
                 chunk = _from_row(chunk, row)
@@ -124,6 +131,7 @@ def files_of(log: Path) -> Sequence[Path]:
 def parquet_readers(path: Path, chunk_rows: int) -> list[RowGroups]:
     """Divides a Parquet file, or a folder of one table's parts, among readers of about a chunk."""
     files = files_of(path)
+    _require_written_order(files)
     partitions = (
         partition_columns(files, path) if not isinstance(path, JoinedPath) and path.is_dir() else {}
     )
@@ -141,7 +149,38 @@ def parquet_readers(path: Path, chunk_rows: int) -> list[RowGroups]:
             even = -(-rows // -(-rows // chunk_rows))
             readers.append(RowGroups(file, groups, row, even, partition))
             row += rows
-    return readers
+    return [replace(reader, total_rows=row) for reader in readers]
+
+
+def _require_written_order(files: Sequence[Path]) -> None:
+    """Raises TracekitError TK114 if only sorting the whole table would tell what came first."""
+    last = np.empty(0, np.int64)
+    for file in files:
+        for position, numbers in enumerate(_row_numbers(file)):
+            is_new_trace = position == 0 and numbers[0] == 0
+            steps = np.diff(numbers if is_new_trace else np.append(last, numbers))
+            if (steps < 0).any():
+                raise TracekitError(
+                    "TK114",
+                    "the table cannot be read in pieces, because its rows were reordered",
+                    at=str(file),
+                    kind=ErrorKind.NOT_IN_PIECES,
+                    help=f"sort it by the column {ROW_NUMBER}",
+                )
+            last = numbers[-1:]
+
+
+def _row_numbers(path: Path) -> Iterator[Int64]:
+    """Yields the column `ROW_NUMBER` in batches, if the table has no times."""
+    with open_parquet(path) as file:
+        types = {field.name: field.type for field in file.schema_arrow}
+        if types.get(ROW_NUMBER) != pa.int64() or has_times(types):
+            return
+        try:
+            for batch in file.iter_batches(columns=[ROW_NUMBER]):
+                yield numbers_of(batch.column(0))
+        except (pa.ArrowException, OSError) as error:
+            raise damaged(str(path), error) from None
 
 
 def _together(sizes: Sequence[int], rows: int) -> Iterator[range]:

@@ -30,6 +30,7 @@ from tracekit.base.statements import Assumed
 from tracekit.inputs.recognize.choice import Choice
 from tracekit.trace.guesses import Alternative, Guess
 from tracekit.trace.parquet import Progress, open_parquet, skipped_before
+from tracekit.trace.table_metadata import declarations_in, removed_rows
 from tracekit.trace.trace import Trace
 
 Scanned = tuple[ChunkReader, list[ChunkSummary]]
@@ -132,14 +133,11 @@ def _describe_table(
 ) -> Trace:
     files = [reader.path for reader in readers if isinstance(reader, RowGroups)]
     with open_parquet(files[0]) as file:
-        metadata = {
-            k.decode(): v.decode("utf-8", "replace")
-            for k, v in (file.schema_arrow.metadata or {}).items()
-        }
+        metadata = declarations_in(file.schema_arrow)
+    rows = sum(chunk.accounts[-1].total for chunk in chunks)
+    earlier = skipped_before(metadata) + removed_rows(metadata, rows, str(path))
 
-    sample = replace(
-        with_metadata_of_all(sample, chunks, path.name, skipped_before(metadata)), path=str(path)
-    )
+    sample = replace(with_metadata_of_all(sample, chunks, path.name, earlier), path=str(path))
     is_timed = any(name in sample for name in ("index", "time_ns", "true_time_ns"))
     goes_back = any(
         getattr(phrase, "facts", {}).get("about") == "repeats" for phrase in sample.inferred

@@ -165,7 +165,7 @@ def _clients_in_real_time(execution: Execution) -> bool:
     O(n log n).
     """
     operations = execution.operations
-    order = order_by(operations.process, operations.row)
+    order = order_by(operations.process, execution.trace.seq[operations.row], operations.row)
     process = operations.process[order]
     start = operations.start[order]
     end = operations.end[order]

@@ -18,7 +18,7 @@ from tracekit.history.operations import Outcome
 from tracekit.trace.columns import Column
 from tracekit.trace.parquet import to_table
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import ROW_NUMBER, Trace
 
 TEXT = pa.string()
 STEP = pa.struct(dict.fromkeys(("f", "key", "value"), TEXT))
@@ -39,6 +39,8 @@ def events(execution: Execution) -> pa.Table:
     table = to_table(trace)
     columns = {"event": _names(trace, np.arange(len(trace)))}
     for name, column in zip(table.column_names, table.columns, strict=True):
+        if name == ROW_NUMBER:
+            continue
         while name.lower() in taken:  # SQL does not tell upper from lower case
             name += "_"
         taken.add(name.lower())

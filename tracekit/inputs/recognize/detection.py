@@ -169,5 +169,7 @@ def is_declared(path: Path) -> bool:
     head = head_of(path)
     if not head.startswith(MAGIC):
         return b"tracekit." in head
+    from tracekit.trace.table_metadata import declarations_in
+
     with open_parquet(path) as file:
-        return b"tracekit.version" in (file.schema_arrow.metadata or {})
+        return "tracekit.version" in declarations_in(file.schema_arrow)

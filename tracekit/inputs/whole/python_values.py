@@ -98,12 +98,12 @@ def _warn(note: str) -> None:
 
 
 def _read_table(source: Any, choices: Sequence[Choice]) -> Trace:
+    from tracekit.trace.table_metadata import own_entries
+
     if hasattr(source, "iloc"):
         validate_columns([str(name) for name in source.columns], "table")
         columns = {str(name): _from_pandas(series) for name, series in source.items()}
-        metadata = {
-            name: text for name, text in source.attrs.items() if str(name).startswith("tracekit.")
-        }
+        metadata = own_entries(source.attrs)
     else:
         table = pa.table(source)
         validate_columns(table.column_names, "table")

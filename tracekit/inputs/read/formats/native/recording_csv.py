@@ -61,8 +61,9 @@ from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
 from tracekit.trace.arrow_types import schema_spelling
 from tracekit.trace.assemble import assemble, validate_columns
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, matching, numbers_of
+from tracekit.trace.row_order import in_written_order
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
-from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, VALUE_SPELLING, Trace
+from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, ROW_NUMBER, VALUE_SPELLING, Trace
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields, find_field
 
@@ -143,7 +144,7 @@ def read(path: Path) -> list[Trace]:
     TracekitError: TK201 if the file is not such a table, TK106 if nothing names the components of
         list clocks.
     """
-    return [read_chunk(path, ChunkScope()).whole()]
+    return [in_written_order(read_chunk(path, ChunkScope()).whole())]
 
 
 def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
@@ -157,6 +158,8 @@ def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     problems = {name: list[tuple[int, str]]() for name in _column_names(header)}
     fields = {name: _collector(name, partial(_note, found)) for name, found in problems.items()}
     lines = _read_rows(text, header, fields, rejects)
+    if ROW_NUMBER in fields:
+        _refuse_printed_lists(problems, lines, path)
     metadata = Metadata(str(path), rejects)
     clocks = {
         name: field for name in VECTORS if isinstance(field := fields.pop(name, None), Clocks)
@@ -232,6 +235,27 @@ def _read_rows(text: Text, header: Header, fields: dict[str, Field], rejects: Le
 
 def _note(problems: list[tuple[int, str]], row: int, value: Any) -> None:
     problems.append((row, quote(value)))
+
+
+def _refuse_printed_lists(
+    problems: dict[str, list[tuple[int, str]]], lines: Int64, path: Path
+) -> None:
+    """Raises TracekitError TK104 if pandas has written a trace's lists.
+
+    It prints them as NumPy does, which leaves out the middle of a long one.
+    """
+    for name, cells in problems.items():
+        if not cells:
+            continue
+        row, text = cells[0]
+        if text.lstrip('"').startswith("["):
+            raise TracekitError(
+                "TK104",
+                f"column {name} has lists as pandas prints them, which are not JSON",
+                at=f"{path}, line {lines[row]}",
+                found=text,
+                help="save the frame with to_parquet, which also keeps what the run declares",
+            )
 
 
 def _skip_values(problems: dict[str, list[tuple[int, str]]], lines: Int64, rejects: Ledger) -> None:

@@ -1,0 +1,41 @@
+"""Restores the order of a trace's rows after pandas or Arrow has sorted or shuffled them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import ROW_NUMBER, Trace
+
+
+def has_times(columns: Collection[str]) -> bool:
+    """Whether some column orders the events of different processes."""
+    return any(name in columns for name in ("index", "time_ns", "true_time_ns"))
+
+
+def rests_on_row_order(trace: Trace) -> bool:
+    """Whether only the order of the rows tells which call or lock came first."""
+    if has_times(trace.columns):
+        return False
+    return "lock.name" in trace or bool(trace.is_kind(Kind.INVOKE).any())
+
+
+def in_written_order(trace: Trace) -> Trace:
+    """Sorts the events by `ROW_NUMBER`, and drops that column.
+
+    If numbers are absent or repeated, the rows have several origins and stay as they are.
+    """
+    numbers = trace.get(ROW_NUMBER)
+    if numbers is None:
+        return trace
+    fields = {name: column for name, column in trace.columns.items() if name != ROW_NUMBER}
+    trace = replace(trace, columns=fields)
+    if not trace.numbered or numbers.texts is not None or not numbers.filled.all():
+        return trace
+    if (np.diff(numbers.array) > 0).all():
+        return trace
+    _, order = np.unique(numbers.array, return_index=True)
+    return trace.select(order) if len(order) == len(trace) else trace
