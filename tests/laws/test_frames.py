@@ -18,8 +18,6 @@ from tracekit.trace.trace import FILTERED
 
 CORRECT = [entry["name"] for entry in manifest() if entry["exit_code"] == 0]
 UNTIMED = "sessions-eventual-replicas-differ"
-TIED = ("multi-paxos-shifted-catch-up", "Arrow")
-"""Two Paxos rules order events of equal time by their rows, which this route does not restore."""
 
 
 @pytest.fixture
@@ -73,9 +71,7 @@ def filters(frame):
 def test_a_sample_keeps_its_result(name, path):
     expected = outcome(samples.result_of(name))
     for route, source in routes(name, path):
-        actual = outcome(tracekit.analyze(source))
-        assert actual[0] == expected[0], route
-        assert actual == expected or (name, route) == TIED, route
+        assert outcome(tracekit.analyze(source)) == expected, route
 
 
 @pytest.mark.parametrize("name", [UNTIMED, "channel-never-delivered", "dht-successor-gone"])
@@ -152,16 +148,11 @@ def test_partitions_are_not_filtered(tmp_path):
 @pytest.mark.parametrize("index", [True, False])
 def test_csv_names_what_it_lost(name, index, tmp_path):
     frame_of(name).to_csv(tmp_path / "run.csv", index=index)
-    try:
-        result = tracekit.analyze(tmp_path / "run.csv")
-    except tracekit.TracekitError as error:
-        assert "lists as pandas prints them" in str(error)
-        return
-    assert not result.trace.set_aside
-    required = {check.check for check in result.required}
+    result = tracekit.analyze(tmp_path / "run.csv")
+    assert name not in CORRECT or result.exit_code != 1
     for check in samples.result_of(name).required:
-        if check.violations and result.exit_code == 0 and check.check not in required:
-            assert check.check in result.trace.accounts[-1].notes[-1]
+        if check.violations and result.exit_code == 0:
+            assert check.check in " ".join(result.trace.accounts[-1].notes)
 
 
 def test_a_table_without_declarations_names_optional_checks(path):

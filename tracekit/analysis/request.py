@@ -200,15 +200,19 @@ def note_unclaimed(
     implied = {weaker for name in required & ladder.RELATED for weaker in ladder.implied(name)}
     applicable = replace(request, everything=True).applicable(execution)
     optional = sorted(applicable.keys() - required - implied)
-    if not optional:
-        return accounts
-
-    note = (
-        "the table claims no checks, so these apply but are not required: "
-        f"{', '.join(optional)}; require one with --check NAME"
-    )
+    notes = []
+    if optional:
+        notes.append(
+            "the table claims no checks, so these apply but are not required: "
+            f"{', '.join(optional)}; require one with --check NAME"
+        )
+    if "channel.delivery" in applicable and not execution.trace.run.channels:
+        notes.append(
+            "channel.delivery allows lost and repeated messages, "
+            "unless tracekit.toml sets assume.channels.reliable = true"
+        )
     *others, last = accounts
-    return (*others, replace(last, notes=(*last.notes, note)))
+    return (*others, replace(last, notes=(*last.notes, *notes)))
 
 
 def _is_bare_table(trace: Trace) -> bool:

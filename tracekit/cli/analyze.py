@@ -13,7 +13,7 @@ from tracekit.cli.completion import checks, consistency, models, offer
 from tracekit.cli.delivery import OUTPUTS, Delivery, Report, split_outputs
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.grouped import Brief, GroupedCommand
-from tracekit.cli.reading_options import BRIEF_READING, from_option, line_option
+from tracekit.cli.reading_options import BRIEF_READING, from_option, line_option, order_option
 from tracekit.cli.text import (
     Bytes,
     Seconds,
@@ -276,15 +276,7 @@ Exit codes:
         "recorded did not happen."
     ),
 )
-@click.option(
-    "--order",
-    type=click.Choice(["lines", "times"]),
-    help=(
-        "Declare what shows real time in each file: its lines from top to bottom, or its times. "
-        "Default: decided from the file. "
-        "If that is unclear and the verdict depends on it, the verdict is UNKNOWN."
-    ),
-)
+@order_option
 @click.option(
     "--repeats",
     type=click.Choice(["keep", "drop"]),

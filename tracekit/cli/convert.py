@@ -11,7 +11,7 @@ from tracekit.base import shell
 from tracekit.cli.completion import exports, offer
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.output import emit
-from tracekit.cli.reading_options import from_option, line_option
+from tracekit.cli.reading_options import from_option, line_option, order_option
 from tracekit.cli.text import read_one, status
 from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.recognize.choice import Choice, with_lines
@@ -57,6 +57,7 @@ Examples:
 )
 @line_option
 @from_option
+@order_option
 @click.option(
     "--to",
     "target",
@@ -88,6 +89,7 @@ def command(
     output: str,
     lines: tuple[str, ...],
     from_: tuple[Choice, ...],
+    order: str | None,
     target: str | None,
     infer: bool,
     where: str | None,
@@ -119,7 +121,7 @@ def command(
             help="checking only part of a run can report false violations",
         )
 
-    trace = read_one(sources, with_lines(from_, lines), output)
+    trace = read_one(sources, with_lines(from_, lines), output, order)
     if any("mapping" in facts_of(phrase) for phrase in trace.inferred):
         from tracekit.inputs.read.mappings.guessing import with_open_questions
 

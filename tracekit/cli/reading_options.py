@@ -37,3 +37,12 @@ from_option = click.option(
     callback=lambda _context, _option, names: parse_choices(names),
     shell_complete=offer(formats, files=True),
 )
+order_option = click.option(
+    "--order",
+    type=click.Choice(["lines", "times"]),
+    help=(
+        "Declare what shows real time in each file: its lines from top to bottom, or its times. "
+        "Default: decided from the file. "
+        "If that is unclear and the verdict depends on it, the verdict is UNKNOWN."
+    ),
+)

@@ -353,6 +353,7 @@ def read_one(
     sources: list[str] | tuple[str, ...],
     choices: Sequence[Choice] = (),
     output: str | None = None,
+    order: str | None = None,
 ) -> Trace:
     """The one run in some files, with progress and notes on standard error.
 
@@ -368,7 +369,7 @@ def read_one(
         emit(clean(line), err=True)
 
     avoid_pandas_import()
-    settings = Settings(from_=tuple(choices))
+    settings = Settings(from_=tuple(choices), order=order)
     try:
         trace = read_run(sources, settings, note, read_with_progress, output)
     except TracekitError as error:

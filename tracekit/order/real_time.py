@@ -34,6 +34,7 @@ from tracekit.order.reordering import (
     by_lines,
     by_times,
     guess_backwards,
+    guess_forwards,
     guess_order,
     has_fact,
     in_no_order,
@@ -193,10 +194,8 @@ def _follow_times(trace: Trace, gather: Gather) -> Trace:
     if direction is Direction.BACKWARD and not is_disputed:
         turned = reverse(trace)
         return with_statement(_order_processes(turned, gather(turned)), _guess_backwards(evidence))
-    newest_first = Alternative(
-        "the newest comes first", _cite_fall(evidence), BY_TIMES, partial(sort_by_time, evidence)
-    )
-    return with_statement(trace, guess_order("the oldest line comes first", BY_LINES, newest_first))
+    guess = guess_forwards(_cite_fall(evidence), partial(sort_by_time, evidence))
+    return with_statement(trace, guess)
 
 
 def _guess_backwards(evidence: Evidence) -> Guess:

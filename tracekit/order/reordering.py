@@ -19,6 +19,7 @@ from tracekit.trace.trace import Trace
 
 BY_LINES = "--order lines"
 BY_TIMES = "--order times"
+NEWEST_FIRST = "the newest line comes first"
 OLDEST_FIRST = "export the log with its oldest line first"
 SETTLED = "settles_order"
 """The fact of a guess that changes or questions the order in which a log was read."""
@@ -43,12 +44,18 @@ def guess_order(chosen: str, declare: str, *others: Alternative, why: str = "ass
     return Guess(Assumed.READER, chosen, why, declare, others, **{SETTLED: True})
 
 
+def guess_forwards(doubt: str, backwards: Callable[[], Trace]) -> Guess:
+    """Says that a log is read from its top, although it may have to be read from its end."""
+    other = Alternative(NEWEST_FIRST, doubt, BY_TIMES, backwards)
+    return guess_order("the oldest line comes first", BY_LINES, other)
+
+
 def guess_backwards(why: str, as_written: Callable[[], Trace], *others: Alternative) -> Guess:
     """Says that a log is read from its end. Only the user can ask for it as it is written."""
     forward = Alternative(
         "the clock ran backwards", why, BY_LINES, as_written, reverses=(), fields=()
     )
-    return guess_order("the newest line comes first", BY_TIMES, *others, forward, why=why)
+    return guess_order(NEWEST_FIRST, BY_TIMES, *others, forward, why=why)
 
 
 def offer_sorted(place: str, as_sorted: Callable[[], Trace]) -> Alternative:

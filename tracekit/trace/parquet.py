@@ -34,7 +34,15 @@ from tracekit.trace.output import write_whole
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, REQUIRED, VERSION, Kind, Type
 from tracekit.trace.storage import RemotePath, as_path
-from tracekit.trace.trace import ROW_COUNT, ROW_NUMBER, SetAside, SetAsides, Trace, metadata_of
+from tracekit.trace.trace import (
+    ROW_COUNT,
+    ROW_NUMBER,
+    SetAside,
+    SetAsides,
+    Trace,
+    metadata_of,
+    rests_on_row_order,
+)
 from tracekit.trace.vectors import VECTORS, NamedClocks
 
 # Arrow's Parquet module imports its clients for cloud storage, which text files should not pay for.
@@ -656,7 +664,6 @@ def write_parquet(trace: Trace, path: str | os.PathLike[str]) -> None:
 
 def to_table(trace: Trace) -> pa.Table:
     """Returns the trace as the Arrow table, with metadata, that a native file holds."""
-    from tracekit.trace.row_order import rests_on_row_order
     from tracekit.trace.table_metadata import with_pandas_attrs
 
     arrays: dict[str, Any] = {

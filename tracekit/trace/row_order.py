@@ -2,25 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from dataclasses import replace
 
 import numpy as np
 
-from tracekit.trace.schema import Kind
 from tracekit.trace.trace import ROW_NUMBER, Trace
-
-
-def has_times(columns: Collection[str]) -> bool:
-    """Whether some column orders the events of different processes."""
-    return any(name in columns for name in ("index", "time_ns", "true_time_ns"))
-
-
-def rests_on_row_order(trace: Trace) -> bool:
-    """Whether only the order of the rows tells which call or lock came first."""
-    if has_times(trace.columns):
-        return False
-    return "lock.name" in trace or bool(trace.is_kind(Kind.INVOKE).any())
 
 
 def in_written_order(trace: Trace) -> Trace:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import json
 import os
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from functools import cached_property
@@ -588,7 +588,7 @@ class Trace:
 
         The frame's `attrs` keep the run's declarations, so it can be passed back to
         `tracekit.analyze` or saved with `to_parquet`. If you remove rows, the run no longer counts
-        as complete. The last column, ``tracekit.row``, restores the order of sorted rows.
+        as complete. If calls have no times, the last column, ``tracekit.row``, keeps their order.
         """
         import pandas as pd
 
@@ -606,7 +606,8 @@ class Trace:
                 frame[name] = pd.arrays.IntegerArray(column.array.copy(), ~column.mask)
             else:
                 frame[name] = column.to_arrow().to_pandas()
-        frame[ROW_NUMBER] = np.arange(len(self))
+        if rests_on_row_order(self):
+            frame[ROW_NUMBER] = np.arange(len(self))
         table = pd.DataFrame(frame)
         table.attrs = metadata_of(self)
         return table
@@ -708,3 +709,13 @@ def process_order(
     rest = [name for name in dict.fromkeys(names) if name not in known]
     ends = [NEMESIS] if NEMESIS in names else []
     return (*declared, *rest, *ends), len(declared) if declared else len(rest)
+
+
+def has_times(columns: Collection[str]) -> bool:
+    """Whether some column orders the events of different processes."""
+    return any(name in columns for name in ("index", "time_ns", "true_time_ns"))
+
+
+def rests_on_row_order(trace: Trace) -> bool:
+    """Whether only the order of the rows tells which call came first."""
+    return not has_times(trace.columns) and bool(trace.is_kind(Kind.INVOKE).any())

@@ -22,9 +22,8 @@ from tracekit.trace.arrow_types import schema_spelling
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.parquet import damaged, from_rows, open_parquet
 from tracekit.trace.repetitions import without_repetitions
-from tracekit.trace.row_order import has_times
 from tracekit.trace.schema import REQUIRED
-from tracekit.trace.trace import ROW_NUMBER, SetAsides, Trace
+from tracekit.trace.trace import ROW_NUMBER, SetAsides, Trace, has_times
 
 
 class ChunkReader(Protocol):

@@ -213,7 +213,10 @@ class Timeline:
         data = self.trace.get(column)
         if data is None or data.texts is not None or not self._everywhere(column):
             return np.empty(0, np.int64)
-        rank = inverse_permutation(order_by(data.array.astype(np.int64, copy=False)))[self.rows]
+        keys = [data.array.astype(np.int64, copy=False)]
+        if not self.execution.program_order.in_file_order:  # Then the rows break no ties.
+            keys.append(self.execution.happens_before.lamport(np.arange(len(self.trace))))
+        rank = inverse_permutation(order_by(*keys))[self.rows]
         return rank if bool((self.first[1:] | (np.diff(rank) > 0)).all()) else rank[:0]
 
     def _everywhere(self, column: str) -> bool:

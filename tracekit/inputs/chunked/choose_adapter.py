@@ -80,7 +80,7 @@ def choose_from_start(
     if len(choices) > 1:
         choice, _ = read_with_best_choice(sample, choices, None)
     _refuse_wrapper(path, head, choice)
-    if find_reversed(sample):
+    if (text := find_reversed(sample)) and text.is_certain:
         raise not_in_chunks(str(path), "a log whose newest line comes first", OLDEST_FIRST)
     return choose_reader(path if can_open else sample, head, choice, sample=sample)
 

@@ -36,6 +36,7 @@ class ReversedText:
     ----------
     starts: the row at which each entry starts.
     times: of each entry.
+    is_certain: whether the times fall too often for a clock that was set back.
     """
 
     file: Path
@@ -43,6 +44,7 @@ class ReversedText:
     texts: pa.Array
     starts: Int64
     times: Int64
+    is_certain: bool
 
     @classmethod
     def of(cls, file: Path) -> ReversedText | None:
@@ -58,9 +60,10 @@ class ReversedText:
             origin = Origin(file.name, [file.name], np.zeros_like(numbers), numbers)
 
         falls, rises = count_steps(times, origin.files[starts])
-        if choose_direction(int(falls.sum()), int(rises.sum())) is not Direction.BACKWARD:
+        direction = choose_direction(int(falls.sum()), int(rises.sum()))
+        if direction is Direction.FORWARD:
             return None
-        return cls(file, origin, texts, starts, times)
+        return cls(file, origin, texts, starts, times, direction is Direction.BACKWARD)
 
     def oldest_first(self) -> MemoryPath:
         """Returns the file with its entries in the opposite order."""
@@ -73,6 +76,10 @@ class ReversedText:
     def line_by_line(self) -> MemoryPath:
         """Returns the file with every line in the opposite order, which undoes ``tac``."""
         return self._take(order_by(self.origin.files, -np.arange(len(self.texts))))
+
+    def first_fall(self) -> str:
+        """Returns the place of the first entry that is older than the one above."""
+        return self._place(self.starts[np.argmax(np.diff(self.times) < 0) + 1])
 
     def first_exception(self) -> str | None:
         """Returns the place of the first entry that is not older than the one above."""
@@ -113,8 +120,15 @@ def _find_entries(texts: pa.Array) -> tuple[Int64, Int64] | None:
         return None
 
     starts = np.flatnonzero(times.ns.present)
-    readings = times.continued()[starts]
+    readings = _without_false_rises(times.continued()[starts])
     if is_journal and (is_start := matching(texts, JOURNAL_ENTRY)).any():
         starts = np.flatnonzero(is_start)
     is_stamped = is_journal or 4 * len(starts) > np.count_nonzero(~is_indented)
     return (starts, readings) if is_stamped and len(starts) == len(readings) else None
+
+
+def _without_false_rises(times: Int64) -> Int64:
+    """Cuts times to seconds if a second logger writes no fractions, which makes them zigzag."""
+    seconds = times // 10**9 * 10**9
+    is_cut = (np.diff(seconds) == 0) & (times == seconds)[:-1] & (np.diff(times) > 0)
+    return seconds if is_cut.any() else times

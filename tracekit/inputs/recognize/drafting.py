@@ -39,7 +39,7 @@ def logs_in(file: Path) -> list[Path]:
             else []
         )
         return [log for log in logs if _needs_draft(log)]
-    if text := find_reversed(file):
+    if (text := find_reversed(file)) and text.is_certain:
         file = text.oldest_first()
     if is_wrapped(head):
         from tracekit.inputs.open.wrappers.unwrapping import Unwrapped

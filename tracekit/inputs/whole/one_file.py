@@ -116,9 +116,9 @@ def read_file(
 
     read = partial(_read_logs, choices=choices, progress=progress)
     if not find_function(choices) and (text := find_reversed(file)):
-        from tracekit.inputs.whole.reversed_file import read_backwards
+        from tracekit.inputs.whole.reversed_file import read_reversed
 
-        traces = read_backwards(text, read)
+        traces = read_reversed(text, read)
     else:
         traces = read(file)
 

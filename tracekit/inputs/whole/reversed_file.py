@@ -8,14 +8,42 @@ from pathlib import Path
 
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.reversed_text import ReversedText
-from tracekit.order.reordering import OLDEST_FIRST, guess_backwards, offer_sorted, with_statement
-from tracekit.trace.guesses import Alternative
+from tracekit.order.reordering import (
+    NEWEST_FIRST,
+    OLDEST_FIRST,
+    guess_backwards,
+    guess_forwards,
+    offer_sorted,
+    with_statement,
+)
+from tracekit.trace.guesses import Alternative, guesses_among
 from tracekit.trace.trace import Trace
 
 Read = Callable[[Path], list[Trace]]
 
 
-def read_backwards(text: ReversedText, read: Read) -> list[Trace]:
+def read_reversed(text: ReversedText, read: Read) -> list[Trace]:
+    """Returns the runs in the text. If its direction is unclear, their events may show it."""
+    if text.is_certain:
+        return _read_backwards(text, read)
+    traces = read(text.file)
+    if any(guess.chosen == NEWEST_FIRST for one in traces for guess in guesses_among(one.inferred)):
+        return _read_backwards(text, read)
+    return [
+        _doubt_direction(trace, text, partial(_read_run, read, number, trace, text.oldest_first))
+        for number, trace in enumerate(traces)
+    ]
+
+
+def _doubt_direction(trace: Trace, text: ReversedText, backwards: Callable[[], Trace]) -> Trace:
+    """The log of a server is only a fragment, whose events cannot be rearranged."""
+    if not trace.fragment:
+        return trace
+    guess = guess_forwards(f"the time goes back at {text.first_fall()}", backwards)
+    return with_statement(trace, guess)
+
+
+def _read_backwards(text: ReversedText, read: Read) -> list[Trace]:
     """Returns the runs in the text, with the other orders that its lines may have had."""
     traces = []
     for number, trace in enumerate(read(text.oldest_first())):

@@ -5,6 +5,7 @@ An empty cell without quotes is absent. Vector clocks, lists and transactions ar
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -63,11 +64,13 @@ from tracekit.trace.assemble import assemble, validate_columns
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, matching, numbers_of
 from tracekit.trace.row_order import in_written_order
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
-from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, ROW_NUMBER, VALUE_SPELLING, Trace
+from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, VALUE_SPELLING, Trace
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields, find_field
 
 NAME = "tracekit-csv"
+PRINTED_ITEM = r"""-?\d+|'[^'"\\]*'"""
+PRINTED_VECTOR = r'"?\[ *\d+ +\d'
 EXAMPLE = "process,kind,message,lamport\nn1,send,7,1"
 MAX_HEADER = 1 << 20
 INTEGER = r"^-?(0|[1-9][0-9]{0,18})$"
@@ -158,8 +161,9 @@ def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     problems = {name: list[tuple[int, str]]() for name in _column_names(header)}
     fields = {name: _collector(name, partial(_note, found)) for name, found in problems.items()}
     lines = _read_rows(text, header, fields, rejects)
-    if ROW_NUMBER in fields:
-        _refuse_printed_lists(problems, lines, path)
+    for name in VECTORS:  # With the frame's `attrs`, pandas has lost the names of their components.
+        if any(re.match(PRINTED_VECTOR, text) for _, text in problems.get(name, ())[:1]):
+            del fields[name]
     metadata = Metadata(str(path), rejects)
     clocks = {
         name: field for name in VECTORS if isinstance(field := fields.pop(name, None), Clocks)
@@ -237,27 +241,6 @@ def _note(problems: list[tuple[int, str]], row: int, value: Any) -> None:
     problems.append((row, quote(value)))
 
 
-def _refuse_printed_lists(
-    problems: dict[str, list[tuple[int, str]]], lines: Int64, path: Path
-) -> None:
-    """Raises TracekitError TK104 if pandas has written a trace's lists.
-
-    It prints them as NumPy does, which leaves out the middle of a long one.
-    """
-    for name, cells in problems.items():
-        if not cells:
-            continue
-        row, text = cells[0]
-        if text.lstrip('"').startswith("["):
-            raise TracekitError(
-                "TK104",
-                f"column {name} has lists as pandas prints them, which are not JSON",
-                at=f"{path}, line {lines[row]}",
-                found=text,
-                help="save the frame with to_parquet, which also keeps what the run declares",
-            )
-
-
 def _skip_values(problems: dict[str, list[tuple[int, str]]], lines: Int64, rejects: Ledger) -> None:
     """Moves the values that could not be read to the ledger, column by column."""
     for name, found in problems.items():
@@ -329,8 +312,18 @@ def _add(field: Field, cells: pa.Array, batch: Any) -> None:
     """Adds what `_convert` has returned, or else parses the cells one by one."""
     if batch is not None:
         field.extend(batch)
-    else:
-        field.add(_parse_cells(cells, lambda row, text: field.bad(field.count + row, text)))
+        return
+    if isinstance(field, Values):
+        cells = _with_json_lists(cells)
+    field.add(_parse_cells(cells, lambda row, text: field.bad(field.count + row, text)))
+
+
+def _with_json_lists(cells: pa.Array) -> pa.Array:
+    """Rewrites lists as pandas prints them, such as ``[1 2]`` or ``['n1' 'n2']``."""
+    items = pc.replace_substring_regex(cells, rf"({PRINTED_ITEM})\s*", r"\1,")
+    as_json = pc.replace_substring_regex(pc.replace_substring(items, "'", '"'), r",\]$", "]")
+    is_printed = pc.match_substring_regex(cells, rf"^\[(?:\s*(?:{PRINTED_ITEM}))+\]$")
+    return pc.if_else(is_printed, as_json, cells)
 
 
 def _add_numbers(field: Values, cells: pa.Array, notation: Notation | None) -> None:
