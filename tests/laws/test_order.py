@@ -2,6 +2,7 @@
 
 import gzip
 import random
+import re
 from itertools import product
 from pathlib import Path
 
@@ -126,3 +127,11 @@ def test_the_logs_of_real_servers_can_be_reversed(folder):
         save({f"reversed/{name}": b"\n".join([*lines[::-1], b""])})
     clean, turned = (tracekit.analyze(sorted(Path(one).iterdir())) for one in ("clean", "reversed"))
     assert turned.exit_code == clean.exit_code
+
+
+def test_a_servers_log_whose_time_falls_only_once_is_not_accused():
+    for file in (REAL / "etcd").iterdir():
+        lines = re.sub(r"(:\d\d)\.\d+", r"\1", file.read_text()).splitlines(keepends=True)
+        save({f"logs/{file.name}": "".join(reversed(lines))})
+    assert tracekit.analyze("logs").exit_code == UNDECIDED
+    assert tracekit.analyze("logs", order="times")

@@ -98,7 +98,7 @@ class Evidence:
         """For each process, how often its time falls and how often it rises, in program order."""
         seq = [self.trace.seq[self._rows]] if self.trace.numbered else []
         order = order_by(self._process, *seq)
-        return count_steps(self.readings[order], self._process[order])
+        return _count_steps(self.readings[order], self._process[order])
 
     @property
     def is_set_back(self) -> bool:
@@ -133,7 +133,7 @@ class Evidence:
         return f"{self.trace.place(row)} ({text})"
 
 
-def count_steps(times: Int64, groups: Codes) -> tuple[Int64, Int64]:
+def _count_steps(times: Int64, groups: Codes) -> tuple[Int64, Int64]:
     """Counts for each group how often the time falls and rises between its adjacent rows."""
     later = groups[1:]
     is_inside = later == groups[:-1]

@@ -30,7 +30,6 @@ from tracekit.order.program import ProgramOrder
 from tracekit.order.reordering import (
     BY_LINES,
     BY_TIMES,
-    SETTLED,
     by_lines,
     by_times,
     guess_backwards,
@@ -49,6 +48,7 @@ from tracekit.order.reordering import (
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import (
     READ_WHOLE,
+    SETTLED,
     VIOLATION,
     Alternative,
     Guess,

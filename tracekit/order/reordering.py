@@ -12,7 +12,7 @@ from tracekit.base.statements import Assumed, facts_of
 from tracekit.order.evidence import Evidence
 from tracekit.trace.assemble import file_order
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess, guesses_among
+from tracekit.trace.guesses import SETTLED, VIOLATION, Alternative, Guess, guesses_among
 from tracekit.trace.join import has_line_order, index_from_line_order, without_line_order
 from tracekit.trace.run import UNORDERED
 from tracekit.trace.trace import Trace
@@ -21,8 +21,6 @@ BY_LINES = "--order lines"
 BY_TIMES = "--order times"
 NEWEST_FIRST = "the newest line comes first"
 OLDEST_FIRST = "export the log with its oldest line first"
-SETTLED = "settles_order"
-"""The fact of a guess that changes or questions the order in which a log was read."""
 UNUSED_INDEX = "tracekit.index"
 """Keeps the values of a recorded `index` that orders nothing."""
 

@@ -28,6 +28,8 @@ RIVALS = "rivals"
 """The fact of a guess whose alternatives have other checks, so that only the verdicts of the whole
 run compare."""
 READ_WHOLE = "analyze the log without --max-memory or --follow"
+SETTLED = "settles_order"
+"""The fact of a guess that changes or questions the order in which a log was read."""
 
 
 @immutable

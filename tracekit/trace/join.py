@@ -21,7 +21,7 @@ from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
 from tracekit.trace.accounts import about_whole_run, joint_accounts
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_alike, from_arrow
-from tracekit.trace.guesses import joint_guesses
+from tracekit.trace.guesses import SETTLED, joint_guesses
 from tracekit.trace.run import DECLARED, Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.subjects import joint_claims, joint_questions
@@ -118,13 +118,17 @@ def _join(traces: Sequence[Trace], *, is_asked: bool) -> Trace:
     if len(traces) == 1:
         return traces[0]
     join_again = partial(_join, is_asked=is_asked)
+    guesses = joint_guesses(traces, join_again)
     if combine := next((trace.fragment.combine for trace in traces if trace.fragment), None):
         fragments = [
             trace for trace in traces if trace.fragment and trace.fragment.combine is combine
         ]
-        return join_again(combine(fragments, [trace for trace in traces if trace not in fragments]))
+        run = join_again(combine(fragments, [trace for trace in traces if trace not in fragments]))
+        # The format rebuilds its events, and knows nothing of the order in which it got its lines.
+        about_order = [guess for guess in guesses.values() if SETTLED in guess.facts]
+        others = (phrase for phrase in run.inferred if phrase not in about_order)
+        return replace(run, inferred=(*others, *about_order))
 
-    guesses = joint_guesses(traces, join_again)
     _refuse_spans(traces)
     shared = shared_without_seq(traces) if is_asked else []
     _require_continuation(traces, set(shared))

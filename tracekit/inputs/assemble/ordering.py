@@ -14,8 +14,8 @@ from tracekit.inputs.open.text import head_of
 from tracekit.inputs.parse.times.looks import NAME
 from tracekit.order.evidence import Evidence
 from tracekit.order.real_time import doubt_order, physical_clock, settle_order
-from tracekit.order.reordering import SETTLED, has_fact
-from tracekit.trace.guesses import Guess, in_every_reading
+from tracekit.order.reordering import has_fact
+from tracekit.trace.guesses import SETTLED, Guess, in_every_reading
 from tracekit.trace.join import has_line_order
 from tracekit.trace.trace import Trace
 

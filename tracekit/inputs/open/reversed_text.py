@@ -12,14 +12,13 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
 from tracekit.inputs.open.text import read_text
 from tracekit.inputs.parse.lines import joined_lines, lines_by_number
 from tracekit.inputs.parse.times.columns import SAMPLE, parse_times
 from tracekit.inputs.parse.times.finding import anywhere, extract_times, find_spelling
-from tracekit.order.evidence import count_steps
 from tracekit.order.real_time import Direction, choose_direction
 from tracekit.trace.columns import matching
 
@@ -59,8 +58,9 @@ class ReversedText:
             numbers = np.arange(1, len(texts) + 1)
             origin = Origin(file.name, [file.name], np.zeros_like(numbers), numbers)
 
-        falls, rises = count_steps(times, origin.files[starts])
-        direction = choose_direction(int(falls.sum()), int(rises.sum()))
+        is_compared = (np.diff(origin.files[starts]) == 0) & ~_may_be_rounded(times)
+        steps = np.diff(times)[is_compared]
+        direction = choose_direction(int((steps < 0).sum()), int((steps > 0).sum()))
         if direction is Direction.FORWARD:
             return None
         return cls(file, origin, texts, starts, times, direction is Direction.BACKWARD)
@@ -120,15 +120,16 @@ def _find_entries(texts: pa.Array) -> tuple[Int64, Int64] | None:
         return None
 
     starts = np.flatnonzero(times.ns.present)
-    readings = _without_false_rises(times.continued()[starts])
+    readings = times.continued()[starts]
     if is_journal and (is_start := matching(texts, JOURNAL_ENTRY)).any():
         starts = np.flatnonzero(is_start)
     is_stamped = is_journal or 4 * len(starts) > np.count_nonzero(~is_indented)
     return (starts, readings) if is_stamped and len(starts) == len(readings) else None
 
 
-def _without_false_rises(times: Int64) -> Int64:
-    """Cuts times to seconds if a second logger writes no fractions, which makes them zigzag."""
-    seconds = times // 10**9 * 10**9
-    is_cut = (np.diff(seconds) == 0) & (times == seconds)[:-1] & (np.diff(times) > 0)
-    return seconds if is_cut.any() else times
+def _may_be_rounded(times: Int64) -> Bool:
+    """Finds the steps that may only show that one of a program's loggers writes whole seconds."""
+    seconds, fractions = np.divmod(times, 10**9)
+    has_whole_end = (fractions[1:] == 0) | (fractions[:-1] == 0)
+    is_rounded: Bool = (np.diff(seconds) == 0) & has_whole_end
+    return is_rounded
