@@ -160,7 +160,8 @@ def may_have_seams(process: Codes) -> bool:
 
 def measure_precision(times: Int64) -> int:
     """Returns the largest power of ten that divides all times, up to a second."""
-    precision = 1
-    while precision < 10**9 and not (times % (10 * precision)).any():
-        precision *= 10
+    precision = 10**9
+    for some in (times[:ENDS], times):  # The first few usually leave nothing to do.
+        while precision > 1 and (some % precision).any():
+            precision //= 10
     return precision

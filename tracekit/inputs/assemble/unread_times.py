@@ -12,7 +12,7 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import unique
+from tracekit.base.arrays import Int64, unique
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.open.text import HEAD, head_of, read_start, read_text
 from tracekit.inputs.parse.json.documents import at_first_lines, is_indented
@@ -80,6 +80,8 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
 
     for expression in find_candidates(texts[0].as_py(), sample):
         if len(texts) <= rows.max():
+            if not _starts_like_a_clock(log, rows, extract_times(texts, expression)):
+                continue
             texts = read_records(file, sys.maxsize)
         own = texts.take(np.minimum(rows, len(texts) - 1))
         written = extract_times(own, expression)
@@ -87,6 +89,16 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
         if evidence and _is_time(evidence, written):
             return evidence
     return None
+
+
+def _starts_like_a_clock(log: Trace, rows: Int64, written: Values) -> bool:
+    """Spares reading a long file for a number that its first lines show to be something else."""
+    first = np.flatnonzero(rows < len(written))
+    own = written.take(rows[first]).without_unused()
+    evidence = _read(log.select(first), own, None, own.texts())
+    if evidence is None or len(first) < SAMPLE:
+        return True
+    return _has_dates(evidence, own) or _runs_like_a_clock(evidence)
 
 
 def read_records(file: Path, lines: int) -> pa.Array:

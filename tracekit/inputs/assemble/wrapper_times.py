@@ -9,7 +9,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import combine_codes, factorize, unique
+from tracekit.base.arrays import order_by
 from tracekit.base.statements import Assumed, Statement
 from tracekit.inputs.assemble.aligning import time_range
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
@@ -25,14 +25,13 @@ from tracekit.trace.run import DECLARED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-COLLECTED = Statement(
-    Assumed.READER, "the time of each event is when its line was collected (assumed)"
-)
+COLLECTED = "the time of each event is when its line was collected (assumed)"
+IS_LOCAL = "collected_locally"
 
 
-def has_own_times(trace: Trace) -> bool:
-    """Whether the reader of a log has found times in it."""
-    return "time_ns" in trace and COLLECTED not in trace.inferred
+def has_full_times(trace: Trace) -> bool:
+    """Whether a log has times, other than a wrapper's that lack a zone. Only readers settle those."""
+    return "time_ns" in trace and not has_fact(trace, IS_LOCAL)
 
 
 def _written_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> pa.Array:
@@ -80,7 +79,8 @@ def _with_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> T
     timed = replace(trace, columns={**trace.columns, "time_ns": column})
     if has_line_order(trace) and not has_fact(trace, DECLARED):
         timed = break_ties(without_line_order(timed))
-    return with_statement(timed, COLLECTED)
+    note = Statement(Assumed.READER, COLLECTED, **{IS_LOCAL: None in times.zones})
+    return with_statement(timed, note)
 
 
 def _can_be_replaced(trace: Trace) -> bool:
@@ -89,8 +89,9 @@ def _can_be_replaced(trace: Trace) -> bool:
     line = trace.get("line")
     if time is None or line is None or not is_too_coarse(time.array[time.filled]):
         return False
-    pairs = combine_codes(line.array, factorize(time.array)[1])
-    return not has_fact(trace, "error_ns") and len(unique(pairs)) == len(unique(line.array))
+    order = order_by(line.array)
+    has_two = (np.diff(line.array[order]) == 0) & (np.diff(time.array[order]) != 0)
+    return not has_two.any() and not has_fact(trace, "error_ns")
 
 
 def needs_finer_ends(trace: Trace, unwrapped: Unwrapped) -> bool:

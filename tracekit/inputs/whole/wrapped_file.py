@@ -18,7 +18,11 @@ import numpy as np
 
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.assemble.aligning import align
-from tracekit.inputs.assemble.wrapper_times import has_own_times, in_wrapper_order, needs_finer_ends
+from tracekit.inputs.assemble.wrapper_times import (
+    has_full_times,
+    in_wrapper_order,
+    needs_finer_ends,
+)
 from tracekit.inputs.open.memory_files import MemoryPath, with_origin
 from tracekit.inputs.open.text import HEAD, head_of
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
@@ -167,7 +171,7 @@ def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
     if any(needs_finer_ends(trace, unwrapped) for trace in traces):
         unwrapped.adds_times = True
         traces = _together(unwrapped, sources, read, with_times=True)
-    elif unwrapped.adds_times and not any(map(has_own_times, traces)):
+    elif unwrapped.adds_times and not any(map(has_full_times, traces)):
         traces = _together(unwrapped, sources, read, with_times=True)
     if mapping.unwrap or all(use.count for use in traces[0].accounts[0].templates):
         return traces

@@ -20,6 +20,8 @@ from tracekit.trace.columns import Column, matching, numbers_of
 
 SAMPLE = 50
 _NUMBER = r"^-?\d+(?:\.\d*)?(?:[eE][-+]?\d\d?)?$"
+_UP_TO_SECONDS = (r"[^:]*[^\d: T]\d+:\d\d:\d\d:\d\d", r"[^:]*:\d\d:\d\d", r"\d{4}(?:\D?\d\d){5}")
+"""Matches a time without its fraction: after a date and a colon, as usual, and without colons."""
 _WITH_UNIT = r"^(?:[\d.]+ ?(?:ns|us|µs|μs|ms|s|m|h))+$"
 
 
@@ -75,7 +77,7 @@ def parse_times(written: Values, unit: str | None = None, zone: int | None = Non
         return _convert(written, unit, zone)
     if not written.is_text:
         return None
-    if sample and matching(written.distinct, _WITH_UNIT).all():
+    if sample and re.match(_WITH_UNIT, sample[0]) and matching(written.distinct, _WITH_UNIT).all():
         return _convert(written, "s", zone)
     times = _parse_by_seconds(written, zone)
     if times is None or not _has_needless_date(times):
@@ -133,10 +135,12 @@ def _parse_by_seconds(written: Values, zone: int | None) -> Times | None:
 
     Some libraries leave out a fraction of zero.
     """
-    expression = (
-        r"^(?P<head>(?:.*?\D)??\d\d?:\d\d:\d\d|\d{4}(?:\D?\d\d){5})"
-        r"(?:(?P<mark>[.,:])(?P<digits>\d{1,9})\d*)?(?P<tail>(?:[^\d:].*)?)$"
-    )
+    sample = written.distinct[:SAMPLE]
+    up_to_seconds = next((one for one in _UP_TO_SECONDS if matching(sample, f"^{one}").any()), None)
+    if up_to_seconds is None:
+        return None
+    fraction = r"(?:(?P<mark>[.,:])(?P<digits>\d{1,9})\d*)?"
+    expression = rf"^(?P<head>{up_to_seconds}){fraction}(?P<tail>(?:[^\d:].*)?)$"
     head, mark, digits, tail = extract_groups(written.distinct, expression).flatten()
     seconds = with_strings(written, pc.binary_join_element_wise(head, tail, ""))
     seconds = with_strings(

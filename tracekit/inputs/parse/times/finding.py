@@ -13,6 +13,8 @@ from tracekit.inputs.parse.values import Values
 from tracekit.trace.columns import matching
 
 SPELLINGS = (*DATES, SINCE_1970)
+ANY_SPELLING = r"\d[-.:]?\d\d[-.:]?\d\d"
+"""Matches a part of each of them."""
 TIMESTAMP = "|".join(DATES)
 PREFIX = (
     r"^[ \t\[(<]*(?:(?:[^\[\]]{1,30}\]|[A-Z]{1,8}\d{0,4}|[A-Z][a-z]{2}\b|\d[\d/.-]{4,8}\d)[ \t\[(<,:|_-]+"
@@ -43,9 +45,15 @@ def anywhere(spelling: str) -> str:
 
 def find_spelling(sample: pa.Array, place: Place) -> str | None:
     """Returns the expression for the time that most lines have in a place, if any has one."""
-    # With its prefix, an expression takes many times longer to compile.
-    occurring = [place(spelling) for spelling in SPELLINGS if matching(sample, spelling).any()]
-    counts = {expression: int(matching(sample, expression).sum()) for expression in occurring}
+    if not matching(sample, ANY_SPELLING).any():
+        return None
+    counts = {}
+    for spelling in SPELLINGS:
+        # With its prefix, an expression takes many times longer to compile.
+        if matching(sample, spelling).any():
+            counts[place(spelling)] = int(matching(sample, place(spelling)).sum())
+        if len(sample) in counts.values():
+            break
     # The first spellings are the longest, and the bare clock also fits their lines.
     most = max(counts.values(), default=0)
     return next((expression for expression, number in counts.items() if 2 * number > most), None)
