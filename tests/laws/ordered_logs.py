@@ -164,6 +164,14 @@ def instants(events, spelling):
     return frame(events, ISO).assign(timestamp=[event.time for event in events])
 
 
+def indexed_by_time(events, spelling):
+    return instants(events, spelling).set_index("timestamp")
+
+
+def oddly_named(events, spelling):
+    return instants(events, spelling).rename(columns={"timestamp": "created"})
+
+
 def one_frame_per_process(events, spelling):
     rows = frame(events, spelling)
     return rows.assign(index=rows.groupby("process").cumcount())
@@ -207,7 +215,10 @@ OWN_NAMES = {"process": "client", "kind": "type", "f": "op"}
 READERS = {
     "lines": Reader(text("{time} {message}"), "lines"),
     "lines, time in the middle": Reader(text("INFO store worker {time} {message}"), "lines"),
-    "lines, time at the end": Reader(text("{message} at {time}"), "lines"),
+    "lines, time at the end": Reader(text("{message} at {time}"), "lines", is_plain=False),
+    "lines, time above": Reader(
+        text("# Time: {time}\n{message}"), "lines", spellings=(ISO,), is_plain=False
+    ),
     "lines in JSON": Reader(text('{{"msg": "{message}", "ts": "{time}"}}'), "lines"),
     "lines in CSV": Reader(text('"{message}","{time}"', "message,@timestamp\n"), "lines"),
     "lines in Compose": Reader(text("{e.process}-1  | {time} {message}"), "lines"),
@@ -225,13 +236,19 @@ READERS = {
     ),
     "draft of Parquet": Reader(table("to_parquet", "run.parquet", OWN_NAMES), stories=(calls,)),
     "mapping": Reader(text("{time} {message}"), "timed.toml", (calls,), (ISO,)),
-    "mapping without times": Reader(text("{time} {message}"), "untimed.toml", (calls,)),
+    "mapping without times": Reader(
+        text("{time} {message}"), "untimed.toml", (calls,), is_plain=False
+    ),
     "function": Reader(JSON_LINES, "reader.py:events"),
     "CSV": Reader(table("to_csv", "run.csv", index=False)),
     "JSON Lines": Reader(JSON_LINES),
     "JSON array": Reader(table("to_json", "run.json", orient="records", indent=1)),
     "Parquet": Reader(table("to_parquet", "run.parquet")),
     "frame": Reader(instants, spellings=(ISO,)),
+    "frame indexed by time": Reader(indexed_by_time, spellings=(ISO,)),
+    "frame with any name": Reader(
+        oddly_named, stories=(calls, terms), spellings=(ISO,), is_plain=False
+    ),
     "frames with their own index": Reader(one_frame_per_process),
     "frame with counted rows": Reader(counted_rows, spellings=(ISO,), is_plain=False),
     "Jepsen history": Reader(text(EDN), None, (calls,), (ISO,)),

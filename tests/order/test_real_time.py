@@ -151,6 +151,55 @@ def test_a_value_or_a_deadline_is_not_the_time_of_its_line():
     assert judge("w1 takes until 10:00:09\nw1 frees\nw2 takes until 10:00:05\nw2 frees\n", LOCK)
 
 
+def test_a_date_after_the_message_never_decides_alone():
+    save({"a.log": f"a put 1 v {EPOCH}\na put 2 v {EPOCH + 4}\nb got 1 v {EPOCH}\n"})
+    assert exit_codes("a.log", lines=STORE) == [3, 1, 0]
+    countdown = "".join(f"n1 leads term {k} after 0:00:0{k}\n" for k in (3, 2, 1))
+    assert judge(countdown, LEADER).exit_code == 3
+
+
+@pytest.mark.parametrize("noise", ["10.0.0.{}:80", "[src/main.rs:4{}:13]", "02:42:10:11:00:0{}"])
+def test_addresses_are_not_times(noise):
+    lines = [f"w{k} {verb} {noise.format(k)}\n" for k in (2, 1, 3) for verb in ("takes", "frees")]
+    assert judge("".join(lines), LOCK)
+
+
+def test_each_section_is_reversed_by_itself():
+    lines = ["== {process} == => header", "leads {term} => leader"]
+    text = "== a ==\n10:00:03 leads 2\n== b ==\n10:00:02 leads 1\n== c ==\n10:00:01 leads 1\n"
+    assert judge(text, lines).exit_code == 1
+    text = (
+        "== a ==\n10:00:03 leads 3\n10:00:01 leads 1\n== b ==\n10:00:04 leads 4\n10:00:02 leads 2\n"
+    )
+    assert judge(text, lines)
+
+
+def test_lines_still_break_ties_if_times_are_declared():
+    save({"a.log": "10:00:01 a put 1\n10:00:02 a put 2\n10:00:02 b got 1\n"})
+    assert exit_codes("a.log", lines=STORE) == [1, 1, 1]
+
+
+def test_times_that_are_declared_must_be_there():
+    save({"a.log": "a put 1\nb got 1\n"})
+    assert exit_codes("a.log", lines=STORE) == [0, 0, 3]
+
+
+def test_a_wrapper_shows_that_containers_use_different_zones():
+    text = compose((1.5, 1.123, "w1 takes"), (5.5, 5.123, "w1 frees"), (3.5, 3.123, "w2 takes"))
+    assert judge(text.replace("12:00:03", "13:00:03"), LOCK).exit_code == 1
+
+
+def test_different_names_of_zones_are_not_taken_for_one():
+    text = "10:00:01 UTC w1 takes\n10:00:05 UTC w1 frees\n11:00:03 CET w2 takes\n"
+    result = judge(text, LOCK)
+    assert result.exit_code == 3 and "UTC and CET" in explanation(result)
+
+
+def test_the_pages_of_an_export_are_reversed_too():
+    rows = [f"2026-03-05T10:00:0{k}Z,n1 leads term {k}\n" for k in range(6, 0, -1)]
+    assert judge("".join(["time,message\n", *rows[:3], "time,message\n", *rows[3:]]), LEADER)
+
+
 def test_pasted_containers_stay_unordered_when_they_are_stored():
     save({"a.log": PASTED})
     assert exit_codes("a.log", lines=STORE) == [3, 1, 3]

@@ -30,7 +30,7 @@ class Trust(Enum):
     RECORDED = auto()
     """They are the trace's own clock."""
     NAMED = auto()
-    """They are dates in a column with a name such as ``timestamp``."""
+    """They are in a column with a name such as ``timestamp``."""
     LIKELY = auto()
     """They can be compared, but may be something else, such as a version or a deadline."""
     NOT_UNDERSTOOD = auto()
@@ -105,6 +105,11 @@ class Evidence:
         """Whether the times contradict the order of one process's events."""
         falls, _ = self.own_steps
         return bool(falls.any())
+
+    @property
+    def are_event_times(self) -> bool:
+        """Whether they say when the events happened, beyond reasonable doubt."""
+        return self.trust in (Trust.RECORDED, Trust.NAMED)
 
     @property
     def only_rises(self) -> bool:

@@ -64,7 +64,8 @@ PHYSICAL_CLOCKS = ("true_time_ns", "time_ns")
 CLOCKS = ("index", *PHYSICAL_CLOCKS)
 """The columns that order the events of different processes, best first."""
 
-HOW_TO_READ = "mark a number as {time_s} or {time_ms}, or give the time a `unit` in a mapping"
+HOW_TO_READ = "mark the time as {time}, {time_s} or {time_ms}, or give it a `unit` in a mapping"
+LINES_IN_ORDER = "the lines are in real-time order"
 MANY_TIES = 10
 COLLECTION_NS = 10**6
 """Collecting a line takes up to this long, so a wrapper's time is no more precise."""
@@ -190,8 +191,10 @@ def _follow_times(trace: Trace, gather: Gather) -> Trace:
         return _order_processes(trace, evidence)
 
     index = _recorded_index(trace)
-    is_disputed = (index and not index.has_repeats) or not evidence.are_ns
-    if direction is Direction.BACKWARD and not is_disputed:
+    is_undisputed = (
+        evidence.are_event_times and evidence.are_ns and (not index or index.has_repeats)
+    )
+    if direction is Direction.BACKWARD and is_undisputed:
         turned = reverse(trace)
         return with_statement(_order_processes(turned, gather(turned)), _guess_backwards(evidence))
     guess = guess_forwards(_cite_fall(evidence), partial(sort_by_time, evidence))
@@ -237,9 +240,9 @@ def choose_winner(evidence: Evidence) -> Winner:
     if evidence.first_fall is None:
         return Winner.LINES
     is_set_back = evidence.is_set_back and _direction_of(evidence) is not Direction.BACKWARD
-    if is_set_back or evidence.trust is Trust.NOT_UNDERSTOOD:
+    if is_set_back or not evidence.are_event_times:
         return Winner.EITHER
-    if evidence.trust is Trust.LIKELY and evidence.pasted_at is None:
+    if not evidence.are_ns and evidence.pasted_at is None:  # It may be a logical time.
         return Winner.EITHER
     return Winner.TIMES
 
@@ -275,13 +278,13 @@ def _replace_index(index: Evidence, evidence: Evidence | None) -> Trace:
     trace = index.trace
     if evidence and index.refines(evidence) and not _starts_again(index):
         return trace
-    if evidence and evidence.trust is not Trust.NOT_UNDERSTOOD:
+    if evidence and evidence.are_event_times:
         guess = guess_order(f"{evidence.name} orders the events", BY_TIMES, why="`index` repeats")
         return with_statement(by_times(evidence), guess)
 
     if _starts_again(index):
         where = f"at {trace.place(index.pasted_at)}" if index.pasted_at else "for each process"
-        return _keep_apart(trace, f"`index` starts again {where}")
+        return _keep_apart(trace, f"`index` starts again {where}", evidence)
     return trace
 
 
@@ -303,7 +306,7 @@ def _weigh_lines(evidence: Evidence) -> Trace:
         why = f"it goes back at {evidence.trace.place(evidence.first_fall or 0)}"
         guess = guess_order(chosen, BY_TIMES, why=why)
         return with_statement(by_times(evidence), guess)
-    if evidence.trust is Trust.NAMED:  # The times will place this log among others.
+    if evidence.trust is Trust.NAMED and evidence.are_ns:  # They will place this log among others.
         sentence = f"{evidence.name} is the time of each event (assumed)"
         note = Statement(Assumed.READER, sentence, period_ns=evidence.period)
         return break_ties(with_statement(by_times(evidence), note))
@@ -326,7 +329,7 @@ def _doubt_lines(evidence: Evidence) -> Trace:
         advice = BY_TIMES
         reread = partial(by_times, evidence)
     other = Alternative(reading, _cite_fall(evidence), advice, reread)
-    return with_statement(trace, guess_order("the lines are in real-time order", BY_LINES, other))
+    return with_statement(trace, guess_order(LINES_IN_ORDER, BY_LINES, other))
 
 
 def break_ties(trace: Trace) -> Trace:
@@ -380,16 +383,25 @@ def order_sources(trace: Trace, source: Codes, all_sources: Codes) -> Trace:
     return _keep_apart(trace, f"another log starts at {place}")
 
 
-def _keep_apart(trace: Trace, why: str) -> Trace:
+def _keep_apart(trace: Trace, why: str, times: Evidence | None = None) -> Trace:
     evidence = f"the only sign of that is that {why}"
     as_written = partial(by_lines, trace)
-    in_turn = Alternative("they do", evidence, BY_LINES, as_written, reverses=())
-    return in_no_order(trace, why, in_turn)
+    others = [Alternative("they do", evidence, BY_LINES, as_written, reverses=())]
+    if times and times.trust is Trust.LIKELY:
+        timed = partial(by_times, times)
+        sign = f"{times.name} may show it"
+        others.append(Alternative("it does", sign, BY_TIMES, timed, reverses=()))
+    return in_no_order(trace, why, *others)
 
 
 def is_too_coarse(own: Int64) -> bool:
     """Whether a wrapper's times could be finer than those of a program."""
     return measure_precision(own) > COLLECTION_NS
+
+
+def nearest_zones(offsets: Int64) -> Int64:
+    """Rounds the differences between clocks to what their zones and dates can explain."""
+    return (offsets + ZONE_NS // 2) // ZONE_NS * ZONE_NS
 
 
 def use_finer_times(collected: Evidence) -> Trace:
@@ -405,7 +417,7 @@ def use_finer_times(collected: Evidence) -> Trace:
     if measure_precision(collected.times.array) >= precision:
         return trace
     delays = collected.times.array[time.filled] - own
-    shift = (int(delays[0]) + ZONE_NS // 2) // ZONE_NS * ZONE_NS
+    shift = nearest_zones(delays[:1])
     delays -= shift
     if abs(delays[0]) > ZONE_NS // 15:  # The program counts from its start, or replays old events.
         return trace
@@ -453,6 +465,11 @@ def declare_order(trace: Trace, order: str) -> Trace:
 
 
 def _declare(trace: Trace, option: str) -> Trace:
+    has_times = physical_clock(trace) or _recorded_index(trace)
+    if option == BY_TIMES and not has_times and needs_real_time(trace):
+        reread = partial(in_no_order, trace, "no time was read")
+        other = Alternative("they are not", f"{option} finds no time", HOW_TO_READ, reread)
+        return with_statement(trace, guess_order(LINES_IN_ORDER, BY_LINES, other))
     if WEIGHT in trace:  # A sample's columns must stay those of its chunks.
         doubt = _doubt_pieces(f"{option} needs the whole log", READ_WHOLE)
         return trace if _is_in_effect(trace, option) else with_statement(trace, doubt)
@@ -464,5 +481,8 @@ def _declare(trace: Trace, option: str) -> Trace:
 def _is_in_effect(trace: Trace, option: str) -> bool:
     index = trace.get("index")
     if option == BY_TIMES:
-        return index is None or not physical_clock(trace)
+        clock = trace.get(physical_clock(trace))
+        if index is None or clock is None:
+            return True
+        return Evidence(trace, index).refines(Evidence(trace, clock))  # It only breaks ties.
     return not physical_clock(trace) if index is None else Evidence(trace, index).only_rises

@@ -22,7 +22,7 @@ from tracekit.base.words import count
 from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.fingerprints import Fingerprint
-from tracekit.trace.guesses import PASS, VIOLATION, guesses_among, in_every_reading
+from tracekit.trace.guesses import PASS, SETTLED, VIOLATION, guesses_among, in_every_reading
 from tracekit.trace.run import DECLARED, EXCERPT, UNORDERED, Run
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 from tracekit.trace.skip_codes import count_by_code, skip_code
@@ -687,6 +687,8 @@ def _run_to_store(trace: Trace) -> Run:
                 f"{guess.chosen}, but {other.evidence}. To resolve this, convert again with "
                 f"{guess.declare}"
             )
+            if SETTLED in guess.facts:
+                question += f" if that is right; if not: {other.declare}"
             if VIOLATION in other.reverses:
                 run = replace(run, unsure=(*run.unsure, question))
             run = replace(run, unread=(*run.unread, question)) if PASS in other.reverses else run

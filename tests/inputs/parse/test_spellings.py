@@ -35,3 +35,9 @@ def test_any_other_spelling_is_ranked(spelling):
 @pytest.mark.parametrize("text", ["5 mars 2026 10:00:01", "45/45/45 10:00:01", "%d 1:00:01", "up"])
 def test_what_is_not_understood_is_not_guessed(text):
     assert parse_times(Values.of_texts(pa.array([text]))) is None
+
+
+def test_the_afternoon_may_be_written_with_dots():
+    lines = pa.array(["2026-03-05, 12:59:59 p.m. up", "2026-03-05, 1:00:00 p.m. up"])
+    times = parse_times(extract_times(lines, find_spelling(lines, at_start)))
+    assert np.diff(times.ns.integers()).tolist() == [10**9]

@@ -11,13 +11,15 @@ from functools import partial
 from pathlib import Path
 
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.parse.times.looks import NAME
+from tracekit.inputs.parse.times.looks import CLOCK, NAME, SINCE_1970
 from tracekit.order.evidence import Evidence
 from tracekit.order.real_time import doubt_order, physical_clock, settle_order
 from tracekit.order.reordering import has_fact
 from tracekit.trace.guesses import SETTLED, Guess, in_every_reading
 from tracekit.trace.join import has_line_order
+from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary import find_field
 
 READ_IN_FULL = {"tracekit-jsonl", "tracekit-csv", "parquet", "jepsen-edn"}
 
@@ -51,7 +53,7 @@ def doubt_chunk(chunk: Trace, file: Path) -> list[Guess]:
 def _gather(log: Trace, file: Path | None = None) -> Evidence | None:
     if clock := log.get(physical_clock(log)):
         return Evidence(log, clock, written=partial(_quote_line, log, file))
-    names = [name for name in log.columns if re.fullmatch(NAME, name)]
+    names = [name for name in log.columns if _may_hold_times(log, name)]
     has_unread_text = file and _may_have_unread_times(log, file)
     if not names and not has_unread_text:
         return None
@@ -59,6 +61,15 @@ def _gather(log: Trace, file: Path | None = None) -> Evidence | None:
 
     evidence = find_in_columns(log, names)
     return find_in_lines(log, file) if evidence is None and file and has_unread_text else evidence
+
+
+def _may_hold_times(log: Trace, name: str) -> bool:
+    """Whether a column that no check reads is named like a time, or starts with a date."""
+    column = log.get(name)
+    if name in FIELD or not column:
+        return False
+    is_date = re.fullmatch(rf"{SINCE_1970}|.{{6,30}}{CLOCK}.{{0,20}}", str(column.at(0)))
+    return bool(is_date or re.fullmatch(NAME, name)) and not find_field(name)
 
 
 def _quote_line(log: Trace, file: Path | None, row: int) -> str:

@@ -13,18 +13,25 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, unique
+from tracekit.base.spelling import letters_of
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.open.text import HEAD, head_of, read_start, read_text
 from tracekit.inputs.parse.json.documents import at_first_lines, is_indented
 from tracekit.inputs.parse.lines import lines_by_number
 from tracekit.inputs.parse.times.columns import SAMPLE, parse_times, rank_times
 from tracekit.inputs.parse.times.dates import as_typed
-from tracekit.inputs.parse.times.finding import extract_times, find_candidates
+from tracekit.inputs.parse.times.finding import (
+    anywhere,
+    extract_times,
+    find_candidates,
+    find_spelling,
+)
 from tracekit.inputs.parse.times.looks import COLUMNS, NAME
-from tracekit.inputs.parse.times.rollovers import MAX_UPTIME
+from tracekit.inputs.parse.times.rollovers import DAY, MAX_UPTIME
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.tables.as_text import as_json_lines
 from tracekit.order.evidence import Evidence, Trust, measure_precision
+from tracekit.order.reordering import number_lines
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.schema import Kind
@@ -58,13 +65,13 @@ def _read_column(log: Trace, name: str) -> Evidence | None:
 
     # The timestamp of a commit or a version has a name of its own, or is in only some rows.
     is_in_most_rows = 2 * len(evidence.readings) > np.count_nonzero(log.kind != Kind.FAULT)
-    is_of_events = is_in_most_rows and (name.lower() in COLUMNS or written.is_text)
-    if not is_of_events and evidence.pasted_at is None and not _only_falls(evidence):
+    is_named = is_in_most_rows and letters_of(name) in map(letters_of, COLUMNS)
+    is_reversed = _has_dates(evidence, written) and _only_falls(evidence)
+    if not (is_named or is_reversed or evidence.pasted_at):
         return None
-    trust = evidence.trust if written.is_text else Trust.LIKELY
-    if evidence.are_ns and is_in_most_rows and name.lower() in COLUMNS:
-        trust = Trust.NAMED
-    return replace(evidence, name=f"`{name}`", trust=trust)
+    if evidence.are_ns or not written.is_text:
+        evidence = replace(evidence, trust=Trust.NAMED if is_named else Trust.LIKELY)
+    return replace(evidence, name=f"`{name}`")
 
 
 def find_in_lines(log: Trace, file: Path) -> Evidence | None:
@@ -88,7 +95,22 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
         evidence = _read(log, written, None, own)
         if evidence and _is_time(evidence, written):
             return evidence
-    return None
+    return _find_above(log, file, rows, texts)
+
+
+def _find_above(log: Trace, file: Path, rows: Int64, start: pa.Array) -> Evidence | None:
+    """Some loggers write each time on a line of its own, as does indented JSON."""
+    sample = start[max(rows.min() - SAMPLE, 0) : rows.min() + SAMPLE]
+    expression = find_spelling(sample, anywhere)
+    if expression is None or matching(sample, expression).sum() < 2:
+        return None
+    texts = read_records(file, sys.maxsize)
+    written = extract_times(texts, expression)
+    above = np.maximum.accumulate(np.where(written.present, np.arange(len(texts)), 0))
+    origins = above.take(rows, mode="clip")
+    if (origins == rows).any() or 2 * len(unique(origins)) <= len(unique(rows)):
+        return None
+    return _read(log, written.take(origins).without_unused(), None, texts.take(origins))
 
 
 def _starts_like_a_clock(log: Trace, rows: Int64, written: Values) -> bool:
@@ -142,7 +164,9 @@ def _is_time(evidence: Evidence, written: Values) -> bool:
         values = (str(log.columns[name].at(row)).strip('"') for row in rows)
         if 2 * sum(map(str.__eq__, values, texts)) >= len(rows):
             return False
-    if _has_dates(evidence, written):
+    has_day = evidence.are_ns and evidence.period != DAY
+    has_one_line_each = len(unique(log.process)) > number_lines(log)[-1]
+    if _has_dates(evidence, written) and (has_day or has_one_line_each):
         return True
     may_be_counter = all(text.isdecimal() and len(text) < 4 for text in texts)
     if may_be_counter and evidence.pasted_at is None:

@@ -16,8 +16,14 @@ from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 from tracekit.inputs.parse.times import rollovers
 from tracekit.inputs.parse.times.columns import SAMPLE, parse_stamps
 from tracekit.inputs.read.formats.jepsen import line_times
-from tracekit.order.evidence import Evidence, measure_precision
-from tracekit.order.real_time import break_ties, is_too_coarse, order_sources, use_finer_times
+from tracekit.order.evidence import Codes, Evidence, measure_precision
+from tracekit.order.real_time import (
+    break_ties,
+    is_too_coarse,
+    nearest_zones,
+    order_sources,
+    use_finer_times,
+)
 from tracekit.order.reordering import has_fact, with_statement
 from tracekit.trace.columns import Column
 from tracekit.trace.join import has_line_order, without_line_order
@@ -26,6 +32,8 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 COLLECTED = "the time of each event is when its line was collected (assumed)"
+MAX_DELAY_NS = 5 * 10**9
+"""A line that was collected later than this was buffered, and says nothing about its zone."""
 IS_LOCAL = "collected_locally"
 
 
@@ -55,7 +63,31 @@ def in_wrapper_order(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str])
     timed = _with_times(trace, unwrapped, sources)
     source_of_line = unwrapped.source_codes[unwrapped.rows_of(sources)]
     source = source_of_line.take(line.array - 1, mode="clip")
+    if len(sources) > 1:
+        timed = _in_one_zone(timed, source, _written_times(trace, unwrapped, sources))
     return order_sources(timed, source, source_of_line)
+
+
+def _in_one_zone(trace: Trace, source: Codes, written: pa.Array) -> Trace:
+    """Moves all times to the zone of the first source, if the wrapper shows that zones differ."""
+    time = trace.get("time_ns")
+    if time is None or time.mask is not None or written.null_count:
+        return trace
+    codes, firsts = np.unique(source, return_index=True)
+    collected = parse_stamps(written.take(firsts))
+    if collected is None:
+        return trace
+    delays = collected.ns.integers() - time.array[firsts]
+    delays -= delays[0]
+    shifts = nearest_zones(delays)
+    if not shifts.any() or np.abs(delays - shifts).max() > MAX_DELAY_NS:
+        return trace
+    columns = {
+        **trace.columns,
+        "time_ns": Column(time.array + shifts[np.searchsorted(codes, source)]),
+    }
+    note = Statement(Assumed.READER, "the wrapper's times show that the logs use different zones")
+    return with_statement(replace(trace, columns=columns), note)
 
 
 def _with_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> Trace:

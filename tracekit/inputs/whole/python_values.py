@@ -21,6 +21,7 @@ from tracekit.history.intervals import REQUIRED, Operation, Values, columns_of, 
 from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.assemble.thread_order import in_vector_order
 from tracekit.inputs.open.memory_files import MemoryPath
+from tracekit.inputs.parse.times.looks import COLUMNS
 from tracekit.inputs.recognize.choice import INFER, NATIVE, Choice
 from tracekit.inputs.recognize.drafting import how_to_save
 from tracekit.inputs.recognize.near_traces import is_better, needs_draft
@@ -104,6 +105,7 @@ def _read_table(source: Any, choices: Sequence[Choice]) -> Trace:
     from tracekit.trace.table_metadata import own_entries
 
     if hasattr(source, "iloc"):
+        source = _with_times_of_index(source)
         validate_columns([str(name) for name in source.columns], "table")
         columns = {str(name): _from_pandas(series) for name, series in source.items()}
         metadata = own_entries(source.attrs)
@@ -136,6 +138,16 @@ def _read_table(source: Any, choices: Sequence[Choice]) -> Trace:
             return drafted if is_better([drafted], [trace]) else trace
         return trace
     return _read_own_columns(columns, choices)
+
+
+def _with_times_of_index(frame: Any) -> Any:
+    """Makes a column of the times that label a frame's rows."""
+    for level, name in enumerate(frame.index.names):
+        labels = frame.index.get_level_values(level)
+        column = str(name or "timestamp")
+        if (labels.dtype.kind in "mM" or name in COLUMNS) and column not in frame.columns:
+            frame = frame.assign(**{column: labels})
+    return frame
 
 
 def _read_operations(columns: Mapping[str, Values]) -> Trace:

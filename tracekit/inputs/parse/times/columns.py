@@ -143,9 +143,8 @@ def _parse_by_seconds(written: Values, zone: int | None) -> Times | None:
     expression = rf"^(?P<head>{up_to_seconds}){fraction}(?P<tail>(?:[^\d:].*)?)$"
     head, mark, digits, tail = extract_groups(written.distinct, expression).flatten()
     seconds = with_strings(written, pc.binary_join_element_wise(head, tail, ""))
-    seconds = with_strings(
-        seconds, pc.replace_substring_regex(seconds.distinct, r"(^|[T ])(\d:)", r"\10\2")
-    )
+    padded = pc.replace_substring_regex(seconds.distinct, r"(^|[T ])(\d:)", r"\10\2")
+    seconds = with_strings(seconds, pc.replace_substring_regex(padded, r"\.([Mm])\.?$", r"\1"))
     unit = unit_of_times(seconds.labels[:: len(seconds.labels) // SAMPLE + 1])
     if unit is None:
         return None

@@ -6,7 +6,7 @@ This module is cheap to import, so every file can be asked whether it may have t
 from __future__ import annotations
 
 FIELDS = ("time", "time_ns", "time_us", "time_ms", "time_s")
-COLUMNS = (*FIELDS, "timestamp", "ts", "@timestamp", "datetime", "asctime")
+COLUMNS = (*FIELDS, "timestamp", "ts", "@timestamp", "datetime", "asctime", "@t", "event_time")
 """The usual names of a column with each line's time."""
 NAME = r"(?i:@?(?:\w*(?:time|stamp)|(?:\w*_)?(?:ts|date|at|when|t))(?:[_ ]?\(?(?:[mun]?s|utc)\)?)?)"
 """Matches any name that such a column may have."""
@@ -14,8 +14,8 @@ NAME = r"(?i:@?(?:\w*(?:time|stamp)|(?:\w*_)?(?:ts|date|at|when|t))(?:[_ ]?\(?(?
 MONTH = r"(?i:(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6})"
 FRACTION = r"(?:[.,:]\d+)?"
 CLOCK = rf"\d\d?:\d\d:\d\d{FRACTION}"
-_MERIDIEM = r" ?[AaPp][Mm]\b"
-_OFFSET = r"(?:Z| UTC| ?[+-]\d\d:?\d\d)"
+_MERIDIEM = r" ?[AaPp]\.?[Mm]\b"
+_OFFSET = r"(?: ?(?:GMT|UTC)?[+-]\d\d:?\d\d|Z| UTC)"
 _AFTER_DATE = rf"(?:,? at |[T ,_:@|-]{{1,3}}){CLOCK}(?:{_MERIDIEM})?{_OFFSET}?"
 _DAY = r"\d\d?(?:st|nd|rd|th)?"
 
@@ -34,12 +34,18 @@ DATES = (
     rf"{CLOCK}(?:{_MERIDIEM})?",
 )
 """Each matches a family of spellings. If two match a line, the earlier one has more of its time."""
+ZONE_NAME = rf"{CLOCK} (?P<time>(?:UTC|GMT)(?:[+-][\d:]+)?|[CEW]ES?T|(?:A[CEW]|[BCEIJKMP])[SD]T)\b"
+"""Matches the name of a zone. Many stand for several offsets, so they are not read."""
 SINCE_1970 = r"1[2-9]\d{8}(?:\d{3}){0,3}(?:\.\d+)?"
 """Matches seconds, or a smaller unit, in the years 2008 to 2033."""
 
-_NUMBER = r"\d+(?:\.\d+)?"
+_NUMBER = r"\d+(?:\.\d+(?:e\+?\d\d?)?)?"
+_ODD_CLOCK = (
+    r"(?:^|[^\w.:/-])(?P<time>(?:\d+[-/.]\d+[-/.]\d+[T _-])?"
+    r"\d\d?(?:[:hm時时分_-]\d\d|\.\d\d\.\d\d\b)+(?:[.,]\d+)?)(?:\D|$)"
+)
 MARKS = (
-    r"(?P<time>(?:\d+[-/.]\d+[-/.]\d+[T _-]?)?\b\d\d?(?:[:hm時时分_-]\d\d|\.\d\d\.\d\d\b)+(?:[.,]\d+)?)(?:\D|$)",
+    _ODD_CLOCK,
     rf"\b(?P<time>{SINCE_1970})\b",
     rf"^\W{{0,8}}(?P<time>{_NUMBER}) ?(?:[mun]?s)?\b",
     rf"(?:\b{NAME}\W{{1,4}}|[@+]|\[ *)(?P<time>{_NUMBER})",

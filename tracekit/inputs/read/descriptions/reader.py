@@ -29,7 +29,7 @@ from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Fields
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matcher, Matches
-from tracekit.inputs.read.descriptions.times import find_line_times
+from tracekit.inputs.read.descriptions.times import doubt_zone_names, find_line_times
 from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import COUNTER
@@ -103,9 +103,11 @@ def _read(path: Path, log: Log, ledger: Ledger, mapping: MappingFile, reread: Re
         Translator(log, description, None, mapping.zone).translate(list(fields.batches(mistyped)))
 
     traces = []
+    doubts_of_zones = list(doubt_zone_names(log, translator.line_times))
     for position, (number, own) in enumerate(split_runs(events, fields.runs)):
         guesses = Guesses(mapping, partial(_read_one, reread, position), log.scope)
         guesses.made += _doubt_short_commands(log, matches, guesses)
+        guesses.made += doubts_of_zones
         traces.append(build_run(path, own, translator, guesses, number))
     last = Accountant(log, ledger, matches, matcher.is_free, is_near).close(
         traces.pop(), mapping, batches
