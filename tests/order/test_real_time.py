@@ -121,6 +121,12 @@ def test_lines_break_the_ties_of_a_coarse_column():
     assert tracekit.analyze(rows).exit_code == 1
 
 
+def test_a_coarse_column_does_not_let_pasted_locks_pass():
+    events = [(worker, name) for worker in ("w1", "w2") for name in ("lock.grant", "lock.release")]
+    rows = pd.DataFrame(events, columns=["process", "name"]).assign(kind="internal", time=EPOCH)
+    assert tracekit.analyze(rows.assign(**{"lock.name": "jobs"})).exit_code == 3
+
+
 def test_the_finest_column_wins():
     rows = pasted_stale_read()
     assert tracekit.analyze(rows.assign(ts=EPOCH * 1000 + rows.time, time=EPOCH)).exit_code == 1

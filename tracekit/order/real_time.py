@@ -69,7 +69,8 @@ LINES_IN_ORDER = "the lines are in real-time order"
 MANY_TIES = 10
 COLLECTION_NS = 10**6
 """Collecting a line takes up to this long, so a wrapper's time is no more precise."""
-ZONE_NS = 15 * 60 * 10**9
+MINUTE_NS = 60 * 10**9
+ZONE_NS = 15 * MINUTE_NS
 """Time zones differ by multiples of this."""
 
 Gather = Callable[[Trace], Evidence | None]
@@ -309,7 +310,9 @@ def _weigh_lines(evidence: Evidence) -> Trace:
     if evidence.trust is Trust.NAMED and evidence.are_ns:  # They will place this log among others.
         sentence = f"{evidence.name} is the time of each event (assumed)"
         note = Statement(Assumed.READER, sentence, period_ns=evidence.period)
-        return break_ties(with_statement(by_times(evidence), note))
+        timed = with_statement(by_times(evidence), note)
+        # Without times, the rows of a table order its calls but not its locks.
+        return break_ties(timed) if _are_calls(timed).any() or "index" in evidence.trace else timed
     if evidence.trust is Trust.NOT_UNDERSTOOD:
         first = evidence.cite(int(evidence.times.filled.argmax()))
         why = f"it is not understood at {first}; {HOW_TO_READ}"
@@ -419,7 +422,7 @@ def use_finer_times(collected: Evidence) -> Trace:
     delays = collected.times.array[time.filled] - own
     shift = nearest_zones(delays[:1])
     delays -= shift
-    if abs(delays[0]) > ZONE_NS // 15:  # The program counts from its start, or replays old events.
+    if abs(delays[0]) > MINUTE_NS:  # The program counts from its start, or replays old events.
         return trace
 
     slack = precision // 10
