@@ -16,8 +16,8 @@ def test_a_case_in_parts_gets_its_whole_verdicts_or_unknown(case, monkeypatch, c
     events = max((run["trace"]["events"] for run in whole), default=0)
     force_parts(monkeypatch, max(1, round(events / random.Random(case["name"]).uniform(1.5, 5))))
     code, merged, errors = analyze(capsys, *case["run"])
-    # A server's log cannot share a run with one in chunks.
-    if case["name"] == "history-joined-with-failover-log":
+    # A server's log, or one in UTF-16, cannot share a run with one in chunks.
+    if case["name"] in ("history-joined-with-failover-log", "one-log-in-utf-16-without-a-mark"):
         assert code == 2 and "convert those to Parquet first" in errors
         return
     assert code in (whole_code, 3), errors

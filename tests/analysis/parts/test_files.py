@@ -59,7 +59,8 @@ def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
     for name in ("path", "digest", "title", "set_aside"):
         assert merged["trace"][name] == whole["trace"][name]
     assert merged["trace"]["inputs"] == [
-        account | {"notes": []} for account in whole["trace"]["inputs"]
+        account | {"notes": [note for note in account["notes"] if "claims no checks" in note]}
+        for account in whole["trace"]["inputs"]
     ]
     jsonschema.validate(merged, SCHEMA)
     return merged

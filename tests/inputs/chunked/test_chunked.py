@@ -121,6 +121,8 @@ def test_the_cases_at_random_cuts(monkeypatch: pytest.MonkeyPatch) -> None:
             f"tracekit.inputs.read.formats.jepsen.{reader}.with_logger_times",
             lambda trace, lines, **_: trace,
         )
+    # Only whole files are reordered. What becomes of the others is in tests/laws/test_order.py.
+    monkeypatch.setattr("tracekit.inputs.whole.one_file.in_real_order", lambda log, file: log)
     compared = 0
     doubted = set()
     for path, formats in _logs_of_cases().items():
@@ -145,8 +147,8 @@ def test_the_cases_at_random_cuts(monkeypatch: pytest.MonkeyPatch) -> None:
             )
             compared += 1
     assert compared > 90
-    # Only its later lines show that :time orders it.
-    assert doubted <= {"call-and-answer-written-together"}
+    # Only later lines show that the times order each of these.
+    assert doubted <= {"call-and-answer-written-together", "timestamp-column-rows-by-client"}
 
 
 @pytest.mark.sweep(quick=2)

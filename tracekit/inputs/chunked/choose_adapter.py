@@ -80,9 +80,14 @@ def choose_from_start(
     if len(choices) > 1:
         choice, _ = read_with_best_choice(sample, choices, None)
     _refuse_wrapper(path, head, choice)
-    if (text := find_reversed(sample)) and text.is_certain:
-        raise not_in_chunks(str(path), "a log whose newest line comes first", OLDEST_FIRST)
     return choose_reader(path if can_open else sample, head, choice, sample=sample)
+
+
+def require_oldest_first(path: Path, start: bytes) -> None:
+    """Raises TracekitError TK114 if the times in the first lines of a log fall."""
+    text = find_reversed(MemoryPath.of_file(path, start))
+    if text and text.is_certain:
+        raise not_in_chunks(str(path), "a log whose newest line comes first", OLDEST_FIRST)
 
 
 def as_saved(path: Path, choice: Choice) -> dict[str, str]:

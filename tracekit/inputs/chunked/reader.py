@@ -13,7 +13,12 @@ from typing import Any
 import numpy as np
 
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.chunked.choose_adapter import adapter_for, as_saved, choose_from_start
+from tracekit.inputs.chunked.choose_adapter import (
+    adapter_for,
+    as_saved,
+    choose_from_start,
+    require_oldest_first,
+)
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.chunked.stream import Stream
 from tracekit.inputs.find.rotation import JoinedPath
@@ -226,6 +231,7 @@ class LogReader:
     def choose(self, start: bytes, *, can_open: bool = False) -> Stream:
         """Chooses the format from the first lines. See `choose_from_start`."""
         choice = choose_from_start(self._path, self._choices, start, can_open=can_open)
+        require_oldest_first(self._path, start)
         saved = as_saved(self._path, choice)
         self._stream = Stream(self._path, adapter_for(self._path, saved), {})
         self._saved_choice = saved

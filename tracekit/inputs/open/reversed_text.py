@@ -63,9 +63,10 @@ class ReversedText:
             return None
         starts, times = entries
         origin = file.origin if isinstance(file, MemoryPath) else None
-        if origin is None or len(origin.lines) != len(texts):
+        if origin is None or len(origin.lines) < len(texts):
             numbers = np.arange(1, len(texts) + 1)
             origin = Origin(file.name, [file.name], np.zeros_like(numbers), numbers)
+        origin = replace(origin, files=origin.files[: len(texts)], lines=origin.lines[: len(texts)])
 
         sections = origin.files + np.cumsum(_find_headings(texts, starts))
         is_compared = (np.diff(sections[starts]) == 0) & ~_may_be_rounded(times)

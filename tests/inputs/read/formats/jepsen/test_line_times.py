@@ -74,11 +74,14 @@ def test_times_go_on_past_midnight():
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("times", [(15, 15), (6, 7)])
+@pytest.mark.parametrize(("times", "options"), [((15, 15), ""), ((6, 7), "--order lines")])
 @pytest.mark.parametrize(("value", "code"), [(4, 1), (8, 0)])
-def test_a_file_keeps_the_order_of_its_lines(times, value, code):
-    assert joined([*WRITES, (2, "read", value, *times)], [(1, "read", 8, 20, 25)]) == code
-    assert run("analyze a.txt")[0] == code
+def test_a_file_keeps_the_order_of_its_lines(times, options, value, code):
+    first = [*WRITES, (2, "read", value, *times)]
+    assert joined(first, [(1, "read", 8, 20, 25)], options=options) == code
+    assert run(f"analyze a.txt {options}")[0] == code
+    # A new client whose times go back may be another log that was pasted below.
+    assert run("analyze a.txt")[0] == (3 if options else code)
 
 
 @pytest.mark.sweep(slow=7)
