@@ -169,6 +169,8 @@ def _is_time(evidence: Evidence, written: Values) -> bool:
     if _has_dates(evidence, written) and (has_day or has_one_line_each):
         return True
     may_be_counter = all(text.isdecimal() and len(text) < 4 for text in texts)
+    if may_be_counter and any("vclock" in name for name in log.columns):
+        return False
     if may_be_counter and evidence.pasted_at is None:
         return _only_falls(evidence)
     return _runs_like_a_clock(evidence)

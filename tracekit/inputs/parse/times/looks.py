@@ -48,7 +48,8 @@ MARKS = (
     _ODD_CLOCK,
     rf"\b(?P<time>{SINCE_1970})\b",
     rf"^\W{{0,8}}(?P<time>{_NUMBER}) ?(?:[mun]?s)?\b",
-    rf"(?:\b{NAME}\W{{1,4}}|[@+]|\[ *)(?P<time>{_NUMBER})",
+    rf"(?:\b{NAME}\W{{1,4}}|[@+])(?P<time>{_NUMBER})",
+    rf"\[ *(?P<time>{_NUMBER}) ?(?:[mun]?s)?\]",
     r"[\s,;|](?P<time>\d+\.\d{3,})s?(?:[\s,;|]|$)",
 )
 """Each matches what may be a time, although its spelling or its unit is unknown."""
