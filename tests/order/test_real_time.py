@@ -151,6 +151,20 @@ def test_a_time_that_is_not_understood_matters_only_if_it_goes_back():
     assert judge("".join(lines), [f"[{{time_s}}] {line}" for line in LOCK]).exit_code == 1
 
 
+@pytest.mark.parametrize("time", ["[{}.5]", "10h00m0{}", "2026-03-0{}", "0{}-Mar-2026"])
+@pytest.mark.parametrize("reader", ["a", "c"])
+def test_an_unread_time_matters_however_few_lines_a_process_has(time, reader):
+    calls = [(1, "a put 1"), (5, f"{reader} got 1"), (3, "b put 2")]
+    lines = [f"{time.format(second)} {text}\n" for second, text in calls]
+    assert judge("".join(sorted(lines)), STORE).exit_code == 1
+    assert judge("".join(lines), STORE).exit_code == 3
+
+
+def test_one_number_for_each_client_may_be_a_time_or_a_duration():
+    rows = history(("a", "write", 1, 0), ("c", "read", 1, 4), ("b", "write", 2, 2))
+    assert exit_codes(rows.assign(time=[0, 0, 4, 4, 2, 2])) == [3, 0, 1]
+
+
 def test_a_value_or_a_deadline_is_not_the_time_of_its_line():
     text = "ann put 10:00:01\nann put 10:00:05\nbob got 10:00:01\n"
     assert judge(text, STORE).exit_code == 1

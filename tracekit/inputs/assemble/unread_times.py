@@ -31,7 +31,6 @@ from tracekit.inputs.parse.times.rollovers import DAY, MAX_UPTIME
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.tables.as_text import as_json_lines
 from tracekit.order.evidence import Evidence, Trust, measure_precision
-from tracekit.order.reordering import number_lines
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.schema import Kind
@@ -60,12 +59,15 @@ def _read_column(log: Trace, name: str) -> Evidence | None:
         written = as_typed(Values.of_texts(column.to_arrow()).without_unused(), None)
     named = re.search(r"_([mun]?s)$", name.lower())
     evidence = _read(log, written, named[1] if named else None, column.to_arrow())
-    if evidence is None or not (_has_dates(evidence, written) or _runs_like_a_clock(evidence)):
+    if evidence is None:
+        return None
+    is_clock = _has_dates(evidence, written) or _runs_like_a_clock(evidence)
+    if not is_clock and (evidence.is_set_back or not _has_one_step_each(log)):
         return None  # It may be a duration.
 
     # The timestamp of a commit or a version has a name of its own, or is in only some rows.
     is_in_most_rows = 2 * len(evidence.readings) > np.count_nonzero(log.kind != Kind.FAULT)
-    is_named = is_in_most_rows and letters_of(name) in map(letters_of, COLUMNS)
+    is_named = is_clock and is_in_most_rows and letters_of(name) in map(letters_of, COLUMNS)
     is_reversed = _has_dates(evidence, written) and _only_falls(evidence)
     if not (is_named or is_reversed or evidence.pasted_at):
         return None
@@ -165,15 +167,19 @@ def _is_time(evidence: Evidence, written: Values) -> bool:
         if 2 * sum(map(str.__eq__, values, texts)) >= len(rows):
             return False
     has_day = evidence.are_ns and evidence.period != DAY
-    has_one_line_each = len(unique(log.process)) > number_lines(log)[-1]
-    if _has_dates(evidence, written) and (has_day or has_one_line_each):
+    if _has_dates(evidence, written) and has_day:
         return True
     may_be_counter = all(text.isdecimal() and len(text) < 4 for text in texts)
     if may_be_counter and any("vclock" in name for name in log.columns):
         return False
     if may_be_counter and evidence.pasted_at is None:
         return _only_falls(evidence)
-    return _runs_like_a_clock(evidence)
+    return _runs_like_a_clock(evidence) or (not may_be_counter and _has_one_step_each(log))
+
+
+def _has_one_step_each(log: Trace) -> bool:
+    """Whether each process has a single call or other event, so that no clock is seen to run."""
+    return bool(np.bincount(log.process[log.kind != Kind.INVOKE]).max(initial=0) <= 1)
 
 
 def _has_dates(evidence: Evidence, written: Values) -> bool:

@@ -46,6 +46,7 @@ _ODD_CLOCK = (
 )
 MARKS = (
     _ODD_CLOCK,
+    r"\b(?P<time>20\d\d[-/.]\d\d[-/.]\d\d|\d\d?[-/.]\w{1,3}[-/.]20\d\d)\b",  # a day alone
     rf"\b(?P<time>{SINCE_1970})\b",
     rf"^\W{{0,8}}(?P<time>{_NUMBER}) ?(?:[mun]?s)?\b",
     rf"(?:\b{NAME}\W{{1,4}}|[@+])(?P<time>{_NUMBER})",
