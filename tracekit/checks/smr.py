@@ -21,6 +21,7 @@ from tracekit.base.words import both, count
 from tracekit.checks.rules.answers import answer
 from tracekit.checks.rules.facts import Facts, first_difference
 from tracekit.checks.rules.fields import is_recorded, missing_fields
+from tracekit.checks.rules.gaps import Gaps
 from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.rule import Finding, every, one, rule
 from tracekit.checks.rules.timeline import Timeline
@@ -35,6 +36,19 @@ FIELDS = ("smr.machine", "smr.index", "smr.command", "smr.request", "smr.execute
 # it shows.
 NEARBY_INDICES = 2
 MAX_PICTURED = 500
+
+# People describe the lines that apply commands, but seldom those of no-ops, restarts and snapshots.
+UNDESCRIBED_STEPS = Statement(
+    Assumed.CONVENTION,
+    "an index that no replica applies has no command, and a replica that starts over has restarted "
+    "(assumed)",
+)
+MAY_HAVE_JUMPED = Statement(
+    Why.EVENTS_MISSING,
+    "the replica skipped or repeated a command, unless it restarted or installed a snapshot "
+    "(describe such lines with `restart`, or with `smr.install` and an `index`)",
+    excusable=False,
+)
 
 
 @immutable
@@ -324,7 +338,19 @@ def prefix(machines: Machines) -> Finding:
     """A replica applies command i + 1 only to the state after command i."""
     steps = np.flatnonzero(machines.applied & (machines.index_before >= 0))
     cases = machines.steps[steps]
-    answers = answer(cases.index == machines.index_before[steps] + 1)
+    before = machines.index_before[steps]
+    is_in_order = cases.index == before + 1
+    is_complete = True
+    rests_on = machines.rests_on
+    if machines.trace.run.is_described and not is_in_order.all():
+        is_complete = bool(machines.execution.derive(Gaps).declared_all)
+        is_usual = _skips_no_command(machines, cases, before)
+        if not is_complete:
+            is_usual |= _starts_over(cases, before)
+        if (is_usual & ~is_in_order).any():
+            rests_on += (UNDESCRIBED_STEPS,)
+        is_in_order |= is_usual
+    answers = answer(is_in_order, known=is_in_order | is_complete)
 
     reasons = machines.without_index("command")
     whole_run = machines.of_run
@@ -336,7 +362,27 @@ def prefix(machines: Machines) -> Finding:
     def describe(case: int) -> Violation:
         return _describe_out_of_order(machines, steps[case])
 
-    return every(cases, answers, describe, reasons=reasons, rests_on=machines.rests_on)
+    return every(cases, answers, describe, MAY_HAVE_JUMPED, reasons=reasons, rests_on=rests_on)
+
+
+def _skips_no_command(machines: Machines, cases: ReplicaSteps, before: Int64) -> Bool:
+    """Returns which steps pass over only indices that no replica applies, such as Raft's no-ops."""
+    if machines.trace.outline is not None:  # Another part of the run may apply them.
+        return np.zeros(len(cases), np.bool_)
+    slots = machines.steps[machines.applied].first("slot").by("machine", "index")
+    has_lower = np.append(False, np.diff(slots.machine) == 0)
+    lower_index = np.where(has_lower, np.roll(slots.index, 1), -1)
+    case, slot = cases.join(slots, "slot")
+    skips_none = cases.index > before
+    skips_none[case] &= lower_index[slot] <= before[case]
+    return skips_none
+
+
+def _starts_over(cases: ReplicaSteps, before: Int64) -> Bool:
+    """Returns which steps go back to the first command, and then go on with the second."""
+    goes_on = np.append((np.diff(cases.index) == 1) & (np.diff(cases.replica) == 0), False)
+    starts_over: Bool = (cases.index <= 1) & (cases.index < before) & goes_on
+    return starts_over
 
 
 def _describe_out_of_order(machines: Machines, step: int) -> Violation:

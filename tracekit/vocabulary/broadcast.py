@@ -33,7 +33,7 @@ VERBS = {
     "broadcast": Verb({"name": "broadcast.broadcast"}, _MESSAGE, ("message",)),
     "deliver": Verb({"name": "broadcast.deliver"}, _MESSAGE, ("message",), compares=True),
 }
-EVIDENCE: Evidence = {"broadcast.integrity": ("deliver", "broadcast")}
+EVIDENCE: Evidence = {"broadcast.integrity": ("deliver", "broadcast?")}
 
 STATE = State(
     "Broadcast",

@@ -18,7 +18,7 @@ from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected
 from tracekit.vocabulary.state import NOTHING, State, Variable, latest
-from tracekit.vocabulary.verbs import Evidence, Verb
+from tracekit.vocabulary.verbs import MORE, Evidence, Verb
 
 FIELDS = (
     Field("commit.txn", Type.TEXT_OR_INT, "The transaction that the event is about."),
@@ -196,6 +196,7 @@ EVIDENCE: Evidence = {
     "atomic-commit.irrevocable": ("committed|commit.decision",),
     "atomic-commit.one-vote": ("prepared|commit.vote",),
     "atomic-commit.validity": ("prepared|commit.vote", "committed|commit.decision"),
+    "atomic-commit.termination": ("prepared", "committed", "aborted", MORE),
 }
 
 STATE = State(

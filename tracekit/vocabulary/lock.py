@@ -22,7 +22,7 @@ from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import Expected, name_with
 from tracekit.vocabulary.state import NOTHING, Collection, State, Variable, latest
-from tracekit.vocabulary.verbs import Evidence, Verb
+from tracekit.vocabulary.verbs import MORE, Evidence, Verb
 
 FIELDS = (
     Field(
@@ -269,6 +269,7 @@ VERBS = {
 EVIDENCE: Evidence = {
     "lock.mutual-exclusion": ("grant|lock.grant",),
     "lock.fencing": ("grant token",),
+    "lock.owner-release": ("release", "grant", MORE),
 }
 
 LEASE_END = "lock.lease_end_ms"

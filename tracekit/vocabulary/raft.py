@@ -19,7 +19,7 @@ from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Phase, Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected
 from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, latest
-from tracekit.vocabulary.verbs import Evidence, Verb
+from tracekit.vocabulary.verbs import MORE, Evidence, Verb
 
 FIELDS = (
     Field("raft.term", Type.INT, "Current term after the event."),
@@ -400,6 +400,7 @@ VERBS = {
 EVIDENCE: Evidence = {
     "raft.election-safety": ("leader|raft.become_leader",),
     "raft.one-vote-per-term": ("vote|raft.vote",),
+    "raft.leader-quorum": ("leader", "vote", MORE),
     "raft.term-monotonic": ("follower|raft.term",),
     "raft.commit-index-monotonic": ("commit|raft.commit",),
     "raft.state-machine-safety": ("raft.apply", "raft.apply_index"),

@@ -15,7 +15,7 @@ from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected
 from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, latest
-from tracekit.vocabulary.verbs import Evidence, Verb
+from tracekit.vocabulary.verbs import MORE, Evidence, Verb
 
 FIELDS = (
     Field(
@@ -121,7 +121,7 @@ _APPLIED = {
     "group": "smr.machine",
 }
 VERBS = {"apply": Verb({"name": "smr.apply"}, _APPLIED, ("index", "command|term"), compares=True)}
-EVIDENCE: Evidence = {"smr.slot-agreement": ("apply|smr.command",)}
+EVIDENCE: Evidence = {"smr.slot-agreement": ("apply|smr.command",), "smr.prefix": ("apply", MORE)}
 
 _COMMAND = (Assignment("smr.command"), Assignment(at=("smr.install",)))
 STATE = State(

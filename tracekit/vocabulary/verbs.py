@@ -31,12 +31,24 @@ class Verb:
 Evidence = Mapping[str, tuple[str, ...]]
 """By check, what makes it required: verbs, columns, or a verb with a field, as in ``send message``.
 
-``a|b`` is either one. All must be described, and the first must occur in the log.
+``a|b`` is either one. All must be described, and one of them must occur in the log.
+
+``a?`` need not be described, but without it the check may stay undecided for lack of evidence.
 """
+MORE = "?"
+"""In `Evidence`, what no verb gives. A violation counts, but a lack of evidence blocks no pass."""
 
 _MESSAGE = {"peer": "peer", "message": "message", "value": "snapshot.value"}
-_CALL = {"f": "f", "key": "key", "value": "value", "old": "old", "request": "op"}
+_CALL = {
+    "f": "f",
+    "key": "key",
+    "value": "value",
+    "old": "old",
+    "request": "op",
+    "txn": "transaction",
+}
 WHOLE_CALL = {
+    "txn": "transaction",
     "key": "key",
     "value": "value",
     "old": "old",
@@ -44,8 +56,13 @@ WHOLE_CALL = {
     "outcome": "outcome",
 }
 """The fields of a verb such as `read`, whose line records a call together with its response."""
+TRANSACTION_VERBS = {
+    f"txn-{f}": Verb({"kind": "ok", "f": f}, {"txn": "transaction", "outcome": "outcome"})
+    for f in ("begin", "commit", "abort")
+}
 
 VERBS = {
+    **TRANSACTION_VERBS,
     "event": Verb(fields={"total": "snapshot.total"}),
     "send": Verb({"kind": "send"}, _MESSAGE),
     "receive": Verb({"kind": "receive"}, _MESSAGE | {"stamp": "carried.lamport"}),

@@ -38,8 +38,7 @@ class Described(Mapped):
 
     def _targets(self) -> set[str]:
         """Returns the verbs and the columns that the templates give."""
-        description = Description(self.mapping.lines)
-        targets = {term for event in description.events for term in description.evidence_of(*event)}
+        targets = Description(self.mapping.lines).evidence
         return targets | {"end"} if "time_ns" in targets else targets
 
     def _obstacle(self) -> str | None:
@@ -58,6 +57,7 @@ class Described(Mapped):
         mixes_calls = self.has_intervals and bool(targets & {"call", "op"})
         obstacles = {
             "divides the log into runs (new-run)": description.has(NEW_RUN),
+            "groups lines into transactions": description.has_transactions,
             r"has a template that spans lines (\n)": spans_lines,
             "has vector clocks, whose components depend on all logs": has_vectors,
             "numbers the markers of snapshots": any(name.startswith("snapshot.") for name in names),

@@ -32,12 +32,14 @@ def take_process_from_call(events: Events, log: Log) -> Events:
     is_call = columns["kind"].among(("invoke",))
     if not is_anonymous.any() or not (is_call & process.present).any():
         return events
-    request = _column(events, "op")
+    request = events.column("op")
     calls = latest(is_call & request.present, request.codes)
     advice = "mark {process} in the response too, or a unique {request} in both lines"
-    _refuse(events, log, is_anonymous & (calls < 0), "nothing says whose response this is", advice)
+    refuse_events(
+        events, log, is_anonymous & (calls < 0), "nothing says whose response this is", advice
+    )
     is_repeated = np.bincount(calls[is_anonymous], minlength=len(calls))[calls] > 1
-    _refuse(
+    refuse_events(
         events, log, is_anonymous & is_repeated, "several responses belong to one request", advice
     )
     _note_calls(events, log, calls)
@@ -45,30 +47,33 @@ def take_process_from_call(events: Events, log: Log) -> Events:
     return replace(events, columns={**columns, "process": deduplicate(process)})
 
 
+def pair_calls(events: Events, log: Log) -> tuple[Events, Int64]:
+    """Returns the events with their outcomes as kinds, and the latest invocation of each, or -1."""
+    columns = dict(events.columns)
+    columns["kind"] = columns.pop("outcome", columns["kind"]).or_else(columns["kind"])
+    events = _split_instant(replace(events, columns=columns))
+    is_call = events.columns["kind"].among(("invoke",))
+    calls = np.full(len(is_call), -1)
+    if is_call.any():
+        requests = combine_codes(events.columns["process"].codes, events.column("op").codes)
+        calls = latest(is_call, requests)
+    _require_values(events, log, calls)
+    return events, calls
+
+
 def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses) -> Events:
     """Returns the events with the columns that a history has.
 
     steps: the precision of each column of times.
     """
-    columns = dict(events.columns)
-    columns["kind"] = columns.pop("outcome", columns["kind"]).or_else(columns["kind"])
-    events = _split_instant(replace(events, columns=columns))
-    columns = dict(events.columns)
-    is_call = columns["kind"].among(("invoke",))
-    is_response = columns["kind"].among(RESPONSES)
-    calls = np.full(len(is_call), -1)
-    if is_call.any():
-        calls = latest(
-            is_call, combine_codes(columns["process"].codes, _column(events, "op").codes)
-        )
-
-    is_whole = is_response & _column(events, "f").present
-    is_timed = is_whole & (_column(events, "start").present | _column(events, "duration").present)
-    is_timed &= (calls < 0) | _column(events, WHOLE).present
-    _require_values(events, log, calls)
-    has_both = _column(events, "value").present & _column(events, "answer").present
+    events, calls = pair_calls(events, log)
+    is_response = events.columns["kind"].among(RESPONSES)
+    is_whole = is_response & events.column("f").present
+    is_timed = is_whole & (events.column("start").present | events.column("duration").present)
+    is_timed &= (calls < 0) | events.column(WHOLE).present
+    has_both = events.column("value").present & events.column("answer").present
     advice = "mark {took} or {start}; if calls never overlap, add took=0 after the verb"
-    _refuse(
+    refuse_events(
         events,
         log,
         has_both & ~is_timed,
@@ -92,13 +97,9 @@ def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: 
     return others.merge(timed).by_time()
 
 
-def _column(events: Events, name: str) -> Values:
-    return events.columns.get(name, Values.absent(len(events.rows)))
-
-
 def _split_instant(events: Events) -> Events:
     """Puts an invocation directly before each call that takes no time."""
-    is_instant = _column(events, WHOLE).among((INSTANT,))
+    is_instant = events.column(WHOLE).among((INSTANT,))
     if not is_instant.any():
         return events
     origins = np.repeat(np.arange(len(is_instant)), 1 + is_instant)
@@ -131,24 +132,24 @@ def _note_calls(events: Events, log: Log, calls: Int64) -> None:
 def _require_values(events: Events, log: Log, calls: Int64) -> None:
     """A missing value would be taken for nil, and a history of nothing but nil always passes."""
     kind = events.columns["kind"]
-    own = _column(events, "f")
+    own = events.column("f")
     f = own.or_else(own.take(calls).only(calls >= 0))
-    is_blank = ~_column(events, "value").present & ~_column(events, "answer").present
+    is_blank = ~events.column("value").present & ~events.column("answer").present
     begins = kind.among(("invoke",)) | (
-        kind.among(("ok", "info")) & ((calls < 0) | _column(events, WHOLE).present)
+        kind.among(("ok", "info")) & ((calls < 0) | events.column(WHOLE).present)
     )
     advice = (
         "mark it as {value} in the template; if such a line means that there is none, "
         "add value=nil after the verb"
     )
-    _refuse(
+    refuse_events(
         events,
         log,
         is_blank & begins & f.among((*WRITES, "set")),
         "the write has no `value`",
         advice,
     )
-    _refuse(
+    refuse_events(
         events,
         log,
         is_blank & kind.among(("ok",)) & f.among(READS),
@@ -156,19 +157,20 @@ def _require_values(events: Events, log: Log, calls: Int64) -> None:
         advice,
     )
     is_pair = (
-        _column(events, "value")
+        events.column("value")
         .only(f.among(("cas",)))
         .map(lambda text: text if "[" in text else None)
         .present
     )
-    lacks_old = begins & f.among(("cas",)) & ~_column(events, "old").present & ~is_pair
-    _refuse(
+    lacks_old = begins & f.among(("cas",)) & ~events.column("old").present & ~is_pair
+    refuse_events(
         events, log, lacks_old, "`cas` needs the field `old`", "mark the expected value as {old}"
     )
     _note_calls(events, log, calls)
 
 
-def _refuse(events: Events, log: Log, is_wrong: Bool, summary: str, advice: str) -> None:
+def refuse_events(events: Events, log: Log, is_wrong: Bool, summary: str, advice: str) -> None:
+    """Raises TracekitError TK213 at the first event that is wrong, if there is one."""
     is_wrong = is_wrong & log.scope.owns(log.numbers[events.rows])
     if is_wrong.any():
         first = int(is_wrong.argmax())
@@ -181,8 +183,8 @@ def _with_arguments(events: Events) -> Events:
     columns = dict(events.columns)
     old = columns.pop("old", None)
     if old is not None:
-        is_swap = old.present & _column(events, "f").among(("cas",))
-        value = _column(events, "value")
+        is_swap = old.present & events.column("f").among(("cas",))
+        value = events.column("value")
         columns["value"] = Values.listed([old.only(is_swap), value.only(is_swap)]).or_else(value)
     return replace(events, columns=columns)
 
@@ -194,7 +196,7 @@ def _without_parts(events: Events) -> Events:
         if name not in ("start", "duration", "answer")
     }
     if "answer" in events.columns:
-        columns["value"] = _column(events, "value").or_else(events.columns["answer"])
+        columns["value"] = events.column("value").or_else(events.columns["answer"])
     return replace(events, columns=columns)
 
 
@@ -204,7 +206,7 @@ def _split(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses)
     is_read = columns["f"].among(READS)
     value = columns.pop("value", Values.absent(len(is_read)))
     columns["argument"] = value.only(~is_read)
-    columns["answer"] = _column(events, "answer").or_else(value.only(is_read))
+    columns["answer"] = events.column("answer").or_else(value.only(is_read))
     columns["outcome"] = columns.pop("kind")
     if "time_ns" in columns:
         columns["end"] = columns.pop("time_ns")
@@ -215,12 +217,12 @@ def _split(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses)
     else:
         is_known = np.zeros_like(given[0])
     advice = "give every call the same two of {start}, {took} and {time}, which is its end"
-    _refuse(events, log, ~is_known, "the start or the end of the call is unknown", advice)
+    refuse_events(events, log, ~is_known, "the start or the end of the call is unknown", advice)
     if {"start", "end"} <= columns.keys():
         is_reversed = columns["end"].present & (
             columns["end"].integers() < columns["start"].integers()
         )
-        _refuse(events, log, is_reversed, "the call ends before it starts", advice)
+        refuse_events(events, log, is_reversed, "the call ends before it starts", advice)
 
     # No two lines count as copies.
     table = LogTable(log.numbers[events.rows], pa.array(np.arange(len(is_read))), {})

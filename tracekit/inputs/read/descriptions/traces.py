@@ -16,6 +16,8 @@ from tracekit.inputs.read.descriptions.linking.single_process import FILE, PLACE
 from tracekit.inputs.read.descriptions.linking.snapshots import BY_CHANNEL, BY_PROCESS
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, with_processes
 from tracekit.inputs.read.descriptions.log import Log, deduplicate
+from tracekit.inputs.read.descriptions.transactions import doubt_single_calls, group_statements
+from tracekit.inputs.read.language.claims import choose_claims, find_undecidable
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Clause, Line
 from tracekit.inputs.read.language.mapping import Source
@@ -50,7 +52,10 @@ def build_run(
     guesses.mapping = replace(guesses.mapping, events=(_time_sources(translator.times),))
     events = _with_processes(take_process_from_call(events, log), log)
     events = _on_one_axis(events, translator, guesses)
-    if "f" in events.columns:
+    if "f" in events.columns and description.has_transactions:
+        events = group_statements(events, log, has_begins=description.has("txn-begin"))
+    elif "f" in events.columns:
+        guesses.made += doubt_single_calls(events, log)
         steps = {
             column: max(times.step for times in some) for column, some in translator.times.items()
         }
@@ -129,10 +134,13 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
         "sections": "process" in description.of_headers,
     }
     run = mapping.run
-    claims = description.claims(seen) if run.claims is None else run.claims
+    if run.claims is None:
+        claims = choose_claims(description, seen, is_drafted=mapping.drafted)
+        undecidable = (*run.undecidable, *find_undecidable(description, claims))
+        run = replace(run, claims=claims, undecidable=undecidable)
     repeats = run.repeats or (None if mapping.drafted else "keep")
     marks = {UNLINKED: facts} if mapping.drafted else {UNLINKED: facts, DESCRIBED: True}
-    return replace(run, claims=claims, repeats=repeats, other={**run.other, **marks})
+    return replace(run, repeats=repeats, other={**run.other, **marks})
 
 
 def _origin_of_process(description: Description, line: Line, clause: Clause) -> str:

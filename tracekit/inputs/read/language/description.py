@@ -1,22 +1,22 @@
 """All the lines of a mapping together.
 
-They say which fields each verb gets, where those go, and which checks they require.
+They say which fields each verb gets, and where those go.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from functools import cached_property
 
 from tracekit.base.immutable import immutable
 from tracekit.base.spelling import near_miss
 from tracekit.errors import nearest
 from tracekit.inputs.read.language.line import Clause, Line, invalid_line
-from tracekit.inputs.read.language.verbs import HEADER, all_evidence
-from tracekit.trace.run import DEFAULTS
+from tracekit.inputs.read.language.verbs import HEADER
 from tracekit.trace.schema import FIELD
 from tracekit.vocabulary import find_field, find_vocabulary
+from tracekit.vocabulary.verbs import TRANSACTION_VERBS
 
 OF_EVERY_VERB = ("process", "lamport", "vclock")
 ONLY_IF_SET = ("kind", "name", "seq")
@@ -93,6 +93,21 @@ class Description:
         """Returns the names that have a value in the lines of a clause."""
         return {*line.placeholders, *clause.settings, *self.defaults, *self.of_headers}
 
+    def lacking_fields(self, line: Line, clause: Clause) -> list[str]:
+        """Returns the fields that a verb takes, but is not given."""
+        given = self.fields_of(line, clause)
+        return [field for field in (*OF_EVERY_VERB, *clause.verb.fields) if field not in given]
+
+    @cached_property
+    def references(self) -> list[str]:
+        """The names in braces in all settings."""
+        clauses = (clause for line in self.lines for clause in line.clauses)
+        return [name for clause in clauses for name in clause.references]
+
+    def is_read(self, name: str, events: Iterable[tuple[Line, Clause]]) -> bool:
+        """Whether a value becomes a field of one of some events, or a part of a setting."""
+        return name in self.references or any(self.column_of(*event, name) for event in events)
+
     def column_of(self, line: Line, clause: Clause, field: str) -> str | None:
         """Returns the column that a field goes to, or None if the verb has no such field."""
         if time := TIME_FIELD.fullmatch(field):
@@ -105,6 +120,8 @@ class Description:
             return field
         if column == "carried.lamport" and self._carries_vectors(line, clause):
             return "carried.vclock"
+        if column == "transaction" and not self.has_transactions:
+            return None
         if column == "op" and not self._pairs_by_request:
             return None
         if (
@@ -139,29 +156,15 @@ class Description:
             *(f"{clause.name} {field}" for field in fields),
         }
 
-    def claims(self, seen: Collection[str]) -> tuple[str, ...]:
-        """Returns the required checks, given the `evidence_of` the clauses that occur in a log."""
-        described = {term for event in self.events for term in self.evidence_of(*event)}
-        checks = [
-            check
-            for check, needs in all_evidence().items()
-            if _is_met(needs[0], seen) and all(_is_met(need, described) for need in needs)
-        ]
-        has_sums = "in-flight" in described and "in-flight peer" not in described
-        if (
-            "snapshot.chandy-lamport" in checks
-            and "record vclock" not in described
-            and not has_sums
-        ):
-            checks.remove("snapshot.consistent")  # The rules for markers include it.
+    @cached_property
+    def evidence(self) -> set[str]:
+        """What all clauses together provide."""
+        return {term for event in self.events for term in self.evidence_of(*event)}
 
-        names = (
-            name
-            for line, clause in self.events
-            for name in (clause.name, *self.fields_of(line, clause))
-        )
-        has_full_names = any("." in name for name in names)
-        return (*checks, DEFAULTS) if has_full_names else tuple(checks)
+    @cached_property
+    def has_transactions(self) -> bool:
+        """Whether calls are the statements of transactions."""
+        return any(map(self.has, TRANSACTION_VERBS))
 
     def validate(self) -> None:
         """Finds the mistakes that show without a log. Raises TracekitError TK211."""
@@ -170,7 +173,7 @@ class Description:
         for line, clause in self.events:
             self._refuse_misspellings(line, clause)
             for need in (*clause.verb.needs, *self._needs_of_others(clause)):
-                if not _is_met(need, self.fields_of(line, clause)):
+                if not is_met(need, self.fields_of(line, clause)):
                     summary = f"`{clause.name}` needs the field `{need.replace('|', '` or `')}`"
                     raise invalid_line(summary, line.at, help=how_to_give(need.partition("|")[0]))
 
@@ -185,17 +188,13 @@ class Description:
     def _refuse_misspellings(self, line: Line, clause: Clause) -> None:
         """A misspelled field would be kept as a column, and no check would read it."""
         given = self.fields_of(line, clause)
-        unused = [field for field in (*OF_EVERY_VERB, *clause.verb.fields) if field not in given]
-        referred = {
-            name for other in self.lines for one in other.clauses for name in one.references
-        }
+        lacking = self.lacking_fields(line, clause)
         for name in sorted(given):
             domain = find_vocabulary(name.partition(".")[0]) if "." in name else None
             if domain and not find_field(name):
                 near = nearest(name, [field.name for field in domain.fields])
                 raise invalid_line(f"unknown field `{name}`", line.at, want=", ".join(near))
-            is_used = name in referred or any(self.column_of(*event, name) for event in self.events)
-            if not is_used and (meant := near_miss(name, unused)):
+            if not self.is_read(name, self.events) and (meant := near_miss(name, lacking)):
                 advice = f"write `{meant}`, or choose a less similar name"
                 raise invalid_line(f"`{clause.name}` has no field `{name}`", line.at, help=advice)
 
@@ -215,5 +214,6 @@ def how_to_give(field: str) -> str:
     )
 
 
-def _is_met(need: str, given: Collection[str]) -> bool:
-    return any(choice in given for choice in need.split("|"))
+def is_met(need: str, given: Collection[str]) -> bool:
+    """Whether one of the choices in ``a|b`` is given."""
+    return any(choice in given for choice in need.removesuffix("?").split("|"))

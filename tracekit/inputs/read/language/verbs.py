@@ -69,7 +69,8 @@ def describe_other_rules(claims: Collection[str], checks: Collection[str]) -> It
     covered = {*claims, "snapshot.consistent"}
     for check, needs in evidence.items():
         if check.partition(".")[0] in related and check not in covered:
-            words = (need.partition("|")[0].replace(" ", "` with `") for need in needs)
+            essential = (need for need in needs if not need.endswith("?"))
+            words = (need.partition("|")[0].replace(" ", "` with `") for need in essential)
             yield f"{check} (describe `{'` and `'.join(words)}`)"
     for family in sorted(families):
         if any(check.startswith(f"{family}.") and check not in evidence for check in checks):
@@ -82,6 +83,7 @@ def describe_verbs() -> str:
     subjects = {
         "clocks": ["event", "send", "receive"],
         "calls": ["read", "write", "cas", "call", "ok", "fail", "info"],
+        "isolation": list(verbs.TRANSACTION_VERBS),
         **{name: list(domain.verbs) for name, domain in vocabularies().items() if domain.verbs},
         "others": ["crash", "restart", *DIRECTIVES],
     }

@@ -49,6 +49,10 @@ class Events:
         """Whether any event has a known kind."""
         return not KINDS.keys().isdisjoint(self.columns["kind"].labels)
 
+    def column(self, name: str) -> Values:
+        """Returns a column, which is empty if no event has it."""
+        return self.columns[name] if name in self.columns else Values.absent(len(self.rows))
+
     def for_each(self, target: str) -> Events:
         """Makes an event for each member of a column's lists, ``[a, b]`` or ``a, b``.
 

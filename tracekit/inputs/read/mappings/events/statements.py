@@ -14,18 +14,23 @@ STEPS = {"read": "r", "write": "w"}
 BOUNDS = ("begin", "commit", "abort")
 
 
-def transactions(columns: Mapping[str, Values], kinds: Values) -> tuple[Int64, dict[str, Values]]:
+def transactions(
+    columns: Mapping[str, Values], kinds: Values, autocommits: Bool | None = None
+) -> tuple[Int64, dict[str, Values]]:
     """Returns the last row of each transaction, and its columns as an operation. O(n log n).
 
     columns: those of the statements, including `end` and perhaps `start`.
     kinds: ok, fail or info for each statement.
+    autocommits: which statements commit by themselves if no begin or ending encloses them.
     """
     order = order_by(_identities(columns["process"]), _identities(columns["transaction"]))
     sorted_columns = {name: values.take(order) for name, values in columns.items()}
     f = sorted_columns["f"]
     ok = kinds.among(["ok"])[order]
     failed = kinds.among(["fail"])[order]
-    first, alone = _boundaries(sorted_columns)
+    if autocommits is None:
+        autocommits = f.among(["begin"]).any() | ~columns["transaction"].present
+    first, alone = _boundaries(sorted_columns, autocommits[order])
     last = np.append(first[1:], len(order)) - 1
     commits = (f.among(["commit"]) | alone)[last]
     aborted = f.among(["abort"])[last] | (commits & failed[last])
@@ -59,7 +64,7 @@ def _identities(values: Values) -> NDArray[np.int32]:
     return Values.of_texts(values.texts()).codes
 
 
-def _boundaries(of: Mapping[str, Values]) -> tuple[Int64, Bool]:
+def _boundaries(of: Mapping[str, Values], autocommits: Bool) -> tuple[Int64, Bool]:
     """Returns where each transaction starts, and which statements are outside any.
 
     Those statements commit automatically.
@@ -69,7 +74,7 @@ def _boundaries(of: Mapping[str, Values]) -> tuple[Int64, Bool]:
     another = np.diff([_identities(of["process"]), _identities(of["transaction"])]).any(axis=0)
     opens = begins | np.append(True, another | ends[:-1])
     bounded = np.logical_or.reduceat(begins | ends, np.flatnonzero(opens))[np.cumsum(opens) - 1]
-    alone = ~bounded & (begins.any() | ~of["transaction"].present)
+    alone = ~bounded & autocommits
     return np.flatnonzero(opens | alone), alone
 
 
