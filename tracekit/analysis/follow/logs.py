@@ -156,7 +156,7 @@ def require_templates(logs: Sequence[Log], config: Config) -> None:
     read = [log for log in logs if log.summary]
     choices = dict.fromkeys(choice for log in read for choice in config.settings(log.name).from_)
     for choice in filter(has_lines, choices):
-        from tracekit.inputs.read.descriptions.unused_templates import require_matches
+        from tracekit.inputs.read.descriptions.doubts.unused_templates import require_matches
 
         own = [log for log in read if choice in config.settings(log.name).from_]
         require_matches(

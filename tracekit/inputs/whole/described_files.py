@@ -11,7 +11,7 @@ from pathlib import Path
 
 from tracekit.errors import TracekitError
 from tracekit.inputs.find.process_names import name_files, rename_by_content
-from tracekit.inputs.read.descriptions.unused_templates import require_matches
+from tracekit.inputs.read.descriptions.doubts.unused_templates import require_matches
 from tracekit.inputs.recognize.choice import has_lines, with_file_names
 from tracekit.inputs.whole.many_files import Logs, Origins
 from tracekit.trace.trace import Trace

@@ -147,7 +147,7 @@ def _finish_described(file: Path, logs: list[Trace], choices: Sequence[Choice]) 
     One of several files has been given a name, and must wait.
     """
     from tracekit.inputs.assemble.linking import finish_run
-    from tracekit.inputs.read.descriptions.unused_templates import require_matches
+    from tracekit.inputs.read.descriptions.doubts.unused_templates import require_matches
 
     if any(isinstance(choice, WithMapping) and choice.file_names for choice in choices):
         return logs if len(logs[0]) else _beside_described(file, logs[0])
@@ -163,7 +163,9 @@ def _beside_described(file: Path, empty: Trace) -> list[Trace]:
 
     It may be the clients' history.
     """
-    nearly_matches = empty.set_aside.counts.keys() - {NOT_DECODED}
+    from tracekit.inputs.read.descriptions.doubts.near_misses import has_near_misses
+
+    nearly_matches = empty.set_aside.counts.keys() - {NOT_DECODED} or has_near_misses(empty)
     if nearly_matches or any(account.used for account in empty.accounts):
         return [empty]
     with suppress(TracekitError):

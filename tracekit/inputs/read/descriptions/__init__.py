@@ -2,7 +2,8 @@
 
     templates, matching         which template each line matches
     fields, columns, times      the fields of each verb, from the line and its surroundings
-    events, calls               the columns of a trace
+    events, calls, transactions the columns of a trace
+    doubts                      near misses, damaged lines, and values that no check reads
     traces, account             one trace for each run in a file, and what became of every line
     records                     the same for the dictionaries of a reader function
     linking                     what needs all logs of a run

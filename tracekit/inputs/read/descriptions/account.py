@@ -12,13 +12,14 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64
 from tracekit.base.words import shorten
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.leftovers import mask
-from tracekit.inputs.read.accounts.rejects import Clues
+from tracekit.inputs.read.accounts.rejects import DAMAGED, Clues
+from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matches
@@ -98,23 +99,33 @@ def closeness(line: Line, text: str) -> tuple[int, float]:
 class Accountant:
     """Draws up the account of one log.
 
-    is_free: the rows that no template matched. is_near: those of them that nearly match.
+    is_free: the rows that no template matched.
     """
 
     def __init__(
-        self, log: Log, ledger: Ledger, matches: Sequence[Matches], is_free: Bool, is_near: Bool
+        self,
+        log: Log,
+        ledger: Ledger,
+        matches: Sequence[Matches],
+        is_free: Bool,
+        leftovers: Leftovers,
     ) -> None:
         self.log = log
         self.ledger = ledger
         self.matches = matches
-        is_undecoded = isin(log.numbers - 1, ledger.undecoded)
-        self.others = np.flatnonzero(is_free & ~is_near & ~is_undecoded)
+        is_other = is_free.copy()
+        for rows in (leftovers.misfits, leftovers.undecoded, leftovers.damaged):
+            is_other[rows] = False
+        self.others = np.flatnonzero(is_other)
+        ledger.undecoded = log.numbers[leftovers.undecoded] - 1
         ledger.use(log.numbers[~is_free])
         for some in matches:
             if some.line.has(IGNORE):
                 ledger.ignore(log.numbers[some.covered])
             self._skip(some.glued, GLUED)
-        self._skip(np.flatnonzero(is_near), NEAR)
+            self._skip(some.damaged, DAMAGED)
+        self._skip(leftovers.misfits, NEAR)
+        self._skip(leftovers.damaged, DAMAGED)
 
     def close(self, trace: Trace, mapping: MappingFile, batches: Sequence[Batch]) -> Trace:
         """Adds the account to a trace.
@@ -156,7 +167,7 @@ class Accountant:
         )
 
     def _use(self, some: Matches, batches: Sequence[Batch]) -> TemplateUse:
-        rows = np.append(some.rows, some.glued)
+        rows = np.concatenate([some.rows, some.glued, some.damaged])
         if not len(rows):
             is_needed = len(self.log) and not some.line.is_optional
             if is_needed:

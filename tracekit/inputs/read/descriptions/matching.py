@@ -1,9 +1,9 @@
-"""Finds the first template that each line of a log matches, and the lines that leave a doubt."""
+"""Finds the first template that each line of a log matches."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from functools import reduce
+from dataclasses import field, replace
 
 import numpy as np
 import pyarrow as pa
@@ -11,13 +11,13 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
-from tracekit.inputs.open.encodings import UNDECODED
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.values import Values, with_strings
+from tracekit.inputs.read.accounts.damage import Damage, hold_any
 from tracekit.inputs.read.accounts.ledger import sample
-from tracekit.inputs.read.descriptions.log import Log
-from tracekit.inputs.read.descriptions.misreadings import as_misread
+from tracekit.inputs.read.descriptions.doubts.near_misses import MIN_STEM, stem_of
+from tracekit.inputs.read.descriptions.log import Log, deduplicate, scatter
 from tracekit.inputs.read.descriptions.templates import Expressions, compile_line, fixed_words
 from tracekit.inputs.read.language.description import TIME_FIELD, Description
 from tracekit.inputs.read.language.line import Line
@@ -36,15 +36,19 @@ class Matches:
     ----------
     rows: the first row of each match.
     values: by placeholder, its text in each match.
+    before: the text that precedes some of the matches.
     behind: the text that follows each match.
     glued: more rows that it matched, but in which some template matches another part too.
+    damaged: more rows that it matched, but into which another line has run.
     """
 
     line: Line
     rows: Int64
     values: Mapping[str, Values]
+    before: pa.Array
     behind: pa.Array
-    glued: Int64
+    glued: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
+    damaged: Int64 = field(default_factory=lambda: np.zeros(0, np.int64))
 
     @property
     def covered(self) -> Int64:
@@ -58,70 +62,29 @@ class Matcher:
     Attributes
     ----------
     is_free: which rows no template has taken.
+    may_match: which rows have enough in common with some template to be worth a look.
     is_drafted: whether the optional templates are unreviewed guesses.
     """
 
     def __init__(self, log: Log, description: Description, *, is_drafted: bool = False) -> None:
         self.log = log
+        self.description = description
+        self.damage = Damage(log.texts, log.scope)
         self.is_drafted = is_drafted
         self.compiled = [(line, compile_line(line, description)) for line in description.templates]
         self.is_free = np.ones(len(log), np.bool_)
-        self._may_match = _find_candidates(log, description.templates)
+        self.may_match = _find_candidates(log, description.templates)
 
     def match_all(self) -> list[Matches]:
         """Returns the matches of each template."""
         return [self._match(line, expressions) for line, expressions in self.compiled]
 
-    def near_matches(self) -> tuple[Bool, list[Matches]]:
-        """Returns the free rows that nearly match.
-
-        It also returns the matches among them that have a word in place of a number.
-        """
-        is_near = np.zeros(len(self.log), np.bool_)
-        mistyped = []
-        unusual, normalized = self._normalize_free_rows()
-        for line, expressions in self.compiled:
-            if line.has(IGNORE):
-                continue
-            rows, texts = self._search(line, expressions.near)
-            is_near[rows] = True
-            if len(unusual):
-                is_near[unusual[expressions.near.found_in(normalized)]] = True
-            if len(rows):
-                fits = expressions.untyped.found_in(texts)
-                _, *groups, behind = expressions.untyped.extract(texts.filter(fits)).flatten()
-                mistyped.append(
-                    Matches(line, rows[fits], _as_values(line, groups), behind, rows[:0])
-                )
-        return is_near, mistyped
-
-    def find_undecoded(self, among: Bool) -> Int64:
-        """Returns the rows that are not text, or that may match a template in another encoding."""
-        wordings = [fixed_words(line) for line, _ in self.compiled if not line.has(IGNORE)]
-        misreadings = {".*".join(words): as_misread(words) for words in wordings if words}
-        # One pass rules out nearly all lines.
-        rows = np.flatnonzero(among & _any_in([UNDECODED, *misreadings.values()], self.log.texts))
-        texts = self.log.texts_at(rows)
-        is_undecoded = matching(texts, UNDECODED)
-        for intact, misread in misreadings.items():
-            is_misread = matching(texts, misread) & ~matching(texts, f"(?i){intact}")
-            is_undecoded = is_undecoded | is_misread
-        return rows[is_undecoded]
-
-    def _normalize_free_rows(self) -> tuple[Int64, pa.Array]:
-        """Returns the free rows that are not ASCII, and their normalized texts.
-
-        Those texts have no wide forms or invisible characters.
-        """
-        rows = np.flatnonzero(self.is_free)
-        if len(rows):
-            rows = rows[~numbers_of(pc.string_is_ascii(self.log.texts))[rows]]
-        return rows, pc.replace_substring_regex(
-            pc.utf8_normalize(self.log.texts_at(rows), "NFKC"), r"\p{Cf}", ""
-        )
+    def expressions_of(self, line: Line) -> Expressions:
+        """Returns the expressions of one of the templates."""
+        return next(expressions for own, expressions in self.compiled if own is line)
 
     def _match(self, line: Line, expressions: Expressions) -> Matches:
-        rows, texts = self._search(line, expressions.found)
+        rows, texts = self.search(line, expressions.found, self.is_free)
         if self.is_drafted and line.is_optional and len(rows):
             is_plain = ~_say_more(line, expressions, texts)
             rows = rows[is_plain]
@@ -134,24 +97,25 @@ class Matcher:
         for offset in range(line.height):
             self.is_free[rows + offset] = False
         groups = expressions.exact.extract(texts).flatten()
-        is_glued = self._is_glued(line, expressions, groups)
-        if is_glued.any():
-            groups = [group.filter(~is_glued) for group in groups]
-        return Matches(
-            line, rows[~is_glued], _as_values(line, groups[1:-1]), groups[-1], rows[is_glued]
-        )
+        is_glued = self._match_again(line, expressions, groups)
+        is_damaged = self._have_seams(line, rows, texts, groups) & ~is_glued
+        is_whole = ~is_glued & ~is_damaged
+        if not is_whole.all():
+            groups = [group.filter(is_whole) for group in groups]
+        whole = as_matches(line, rows[is_whole], groups)
+        return replace(whole, glued=rows[is_glued], damaged=rows[is_damaged])
 
-    def _search(self, line: Line, expression: Expression) -> tuple[Int64, pa.Array]:
-        """Returns the free rows at which an expression is found, and their texts.
+    def search(self, line: Line, expression: Expression, among: Bool) -> tuple[Int64, pa.Array]:
+        """Returns the rows at which an expression is found, and their texts.
 
         Each text has as many lines as the expression spans.
         """
-        rows = np.flatnonzero(
-            (self.is_free & self._may_match)[: max(len(self.log) - line.height + 1, 0)]
-        )
+        rows = np.flatnonzero((among & self.may_match)[: max(len(self.log) - line.height + 1, 0)])
+        if not len(rows):
+            return rows, self.log.texts[:0]
         # Searching all lines is cheaper than copying most.
         if line.height == 1 and 2 * len(rows) > len(self.log):
-            rows = np.flatnonzero(expression.found_in(self.log.texts) & self.is_free)
+            rows = np.flatnonzero(expression.found_in(self.log.texts) & among)
             return rows, self.log.texts_at(rows)
         texts = self.log.texts_at(rows)
         if line.height > 1:
@@ -170,8 +134,25 @@ class Matcher:
             _longest_word(line).encode() in text for line, _ in self.compiled if line.has_events
         )
 
-    def _is_glued(self, line: Line, expressions: Expressions, groups: Sequence[pa.Array]) -> Bool:
-        """Returns which matches share a line with another, as when two processes print at once."""
+    def _have_seams(
+        self, line: Line, rows: Int64, texts: pa.Array, groups: Sequence[pa.Array]
+    ) -> Bool:
+        """Returns which matches may have taken a value or a time from another line."""
+        if line.has(IGNORE) or not len(rows):
+            return np.zeros(len(rows), np.bool_)
+        has_seam = self.damage.find_glued(texts)
+        last = line.placeholders[-1] if line.placeholders else "time"
+        if line.template.endswith(f"{{{last}}}") and not TIME_FIELD.fullmatch(last):
+            longer = np.flatnonzero(numbers_of(pc.binary_length(groups[-1])))
+            value, behind = (group.take(longer) for group in groups[-2:])
+            ends = pc.binary_join_element_wise(value, behind, pa.scalar("", behind.type))
+            has_seam[longer] |= self.damage.start_like_lines(ends)
+        return has_seam & (not self.damage.is_usual(str(line), self.log.numbers[rows], has_seam))
+
+    def _match_again(
+        self, line: Line, expressions: Expressions, groups: Sequence[pa.Array]
+    ) -> Bool:
+        """Returns in which lines the text that a match leaves unread holds another match."""
         before = groups[0]
         behind = groups[-1]
         if not len(before) or line.has(IGNORE) or not (line.placeholders or fixed_words(line)):
@@ -193,10 +174,10 @@ class Matcher:
 
         # A value that has merged with the next line leaves only the fixed text of the first match.
         remains = [expressions.near.text] if own and len(fixed_words(line)) > 1 else []
-        is_second = _any_in([*others, *remains], before)
+        is_second = hold_any([*others, *remains], before)
         if expressions.takes_rest:
-            return is_second | _any_in(own if fixed_words(line) else [], behind)
-        return is_second | _any_in([*own, *others], behind)
+            return is_second | hold_any(own if fixed_words(line) else [], behind)
+        return is_second | hold_any([*own, *others], behind)
 
 
 def _longest_word(line: Line) -> str:
@@ -204,13 +185,14 @@ def _longest_word(line: Line) -> str:
 
 
 def _find_candidates(log: Log, lines: Sequence[Line]) -> Bool:
-    """Returns the rows with the longest word of some template.
+    """Returns the rows with a word that a match, a near miss or a fragment would have.
 
     If most lines are chatter, that saves many passes.
     """
-    words = list(map(_longest_word, lines))
-    if len(log) > SLICE and all(words) and all(line.height == 1 for line in lines):
-        expression = Expression(f"(?i){'|'.join(words)}", ())
+    if len(log) > SLICE and all(_longest_word(line) and line.height == 1 for line in lines):
+        words = [word for line in lines for word in fixed_words(line) if len(word) > MIN_STEM]
+        stems = dict.fromkeys(map(stem_of, [*words, *map(_longest_word, lines)]))
+        expression = Expression(f"(?i){'|'.join(stems)}", ())
         if expression.found_in(log.texts_at(sample(np.arange(len(log))))).mean() < 0.5:
             return expression.found_in(log.texts)
     return np.ones(len(log), np.bool_)
@@ -231,15 +213,6 @@ def _say_more(line: Line, expressions: Expressions, texts: pa.Array) -> Bool:
     return says_more
 
 
-def _any_in(expressions: Sequence[str], texts: pa.Array) -> Bool:
-    _, offsets = bytes_of(texts)
-    if not expressions or offsets[0] == offsets[-1]:
-        return np.zeros(len(texts), np.bool_)
-    distinct = list(dict.fromkeys(expressions))
-    unions = ("|".join(distinct[start : start + 8]) for start in range(0, len(distinct), 8))
-    return reduce(np.logical_or, (Expression(union, ()).found_in(texts) for union in unions))
-
-
 def _without_overlaps(rows: Int64, height: int) -> Bool:
     """Returns which matches begin after the previous one has ended."""
     is_apart = np.ones(len(rows), np.bool_)
@@ -251,14 +224,30 @@ def _without_overlaps(rows: Int64, height: int) -> Bool:
     return is_apart
 
 
-def _as_values(line: Line, groups: Sequence[pa.Array]) -> dict[str, Values]:
-    captures = dict(zip(line.placeholders, groups, strict=True))
+def as_matches(line: Line, rows: Int64, groups: Sequence[pa.Array]) -> Matches:
+    """Returns the matches at some rows, given the groups of an expression for the template."""
+    before, *values, behind = groups
+    captures = dict(zip(line.placeholders, values, strict=True))
 
     def build(name: str) -> Values:
         encode = Values.of_bulk if TIME_FIELD.fullmatch(name) else Values.of_texts
         return unquote(encode(captures[name]))
 
-    return build_columns(build, captures, len(groups[0]) if groups else 0)
+    before = before.take(sample(np.arange(len(rows))))
+    return Matches(line, rows, build_columns(build, captures, len(rows)), before, behind)
+
+
+def merge_matches(some: Matches, more: Matches) -> Matches:
+    """Returns the matches of one template in two sets of rows."""
+    rows = np.append(some.rows, more.rows)
+    order = np.argsort(rows)
+    own, others = np.split(np.argsort(order), [len(some.rows)])
+    values = {
+        name: deduplicate(scatter([(own, column), (others, more.values[name])], len(rows)))
+        for name, column in some.values.items()
+    }
+    behind = pa.concat_arrays([some.behind, more.behind.cast(some.behind.type)]).take(order)
+    return replace(some, rows=rows[order], values=values, behind=behind)
 
 
 def unquote(values: Values) -> Values:

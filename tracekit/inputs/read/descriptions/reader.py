@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -11,9 +10,7 @@ from pathlib import Path
 import numpy as np
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Int64, order_by
-from tracekit.base.statements import Assumed
-from tracekit.inputs.open.encodings import may_be_undecoded
+from tracekit.base.arrays import Int64, order_by, unique
 from tracekit.inputs.open.text import read_text
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.documents import at_first_lines, is_indented
@@ -25,10 +22,17 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.descriptions.account import Accountant
 from tracekit.inputs.read.descriptions.columns import Columns
+from tracekit.inputs.read.descriptions.doubts.near_misses import doubt_near_misses
+from tracekit.inputs.read.descriptions.doubts.placeholders import (
+    describe_unread,
+    doubt_long_names,
+    doubt_short_values,
+)
+from tracekit.inputs.read.descriptions.doubts.unmatched_lines import UnmatchedLines
 from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Fields
 from tracekit.inputs.read.descriptions.log import Log
-from tracekit.inputs.read.descriptions.matching import Matcher, Matches
+from tracekit.inputs.read.descriptions.matching import Matcher, merge_matches
 from tracekit.inputs.read.descriptions.times import doubt_zone_names, find_line_times
 from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.language.description import Description
@@ -38,11 +42,9 @@ from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.mappings.rows.table import without_extensions
 from tracekit.trace.accounts import DRAFTED
-from tracekit.trace.columns import matching, numbers_of
-from tracekit.trace.guesses import PASS, Alternative, Guess
+from tracekit.trace.columns import numbers_of
+from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
-
-Read = Callable[[MappingFile], list[Trace]]
 
 
 def read_described(
@@ -52,11 +54,13 @@ def read_described(
     scope: ChunkScope | None = None,
     *,
     writers: Values | None = None,
+    reads_near_misses: bool = False,
 ) -> list[Trace]:
     """Returns an unlinked trace for each run in a file, or a single one without events.
 
     data: clean text that replaces the file's contents.
     writers: the container or host of each line, if the file has several.
+    reads_near_misses: whether to read them as if they had matched.
 
     Raises
     ------
@@ -70,28 +74,34 @@ def read_described(
         data = at_first_lines(data, first_names(_column_names(mapping)), path.name)
     log = _split(path, data, mapping, scope, writers)
     ledger = Ledger(path.name, DRAFTED if mapping.drafted else mapping.name, data, scope=scope)
+    reread = partial(read_described, path, data=data, writers=writers)
     with collector_paused():
-        return _read(
-            path, log, ledger, mapping, partial(read_described, path, data=data, writers=writers)
-        )
+        return _read(path, log, ledger, mapping, reread, reads_near_misses=reads_near_misses)
 
 
-def _read(path: Path, log: Log, ledger: Ledger, mapping: MappingFile, reread: Read) -> list[Trace]:
+def _read(
+    path: Path,
+    log: Log,
+    ledger: Ledger,
+    mapping: MappingFile,
+    reread: Callable[..., list[Trace]],
+    *,
+    reads_near_misses: bool,
+) -> list[Trace]:
     description = Description(mapping.lines)
-    references = [
-        name for line in mapping.lines for clause in line.clauses for name in clause.references
-    ]
-    columns = Columns(log, dict.fromkeys([*references, *COLUMNS]))
+    columns = Columns(log, dict.fromkeys([*description.references, *COLUMNS]))
     matcher = Matcher(log, description, is_drafted=mapping.drafted)
     if columns.table is not None:
         matcher.is_free[columns.header] = False
     matches = matcher.match_all()
     if columns.header == 0:
         matcher.is_free[0] = False
-    is_near, mistyped = matcher.near_matches()
-    ledger.undecoded = np.empty(0, np.int64)
-    if may_be_undecoded(ledger.data):
-        ledger.undecoded = log.numbers[matcher.find_undecoded(matcher.is_free & ~is_near)] - 1
+    leftovers = UnmatchedLines(matcher, matches).sort(ledger.data)
+    if reads_near_misses:
+        for near in leftovers.near_misses:
+            matches = [
+                merge_matches(own, near) if own.line is near.line else own for own in matches
+            ]
 
     fields = Fields(log, description, matches, columns)
     batches = list(fields.batches(matches))
@@ -100,33 +110,41 @@ def _read(path: Path, log: Log, ledger: Ledger, mapping: MappingFile, reread: Re
     )
     events = translator.translate(batches)
     if not mapping.drafted:  # This names the value that is not a number.
-        Translator(log, description, None, mapping.zone).translate(list(fields.batches(mistyped)))
+        mistyped = list(fields.batches(leftovers.mistyped))
+        Translator(log, description, None, mapping.zone).translate(mistyped)
+        ledger.notes += describe_unread(description)
 
     traces = []
     doubts_of_zones = list(doubt_zone_names(log, translator.line_times))
-    for position, (number, own) in enumerate(split_runs(events, fields.runs)):
-        guesses = Guesses(mapping, partial(_read_one, reread, position), log.scope)
-        guesses.made += _doubt_short_commands(log, matches, guesses)
+    near_rows = leftovers.near_rows
+    for number, own in split_runs(events, fields.runs, near_rows):
+        guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
+        guesses.made += doubt_short_values(log, description, matches, guesses)
         guesses.made += doubts_of_zones
+        if not mapping.drafted:
+            guesses.made += doubt_long_names(description, guesses)
+        if len(rows := near_rows[fields.runs[near_rows] == number]):
+            read_all = partial(_read_one, partial(reread, reads_near_misses=True), number, mapping)
+            guesses.made.append(doubt_near_misses(log, rows, read_all))
         traces.append(build_run(path, own, translator, guesses, number))
-    last = Accountant(log, ledger, matches, matcher.is_free, is_near).close(
-        traces.pop(), mapping, batches
-    )
+    accountant = Accountant(log, ledger, matches, matcher.is_free, leftovers)
+    last = accountant.close(traces.pop(), mapping, batches)
     return [
         *(replace(trace, accounts=last.accounts, set_aside=last.set_aside) for trace in traces),
         last,
     ]
 
 
-def _read_one(read: Read, position: int, mapping: MappingFile) -> Trace:
+def _read_one(
+    read: Callable[[MappingFile], list[Trace]], number: int, mapping: MappingFile
+) -> Trace:
+    """Returns the run that so many `new-run` lines precede."""
     traces = read(replace(mapping, events=()))
-    return traces[min(position, len(traces) - 1)]
+    return min(traces, key=lambda trace: abs(trace.run.other[UNLINKED]["run"] - number))
 
 
 def _column_names(mapping: MappingFile) -> set[str]:
-    references = {
-        name for line in mapping.lines for clause in line.clauses for name in clause.references
-    }
+    references = set(Description(mapping.lines).references)
     return references - {COUNTER, *(name for line in mapping.lines for name in line.placeholders)}
 
 
@@ -161,56 +179,21 @@ def _split(
     )
 
 
-def split_runs(events: Events, runs: Int64) -> Iterator[tuple[int, Events]]:
+def split_runs(
+    events: Events, runs: Int64, doubtful: Int64 | None = None
+) -> Iterator[tuple[int, Events]]:
     """Yields the number and the events of each run.
 
     runs: the number of each row's run.
+    doubtful: rows that may be events. Their runs count even if they have no others.
     """
     numbers = runs[events.rows]
-    if not numbers.any():
+    counted = numbers if doubtful is None else np.append(numbers, runs[doubtful])
+    if not counted.any():
         yield 0, events
         return
     order = order_by(numbers)
-    for chosen in np.split(order, np.flatnonzero(np.diff(numbers[order])) + 1):
-        yield int(numbers[chosen[0]]), select(events, chosen)
-
-
-def _doubt_short_commands(
-    log: Log, matches: Sequence[Matches], guesses: Guesses
-) -> Iterator[Guess]:
-    """A final ``{command}`` takes only "set" from "set x=1". Such commands always agree."""
-    mapping = guesses.mapping
-    for some in matches:
-        last = re.search(
-            r"\{(command|value|digest|\w+\.(?:command|value|digest))\}$", some.line.template
-        )
-        if (
-            last is None
-            or not len(some.rows)
-            or not any(clause.verb.compares for clause in some.line.clauses)
-        ):
-            continue
-        are_words = not matching(some.values[last[1]].distinct, r"[^\pL_-]").any()
-        goes_on = matching(
-            some.behind, r"^[=(\[{]|^[:,]? *[\w(\[{\x22']" if are_words else r"^[=(\[{]"
-        )
-        if not goes_on.any():
-            continue
-        longer = replace(some.line, template=f"{some.line.template[:-1]}...}}")
-        lines = tuple(longer if line is some.line else line for line in mapping.lines)
-        evidence = f"more text follows it in {log.place(some.rows[goes_on.argmax()])}"
-        reread = partial(guesses.read, replace(mapping, lines=lines))
-        other = Alternative(
-            "it is the rest of the line",
-            evidence,
-            f"write {{{last[1]}...}}",
-            reread,
-            reverses=(PASS,),
-        )
-        yield Guess(
-            Assumed.READER,
-            f"{last[0]} is one word",
-            "as written",
-            "end the template with ...",
-            [other],
-        )
+    distinct = unique(counted)
+    groups = np.split(order, np.searchsorted(numbers[order], distinct[1:]))
+    for number, chosen in zip(distinct.tolist(), groups, strict=True):
+        yield number, select(events, chosen)

@@ -20,6 +20,7 @@ from tracekit.base.words import clean, listed, shorten
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.descriptions.columns import Columns
+from tracekit.inputs.read.descriptions.doubts.placeholders import describe_unread
 from tracekit.inputs.read.descriptions.events import DATA, Translator
 from tracekit.inputs.read.descriptions.fields import Fields
 from tracekit.inputs.read.descriptions.log import Log
@@ -80,9 +81,8 @@ class Records:
         values = {
             name: _as_column([records[row][name] for row in rows]) for name in line.placeholders
         }
-        return Matches(
-            line, np.array(rows), values, pa.nulls(len(rows), pa.string()), np.zeros(0, np.int64)
-        )
+        nothing = pa.nulls(len(rows), pa.string())
+        return Matches(line, np.array(rows), values, nothing, nothing)
 
     def read(self, mapping: MappingFile) -> list[Trace]:
         """Returns an unlinked trace for each run.
@@ -95,7 +95,13 @@ class Records:
         events = translator.translate(list(fields.batches(self.matches)))
         uses = tuple(map(self._use, self.matches))
         account = Account(
-            self.path.name, self.reader, "record", len(self.log), len(self.log), templates=uses
+            self.path.name,
+            self.reader,
+            "record",
+            len(self.log),
+            len(self.log),
+            notes=tuple(describe_unread(description)),
+            templates=uses,
         )
         traces = []
         for position, (number, own) in enumerate(split_runs(events, fields.runs)):

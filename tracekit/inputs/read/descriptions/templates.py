@@ -52,6 +52,7 @@ VECTOR = (
 EDGE = r"(?:\b|[^\w\n])"
 GAP = rf"{EDGE}(?:|.*?{EDGE})"
 """Matches any text that neither begins nor ends inside a word."""
+_TAKES_REST = re.compile(r"\.\.\.$|[^,]\.\.\.\}$")
 
 
 @immutable_value
@@ -78,26 +79,38 @@ class Expressions:
 
 def compile_line(line: Line, description: Description) -> Expressions:
     """Compiles the template of a line."""
-    parts = list(PART.finditer("..." if line.template == EVERY_LINE else line.template))
-    takes_rest = bool(parts[-1]["gap"]) or parts[-1]["many"] == "..."
-    if parts[-1]["gap"]:
-        parts = parts[:-1]
-    if parts and parts[0]["gap"]:
-        parts = parts[1:]
-
-    forms = {name: _form_of(name, line, description) for name in line.placeholders}
+    parts = parts_of(line)
+    forms = forms_of(line, description)
     untyped = {
         name: VALUE if form in (NUMBER, MEASURE, VECTOR) else form for name, form in forms.items()
     }
-    body = re.sub(r"\(\?P<_\d+>", "(?:", _translate(parts, forms))
+    body = re.sub(r"\(\?P<_\d+>", "(?:", _translate(parts, forms)) + _end(parts, forms)
     return Expressions(
-        exact=_with_groups(parts, forms),
+        exact=with_groups(parts, forms, _translate(parts, forms)),
         found=Expression(f"^{_start(parts, forms)}{body}", ()),
-        untyped=_with_groups(parts, untyped),
+        untyped=with_groups(parts, untyped, _translate(parts, untyped)),
         glued=Expression(_after_no_letter(parts) + body, ()),
         near=Expression(f"(?i:{_after_no_letter(parts)}{_fixed_text(parts)})", ()),
-        takes_rest=takes_rest,
+        takes_rest=line.template == EVERY_LINE or _TAKES_REST.search(line.template) is not None,
     )
+
+
+def parts_of(line: Line) -> list[Part]:
+    """Returns the parts of a template, without ``...`` at either end."""
+    parts = list(PART.finditer("..." if line.template == EVERY_LINE else line.template))
+    if parts[-1]["gap"]:
+        parts = parts[:-1]
+    return parts[1:] if parts and parts[0]["gap"] else parts
+
+
+def forms_of(line: Line, description: Description) -> dict[str, str]:
+    """Returns what each placeholder of a template matches."""
+    return {name: _form_of(name, line, description) for name in line.placeholders}
+
+
+def has_letters(line: Line) -> bool:
+    """Whether a template's fixed text is more than punctuation and digits."""
+    return any(part[0].isalpha() for part in parts_of(line))
 
 
 def fixed_words(line: Line) -> list[str]:
@@ -127,8 +140,9 @@ def _form_of(name: str, line: Line, description: Description) -> str:
     return VALUE
 
 
-def _with_groups(parts: list[Part], forms: Mapping[str, str]) -> Expression:
-    text = f"^(?P<{BEFORE}>{_start(parts, forms)}){_translate(parts, forms)}(?P<{BEHIND}>.*)"
+def with_groups(parts: list[Part], forms: Mapping[str, str], body: str) -> Expression:
+    """Adds the groups on either side to the translation of some parts."""
+    text = f"^(?P<{BEFORE}>{_start(parts, forms)}){body}{_end(parts, forms)}(?P<{BEHIND}>.*)"
     return Expression(text, (BEFORE, *(f"_{number}" for number in range(len(forms))), BEHIND))
 
 
@@ -144,19 +158,21 @@ def _start(parts: list[Part], forms: Mapping[str, str]) -> str:
 
 
 def _translate(parts: list[Part], forms: Mapping[str, str]) -> str:
-    pieces = []
-    for position, part in enumerate(parts):
-        neighbors = parts[max(position - 1, 0) : position + 2]
-        if part["slot"] is not None:
-            is_last = part is parts[-1] or bool(neighbors[-1]["feed"])
-            pieces.append(_placeholder(part, forms, is_first=position == 0, is_last=is_last))
-        elif part["feed"]:
-            pieces.append(rf"(?:{EDGE}.*|)\n(?:|.*?{EDGE})")
-        elif part["gap"]:
-            pieces.append(_gap(neighbors[0], neighbors[-1]))
-        else:
-            pieces.append(f"{BLANK}+" if part["blank"] else _escape(part))
-    return "".join(pieces) + _end(parts, forms)
+    return "".join(translate_part(parts, position, forms) for position in range(len(parts)))
+
+
+def translate_part(parts: list[Part], position: int, forms: Mapping[str, str]) -> str:
+    """Returns the expression for one of the parts."""
+    part = parts[position]
+    neighbors = parts[max(position - 1, 0) : position + 2]
+    if part["slot"] is not None:
+        is_last = part is parts[-1] or bool(neighbors[-1]["feed"])
+        return _placeholder(part, forms, is_first=position == 0, is_last=is_last)
+    if part["feed"]:
+        return rf"(?:{EDGE}.*|)\n(?:|.*?{EDGE})"
+    if part["gap"]:
+        return _gap(neighbors[0], neighbors[-1])
+    return f"{BLANK}+" if part["blank"] else _escape(part)
 
 
 def _gap(previous: Part, following: Part) -> str:

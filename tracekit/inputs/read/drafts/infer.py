@@ -28,6 +28,7 @@ from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.drafts.guesses import has_word, is_named
 from tracekit.inputs.read.drafts.guesses import listed as word_list
@@ -37,7 +38,6 @@ from tracekit.inputs.read.drafts.writer import Writer
 from tracekit.inputs.read.language.mapping import UNSAVED, Layout, MappingFile
 from tracekit.inputs.read.language.mapping_parser import parse_mapping
 from tracekit.inputs.read.mappings.reader import read_with
-from tracekit.inputs.read.mappings.rows.damage import are_damaged
 from tracekit.inputs.read.mappings.rows.runner_headers import announces_test, strip_headers
 from tracekit.inputs.read.mappings.rows.table import FILE, PAIRS, PATH, read_table, stem
 from tracekit.inputs.read.mappings.shipped import FORMATS
@@ -273,7 +273,7 @@ def _without_damage(data: bytes) -> bytes:
     """Removes the lines that would mislead a draft: damaged ones, and those shipped twice."""
     lines = data.split(b"\n")
     texts = pa.array(lines, pa.large_binary()).view(pa.large_string())
-    dropped = are_damaged(texts).copy()
+    dropped = Damage(texts).find_garbled(texts)
     if dropped.mean() > 0.3:
         return data
     repeats = 1 + np.flatnonzero(numbers_of(pc.equal(texts[1:], texts[:-1])))

@@ -20,6 +20,7 @@ import warnings
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from dataclasses import replace
+from functools import lru_cache
 from re import _constants as op  # type: ignore[attr-defined]
 from re import _parser  # type: ignore[attr-defined]  # the only way to learn how Python reads a pattern
 from typing import Any
@@ -194,6 +195,7 @@ class SecondMatch:
         return self.again.found_in(behind.fill_null(""))
 
 
+@lru_cache(maxsize=64)
 def is_open(text: str) -> bool:
     """Whether a pattern may pass over any text in a line.
 
@@ -209,7 +211,8 @@ def is_open(text: str) -> bool:
     return not (anchors_start and anchors_end) or _has_wildcard(tree)
 
 
-def compile_second_match(text: str, used: Collection[str], at: str) -> SecondMatch | None:
+@lru_cache(maxsize=64)
+def compile_second_match(text: str, used: frozenset[str], at: str) -> SecondMatch | None:
     """Compiles the search for a second match of a valid pattern.
 
     `used` names the groups whose text is needed.

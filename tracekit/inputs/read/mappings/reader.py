@@ -39,9 +39,8 @@ from tracekit.inputs.read.mappings.events.column_reader import (
 from tracekit.inputs.read.mappings.events.from_rows import Events, operations_as_events
 from tracekit.inputs.read.mappings.events.timing import Timeline
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.inputs.read.mappings.rows.damage import without_damaged
 from tracekit.inputs.read.mappings.rows.runner_headers import Header, strip_headers
-from tracekit.inputs.read.mappings.rows.table import PAIRS, read_table
+from tracekit.inputs.read.mappings.rows.table import PAIRS, read_table, without_garbled
 from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.schema import KINDS
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
@@ -119,7 +118,7 @@ def read_with(
             )
         if mapping.drafted:
             require_events(path, mapping, table, plain)
-            table = without_damaged(table, rejects, guesses.scope)
+            table = without_garbled(table, rejects)
         if not len(table):
             raise wrong_format(
                 path, mapping.layout.kind, first_line(plain), WANTED[mapping.layout.kind]

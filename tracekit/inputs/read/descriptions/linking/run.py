@@ -13,6 +13,7 @@ from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.base.words import clean, listed, shorten
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.descriptions.doubts.placeholders import without_refuted_doubts
 from tracekit.inputs.read.descriptions.linking.names import (
     NAMES,
     number_of,
@@ -33,7 +34,7 @@ from tracekit.trace.trace import Trace
 
 def link_run(trace: Trace) -> Trace:
     """Completes the joined logs of a run. Raises TracekitError TK213 if a name makes no sense."""
-    return in_every_reading(_link, trace)
+    return in_every_reading(_link, without_refuted_doubts(trace))
 
 
 def _link(trace: Trace) -> Trace:

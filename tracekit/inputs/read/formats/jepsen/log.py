@@ -19,6 +19,7 @@ from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.json.columns import BYTES_PER_STEP, Source
 from tracekit.inputs.parse.lines import offsets_of, slices, with_line_feeds
 from tracekit.inputs.parse.regex.matches import find_all, texts_at
+from tracekit.inputs.read.accounts.damage import hold_any
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import DAMAGED, Clues
 from tracekit.inputs.read.chunk_scope import ChunkScope
@@ -31,7 +32,7 @@ from tracekit.inputs.read.formats.jepsen.scan import canonical_edn, with_plain_s
 from tracekit.inputs.read.formats.jepsen.store import with_test
 from tracekit.kernels.engine import kernels
 from tracekit.trace.assemble import assemble
-from tracekit.trace.columns import AnyColumn, Column, matching
+from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.join import index_from_line_order
 from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.schema import REQUIRED
@@ -201,7 +202,7 @@ def _with_second_operation(data: bytes, spans: Int64) -> Int64:
     texts = texts_at(data, rests[long])
     if texts.texts is None:
         return long[:0]
-    rows: Int64 = long[matching(texts.texts, SECOND_OPERATION)[texts.array]]
+    rows: Int64 = long[hold_any([SECOND_OPERATION], texts.texts)[texts.array]]
     return rows
 
 

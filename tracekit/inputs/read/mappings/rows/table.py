@@ -18,11 +18,12 @@ from tracekit.inputs.parse.json.steps import first_names
 from tracekit.inputs.parse.lines import joined_lines, split_lines, with_line_feeds
 from tracekit.inputs.parse.regex.captures import values_of_key
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import DAMAGED, Rejects
 from tracekit.inputs.read.language.mapping import Layout
 from tracekit.inputs.read.language.message_templates import UNFITTED, Template, apply_templates
-from tracekit.inputs.read.mappings.rows.second_records import SecondRecords
+from tracekit.inputs.read.language.patterns import compile_second_match, is_open
 from tracekit.inputs.read.tables.cells import build_columns, column_of, number_or_text
 from tracekit.inputs.read.tables.json_table import JsonTable, load_embedded
 from tracekit.inputs.read.tables.table import LogTable, Needs
@@ -244,9 +245,9 @@ def _read_text(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> L
     captures = _only(captures, numbers_of(captures.is_valid()))
     damaged = np.zeros(len(lines), np.bool_)
     if isinstance(rejects, Ledger):  # Otherwise a mapping is being drafted, and uses no column yet.
-        search = SecondRecords(layout, first_names([*needs.paths, PAIRS]), records, rejects.scope)
-        damaged[matched] = search.in_records(lines[matched])
-        damaged[ignored] = search.in_ignored(_only(texts, ignored))
+        damage = Damage(records, rejects.scope)
+        damaged[matched] = _hide_records(damage, lines[matched], layout, needs)
+        damaged[ignored] = damage.find_glued(_only(texts, ignored), partial(_are_records, layout))
 
     _skip_lines(ignored & ~damaged, lines, texts, rejects, IGNORED)
     _skip_lines(damaged, lines, texts, rejects, DAMAGED)
@@ -262,6 +263,48 @@ def _read_text(data: bytes, layout: Layout, needs: Needs, rejects: Rejects) -> L
         table, [path for path in needs.paths if "." in path and path not in table.columns]
     )
     return table
+
+
+def _hide_records(damage: Damage, lines: Int64, layout: Layout, needs: Needs) -> Bool:
+    """Returns in which of the records the pattern passes over another one."""
+    records = damage.lines
+    if not len(lines) or not is_open(layout.pattern_text):
+        return np.zeros(len(lines), np.bool_)
+    are_records = partial(_are_records, layout)
+    used = frozenset(first_names([*needs.paths, PAIRS]))
+    search = compile_second_match(layout.pattern_text, used, "the mapping's pattern")
+    if search is None:
+        is_suspect = damage.find_glued(records, after=".")
+        suspects = _only(records, is_suspect)
+        has_second = damage.find_joined(suspects, are_records)
+    else:
+        is_suspect = search.may_be_in(records)
+        suspects = _only(records, is_suspect)
+        has_second = search.found_in(suspects)
+
+    hides = np.zeros(len(lines), np.bool_)
+    hides[is_suspect] = has_second
+    # A loose pattern may also fit the remarks with which most lines end.
+    if damage.is_usual("records", lines, hides):
+        hides[is_suspect] &= bool(search) and damage.find_glued(suspects, are_records, after=r"\s")
+    hides[is_suspect] |= damage.find_glued(suspects, are_records)
+    return hides
+
+
+def _are_records(layout: Layout, texts: pa.Array) -> Bool:
+    assert layout.pattern is not None, "text has a pattern"
+    return layout.pattern.found_in(texts) & _pass_filters(texts, layout)
+
+
+def without_garbled(table: LogTable, rejects: Ledger) -> LogTable:
+    """Skips damaged lines, from which the loose patterns of a draft would read nonsense."""
+    if not table.has_lines:
+        return table
+    damage = Damage(table.texts, rejects.scope)
+    is_garbled = damage.find_garbled(table.texts)
+    if damage.is_usual("rows", table.lines, is_garbled):
+        return table
+    return keep_rows(table, ~is_garbled, rejects, DAMAGED)
 
 
 def _columns_of_groups(

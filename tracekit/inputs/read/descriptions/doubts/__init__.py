@@ -1,0 +1,1 @@
+"""Finds the signs that a description does not quite fit its log."""

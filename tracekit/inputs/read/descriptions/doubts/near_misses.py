@@ -1,0 +1,103 @@
+"""A near miss differs from a template only in case, punctuation, or the endings of words.
+
+It is not read, but the run is checked a second time as if it had been.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from itertools import groupby
+
+import numpy as np
+
+from tracekit.base.arrays import Int64
+from tracekit.base.statements import Assumed
+from tracekit.base.words import clean, listed
+from tracekit.inputs.parse.regex.expressions import Expression
+from tracekit.inputs.read.accounts.leftovers import mask
+from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.templates import (
+    VALUE,
+    Part,
+    forms_of,
+    parts_of,
+    translate_part,
+    with_groups,
+)
+from tracekit.inputs.read.language.description import Description
+from tracekit.inputs.read.language.line import Line
+from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.trace import Trace
+
+MIN_STEM = 3
+MAX_ENDING = 2
+QUOTED_LINES = 3
+SEPARATOR = r"[ \t\xa0[:punct:]\x{2010}-\x{2027}\x{2190}-\x{21ff}\x{3000}-\x{3011}\x{ff01}-\x{ff0f}\x{ff1a}-\x{ff20}]"
+NOT_EVENTS = "lines that only nearly match a template are not events"
+LETTERS, DIGITS, PUNCTUATION, OTHER = range(4)
+
+
+def stem_of(word: str) -> str:
+    """Returns what all near misses of a word begin with."""
+    stem = word[: max(len(word) - MAX_ENDING, MIN_STEM)]
+    # A consonant may be doubled before an ending.
+    return stem[:-1] if len(stem) > MIN_STEM and stem[-1] == stem[-2] else stem
+
+
+def compile_near(line: Line, description: Description) -> Expression:
+    """Returns an expression for a template's near misses, with the groups of the exact one."""
+    parts = parts_of(line)
+    kept = [position for position, part in enumerate(parts) if _sort_of(part) != PUNCTUATION]
+    parts = parts[kept[0] : kept[-1] + 1]
+    forms = forms_of(line, description)
+    pieces = []
+    for sort, group in groupby(range(len(parts)), lambda position: _sort_of(parts[position])):
+        positions = list(group)
+        if sort == LETTERS:
+            pieces.append(_with_any_ending("".join(parts[position][0] for position in positions)))
+        elif sort == PUNCTUATION:
+            pieces.append(_separator(parts[positions[0] - 1], parts[positions[-1] + 1], forms))
+        else:
+            pieces += [translate_part(parts, position, forms) for position in positions]
+    exact = with_groups(parts, forms, f"{SEPARATOR}*?".join(pieces))
+    return Expression(f"(?i){exact.text}", exact.groups)
+
+
+def doubt_near_misses(log: Log, rows: Int64, reread: Callable[[], Trace]) -> Guess:
+    """Returns the guess that the near misses in some rows mean nothing."""
+    shapes = mask(log.texts_at(rows)).codes
+    _, firsts, counts = np.unique(shapes, return_index=True, return_counts=True)
+    rarest = rows[firsts[np.argsort(counts, kind="stable")[:QUOTED_LINES]]]
+    quotes = [f'{log.place(row)} says "{log.text(row)}"' for row in rarest]
+    other = Alternative(
+        "such lines are read too", clean(listed(quotes)), "give them a template", reread
+    )
+    return Guess(Assumed.READER, NOT_EVENTS, "assumed", "describe them with => ignore", [other])
+
+
+def has_near_misses(log: Trace) -> bool:
+    """Whether some line of a log is a near miss."""
+    return any(phrase.startswith(NOT_EVENTS) for phrase in log.inferred)
+
+
+def _sort_of(part: Part) -> int:
+    if not (part["text"] or part["blank"]):
+        return OTHER
+    if part[0].isalnum():
+        return LETTERS if part[0].isalpha() else DIGITS
+    return PUNCTUATION if part[0].isascii() or part[0] in "，：；。（）→" else OTHER
+
+
+def _with_any_ending(word: str) -> str:
+    if len(word) < MIN_STEM:
+        return word
+    stem = stem_of(word)
+    lengths = range(len(word), len(stem) - 1, -1)
+    starts = (f"{word[:length]}{word[length - 1]}??" for length in lengths)
+    return f"(?:{'|'.join(starts)})[a-z]{{0,{MAX_ENDING}}}?"
+
+
+def _separator(left: Part, right: Part, forms: Mapping[str, str]) -> str:
+    """Returns what is needed between two parts. Only a number shows by itself where it begins."""
+    values = [forms.get(part["slot"], VALUE) for part in (left, right) if part["slot"] is not None]
+    return SEPARATOR if len(values) == 2 or VALUE in values else ""
