@@ -9,7 +9,7 @@ from dataclasses import replace
 from tracekit.base.line_options import OPTION
 from tracekit.base.statements import facts_of
 from tracekit.base.words import clean, count, listed
-from tracekit.trace.accounts import DRAFTED, UNMATCHED, Account, Shape, joint_uses
+from tracekit.trace.accounts import DRAFTED, NEAR_MISS, UNMATCHED, Account, Shape, joint_uses
 
 SHOWN_SHAPES = 3
 SHOWN_HARMLESS = 10
@@ -82,7 +82,7 @@ def _describe_unmatched(accounts: Sequence[Account], verbose: bool) -> Iterator[
             shapes[key] = replace(earlier, count=earlier.count + shape.count) if earlier else shape
     ranked = sorted(shapes.values(), key=lambda shape: (-shape.likeness, shape.count))
     for shape in ranked[: SHOWN_HARMLESS if verbose else SHOWN_SHAPES]:
-        yield _describe_shape("not matched", shape)
+        yield _describe_shape("may matter" if shape.likeness == NEAR_MISS else "not matched", shape)
 
 
 def _summarize(accounts: Sequence[Account], most: int) -> list[Account]:

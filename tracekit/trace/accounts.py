@@ -16,6 +16,8 @@ NEAR = "the line nearly matches a template"
 NOT_DECODED = "the line cannot be decoded; convert the log to UTF-8"
 GLUED = "templates match two parts of the line"
 """The reasons for which a line of a described log is skipped."""
+NEAR_MISS = 2.0
+"""The `Shape.likeness` of lines that a second reading takes for matches. It ranks above any share."""
 UNMATCHED = "unmatched"
 """The fact of a note or guess about a value in a mapping that matches no line: the mapping, the
 option, the value."""

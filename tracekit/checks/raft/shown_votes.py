@@ -20,6 +20,7 @@ from tracekit.checks.raft.observed import (
 from tracekit.checks.raft.state import Leaders, ServerStates
 from tracekit.checks.raft.votes import REQUEST, RESPONSE, Votes, ends_unable_to_vote, may_have_voted
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
+from tracekit.checks.rules.gaps import Gaps
 from tracekit.trace.schema import Kind
 
 VOTES_ARRIVED = Statement(
@@ -45,13 +46,26 @@ def voted_by_states(raft: ServerStates, won: Leaders, votes: Votes) -> Answers:
     if OBSERVED in raft.trace:
         is_unrecorded &= ~is_seen_through_election(raft, won.at)
         is_unrecorded |= may_have_died_unobserved(raft, won.at)
+    if raft.trace.run.is_described:
+        is_unrecorded &= ~_have_no_vote_left(raft, won, votes)
     voted = np.where(is_unrecorded | _voted_for_alias(raft, won, votes), MAYBE, NO)
     election, vote = won.join(votes, "term", process="candidate")
     shown = _is_in_time(raft, votes.at[vote], won.at[election])
+    if raft.trace.run.is_described:  # A voter may print its line after it has responded.
+        shown = np.maximum(shown, MAYBE)
     # It voted for itself when it began to campaign.
     shown[votes.voter[vote] == won.process[election]] = YES
     np.maximum.at(voted, (election, votes.voter[vote]), shown)
     return voted
+
+
+def _have_no_vote_left(raft: ServerStates, won: Leaders, votes: Votes) -> Bool:
+    """Shape (elections, names): who has a recorded vote in that term, or records all its votes."""
+    is_complete = bool(raft.execution.derive(Gaps).declared_all) and raft.trace.outline is None
+    have_none = np.full((len(won), len(raft.names)), is_complete)
+    election, vote = won.join(votes, "term")
+    have_none[election, votes.voter[vote]] = True
+    return have_none
 
 
 def _voted_for_alias(raft: ServerStates, won: Leaders, votes: Votes) -> Bool:

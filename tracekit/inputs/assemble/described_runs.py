@@ -13,6 +13,7 @@ from tracekit.base.words import count
 from tracekit.inputs.assemble.aligning import time_range
 from tracekit.inputs.assemble.series import follow_each_other
 from tracekit.inputs.find.process_names import DATE, stems_of
+from tracekit.inputs.read.descriptions.doubts.near_misses import doubts_of_near_misses
 from tracekit.inputs.read.descriptions.linking.names import pattern_of
 from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.rows.table import without_extensions
@@ -39,16 +40,20 @@ def group_described(
     that nearly match.
     """
     by_number: dict[int, Origins] = defaultdict(dict)
+    doubtful: dict[int, Origins] = defaultdict(dict)
     for log, files in logs.items():
         if len(log):
             by_number[_run_number(log)][log] = files
-    runs = []
+        elif doubts_of_near_misses(log):
+            doubtful[_run_number(log)][log] = files
+    runs = [own for number, own in doubtful.items() if by_number and number not in by_number]
     for number, alike in sorted(by_number.items()):
         silent = {
             files: log
             for log, files in logs.items()
             if files not in alike.values() and _is_unlinked(log)
         }
+        silent |= {files: log for log, files in doubtful[number].items()}
         folders = [alike] if join else _split_by_folder(alike, logs)
         groups = _doubt_separation([own for folder in folders for own in group(folder)])
         for own in groups:
@@ -166,7 +171,8 @@ def _is_beside(files: Sequence[str], run: Origins, runs: Sequence[Origins]) -> b
 
 def _without_events(log: Trace, model: Trace) -> Trace:
     run = replace(log.run, claims=(), other=model.run.other)
-    return replace(log.select(slice(0)), columns={}, run=run, inferred=(), kept=None)
+    doubts = doubts_of_near_misses(log) if _run_number(log) == _run_number(model) else ()
+    return replace(log.select(slice(0)), columns={}, run=run, inferred=doubts, kept=None)
 
 
 def _doubt_numbering(logs: Origins) -> Origins:

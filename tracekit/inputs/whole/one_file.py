@@ -163,9 +163,9 @@ def _beside_described(file: Path, empty: Trace) -> list[Trace]:
 
     It may be the clients' history.
     """
-    from tracekit.inputs.read.descriptions.doubts.near_misses import has_near_misses
+    from tracekit.inputs.read.descriptions.doubts.near_misses import doubts_of_near_misses
 
-    nearly_matches = empty.set_aside.counts.keys() - {NOT_DECODED} or has_near_misses(empty)
+    nearly_matches = empty.set_aside.counts.keys() - {NOT_DECODED} or doubts_of_near_misses(empty)
     if nearly_matches or any(account.used for account in empty.accounts):
         return [empty]
     with suppress(TracekitError):

@@ -54,6 +54,7 @@ def raft_rule(
         never_recorded = (
             name not in ELECTION_RULES
             and trace.run.may_not_decide(name)
+            and not (trace.run.is_described and trace.run.is_claimed(name))
             and has_only_elections(trace)
         )
         return has_events(execution) and not never_recorded

@@ -24,6 +24,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.inputs.open.encodings import GARBAGE
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.words import WORDS, split_words, word_list
+from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.guesses import ANY_FIELD
@@ -158,6 +159,7 @@ class Judge:
         else:
             keys = column.texts[:MAX_KEYS]
 
+        self.damage = Damage(models)
         shapes = mask(models)
         first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_MODELS]
         self.models = [_plain(text) for text in models.take(first).to_pylist()]
@@ -190,10 +192,26 @@ class Judge:
         return self._by_words(shape) if clues.by_words and not _SOURCE_CODE.match(line) else ()
 
     def hide_events(self, texts: pa.Array) -> Bool:
-        """Returns which lines show the remains of an event beyond the part that `fields` examines.
+        """Returns which lines show the remains of an event that `fields` would overlook.
 
         O(bytes).
         """
+        return self._hide_in_long_lines(texts) | self._hide_before_seams(texts)
+
+    def _hide_before_seams(self, texts: pa.Array) -> Bool:
+        """Returns which lines begin as a used line does, until another line breaks in."""
+        hiding = np.zeros(len(texts), np.bool_)
+        if not self.clues.by_likeness:
+            return hiding
+        rows, heads, _ = self.damage.split(texts, after=".")
+        # The used lines may themselves have a second time at that point.
+        if len(rows) and not self.damage.find_glued(self.damage.lines, after=".").any():
+            alike = Values.of_texts(_with_zeros(heads))
+            are_starts = [f"\n{_plain(head)}" in self.lines for head in alike.labels]
+            hiding[rows] = np.array(are_starts)[alike.codes]
+        return hiding
+
+    def _hide_in_long_lines(self, texts: pa.Array) -> Bool:
         hiding = numbers_of(pc.binary_length(texts)) > MAX_LINE
         if not hiding.any():
             return hiding

@@ -12,7 +12,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.words import shorten
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.values import Values
@@ -27,7 +27,7 @@ from tracekit.inputs.read.descriptions.templates import fixed_words
 from tracekit.inputs.read.language.line import Line
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.verbs import IGNORE
-from tracekit.trace.accounts import GLUED, NEAR, Shape, TemplateUse
+from tracekit.trace.accounts import GLUED, NEAR, NEAR_MISS, Shape, TemplateUse
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import Trace
 
@@ -117,6 +117,7 @@ class Accountant:
         for rows in (leftovers.misfits, leftovers.undecoded, leftovers.damaged):
             is_other[rows] = False
         self.others = np.flatnonzero(is_other)
+        self.near_misses = leftovers.near_rows
         ledger.undecoded = log.numbers[leftovers.undecoded] - 1
         ledger.use(log.numbers[~is_free])
         for some in matches:
@@ -142,13 +143,20 @@ class Accountant:
             trace = self.ledger.close(trace, Clues(by_likeness=False), rows=())
             account = trace.accounts[-1]
             others = self._new(self.others)
-            lines = [some.line for some in self.matches if not some.line.has(IGNORE)]
-            alike = Shapes(self.log, others, lines).most_like(lines) if len(others) else []
+            is_near = isin(others, self.near_misses)
+            alike = [
+                *(replace(one, likeness=NEAR_MISS) for one in self._most_like(others[is_near])),
+                *self._most_like(others[~is_near]),
+            ]
             account = replace(
                 account, ignored=account.ignored - len(others), shapes=(*account.shapes, *alike)
             )
         uses = tuple(self._use(some, batches) for some in self.matches)
         return replace(trace, accounts=(replace(account, templates=uses),))
+
+    def _most_like(self, rows: Int64) -> list[Shape]:
+        lines = [some.line for some in self.matches if not some.line.has(IGNORE)]
+        return Shapes(self.log, rows, lines).most_like(lines) if len(rows) else []
 
     def _skip(self, rows: Int64, reason: str) -> None:
         self.ledger.add_many(

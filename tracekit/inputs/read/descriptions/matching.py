@@ -63,6 +63,7 @@ class Matcher:
     ----------
     is_free: which rows no template has taken.
     may_match: which rows have enough in common with some template to be worth a look.
+    lead_ins: rows with the text before their match, if that has room for the remains of a line.
     is_drafted: whether the optional templates are unreviewed guesses.
     """
 
@@ -73,6 +74,7 @@ class Matcher:
         self.is_drafted = is_drafted
         self.compiled = [(line, compile_line(line, description)) for line in description.templates]
         self.is_free = np.ones(len(log), np.bool_)
+        self.lead_ins: list[tuple[Int64, pa.Array]] = []
         self.may_match = _find_candidates(log, description.templates)
 
     def match_all(self) -> list[Matches]:
@@ -98,11 +100,15 @@ class Matcher:
             self.is_free[rows + offset] = False
         groups = expressions.exact.extract(texts).flatten()
         is_glued = self._match_again(line, expressions, groups)
-        is_damaged = self._have_seams(line, rows, texts, groups) & ~is_glued
+        is_damaged = self.have_seams(line, texts, groups) & ~is_glued
+        if self.damage.is_usual(str(line), self.log.numbers[rows], is_damaged):
+            is_damaged[:] = False
         is_whole = ~is_glued & ~is_damaged
         if not is_whole.all():
             groups = [group.filter(is_whole) for group in groups]
         whole = as_matches(line, rows[is_whole], groups)
+        if len(whole.rows) and not line.has(IGNORE):
+            self.lead_ins.append(_unusually_long(whole.rows, groups[0]))
         return replace(whole, glued=rows[is_glued], damaged=rows[is_damaged])
 
     def search(self, line: Line, expression: Expression, among: Bool) -> tuple[Int64, pa.Array]:
@@ -134,12 +140,10 @@ class Matcher:
             _longest_word(line).encode() in text for line, _ in self.compiled if line.has_events
         )
 
-    def _have_seams(
-        self, line: Line, rows: Int64, texts: pa.Array, groups: Sequence[pa.Array]
-    ) -> Bool:
+    def have_seams(self, line: Line, texts: pa.Array, groups: Sequence[pa.Array]) -> Bool:
         """Returns which matches may have taken a value or a time from another line."""
-        if line.has(IGNORE) or not len(rows):
-            return np.zeros(len(rows), np.bool_)
+        if line.has(IGNORE) or not len(texts):
+            return np.zeros(len(texts), np.bool_)
         has_seam = self.damage.find_glued(texts)
         last = line.placeholders[-1] if line.placeholders else "time"
         if line.template.endswith(f"{{{last}}}") and not TIME_FIELD.fullmatch(last):
@@ -147,7 +151,7 @@ class Matcher:
             value, behind = (group.take(longer) for group in groups[-2:])
             ends = pc.binary_join_element_wise(value, behind, pa.scalar("", behind.type))
             has_seam[longer] |= self.damage.start_like_lines(ends)
-        return has_seam & (not self.damage.is_usual(str(line), self.log.numbers[rows], has_seam))
+        return has_seam
 
     def _match_again(
         self, line: Line, expressions: Expressions, groups: Sequence[pa.Array]
@@ -178,6 +182,13 @@ class Matcher:
         if expressions.takes_rest:
             return is_second | hold_any(own if fixed_words(line) else [], behind)
         return is_second | hold_any([*own, *others], behind)
+
+
+def _unusually_long(rows: Int64, texts: pa.Array) -> tuple[Int64, pa.Array]:
+    """Returns the rows and strings that are longer than the shortest, or the only one."""
+    lengths = numbers_of(pc.binary_length(texts))
+    is_long = lengths > (lengths.min() + MIN_STEM if len(rows) > 1 else 0)
+    return rows[is_long], texts.filter(is_long)
 
 
 def _longest_word(line: Line) -> str:

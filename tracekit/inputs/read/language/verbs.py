@@ -69,8 +69,8 @@ def describe_other_rules(claims: Collection[str], checks: Collection[str]) -> It
     covered = {*claims, "snapshot.consistent"}
     for check, needs in evidence.items():
         if check.partition(".")[0] in related and check not in covered:
-            essential = (need for need in needs if not need.endswith("?"))
-            words = (need.partition("|")[0].replace(" ", "` with `") for need in essential)
+            verbs_needed = filter(None, (need.removesuffix("?") for need in needs))
+            words = (need.partition("|")[0].replace(" ", "` with `") for need in verbs_needed)
             yield f"{check} (describe `{'` and `'.join(words)}`)"
     for family in sorted(families):
         if any(check.startswith(f"{family}.") and check not in evidence for check in checks):

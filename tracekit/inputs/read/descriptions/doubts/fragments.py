@@ -16,7 +16,6 @@ from tracekit.inputs.read.descriptions.templates import NUMBER, Part, forms_of, 
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
 
-MIN_LETTERS = 3
 ANY_VALUE = r"""(?:\S+|\S*[\[({"][^\])}"]*\S*)"""
 ANY_NUMBER = r"\W?\d+\W?"
 
@@ -57,8 +56,8 @@ class Fragments:
         """How many parts are a little of the template, and how many are most of it."""
         outline = "".join(map(_outline_of, self.parts))
         whole = len(outline)
-        # Text after a value tells a fragment from a heading, such as "Server 1".
-        after_value = re.search(f"[v*](?:[^a]*a){{{MIN_LETTERS}}}", outline)
+        # A word or three letters after a value tell a fragment from a heading, such as "Server 1".
+        after_value = re.search("[v*][^a]*(?:aa(?!a)|a[^a]*a[^a]*a)", outline)
         little = after_value.end() if after_value else whole
         most = next((n for n in range(whole) if _shows_most(outline[:n], outline[n:])), whole)
         return min(little, most), most

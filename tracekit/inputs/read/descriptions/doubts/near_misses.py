@@ -75,9 +75,9 @@ def doubt_near_misses(log: Log, rows: Int64, reread: Callable[[], Trace]) -> Gue
     return Guess(Assumed.READER, NOT_EVENTS, "assumed", "describe them with => ignore", [other])
 
 
-def has_near_misses(log: Trace) -> bool:
-    """Whether some line of a log is a near miss."""
-    return any(phrase.startswith(NOT_EVENTS) for phrase in log.inferred)
+def doubts_of_near_misses(log: Trace) -> tuple[str, ...]:
+    """Returns a log's guess about near misses, if it has one."""
+    return tuple(phrase for phrase in log.inferred if phrase.startswith(NOT_EVENTS))
 
 
 def _sort_of(part: Part) -> int:

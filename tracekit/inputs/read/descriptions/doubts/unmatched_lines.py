@@ -17,7 +17,7 @@ from tracekit.inputs.read.accounts.damage import GLUE, hold_any
 from tracekit.inputs.read.accounts.ledger import sample
 from tracekit.inputs.read.descriptions.doubts.fragments import Fragments
 from tracekit.inputs.read.descriptions.doubts.misreadings import as_misread
-from tracekit.inputs.read.descriptions.doubts.near_misses import compile_near, stem_of
+from tracekit.inputs.read.descriptions.doubts.near_misses import MIN_STEM, compile_near, stem_of
 from tracekit.inputs.read.descriptions.matching import Matcher, Matches, as_matches
 from tracekit.inputs.read.descriptions.templates import fixed_words, has_letters
 from tracekit.inputs.read.language.verbs import IGNORE, NEW_RUN
@@ -98,13 +98,16 @@ class UnmatchedLines:
             if not len(rows):
                 continue
             groups = compile_near(line, self.matcher.description).extract(texts)
-            is_near = numbers_of(groups.is_valid()).copy()
-            if is_near.any():
-                is_near[is_near] = ~self._add_words(some, groups.filter(is_near).flatten())
-                near_misses.append(
-                    as_matches(line, rows[is_near], groups.filter(is_near).flatten())
-                )
-                is_left[near_misses[-1].covered] = False
+            is_found = numbers_of(groups.is_valid())
+            if not is_found.any():
+                continue
+            rows = rows[is_found]
+            parts = groups.filter(is_found).flatten()
+            is_damaged = self.matcher.have_seams(line, texts.filter(is_found), parts)
+            is_near = ~is_damaged & ~self._add_words(some, parts)
+            near = as_matches(line, rows[is_near], [part.filter(is_near) for part in parts])
+            near_misses.append(near)
+            is_left[near.covered] = False
         return near_misses
 
     def _find_misfits(self, among: Bool) -> tuple[Bool, list[Matches]]:
@@ -125,17 +128,29 @@ class UnmatchedLines:
         return is_misfit, mistyped
 
     def _find_damaged(self, among: Bool, *, ends_with_feed: bool) -> Int64:
-        """Returns the rows that hold a part of a described line, and the ignored rows that do."""
+        """Returns the rows that hold a part of a described line."""
         rows = np.flatnonzero(among & self.matcher.may_match)
         is_cut = (rows == len(self.log) - 1) & (not ends_with_feed)
         texts = self.log.texts_at(rows)
-        damaged = [rows[:0], *self._find_fragments("lines", rows, texts, is_cut)]
-
-        seams = self.matcher.damage.split(texts, after=".")
-        is_cut = hold_any([f"{GLUE}$"], seams.heads)
-        damaged += self._find_fragments("heads", rows[seams.rows], seams.heads, is_cut)
+        damaged = [rows[:0], *self._find_cut_off("lines", rows, texts, is_cut)]
+        for own, lead_ins in self.matcher.lead_ins:
+            is_cut = np.zeros(len(own), np.bool_)
+            damaged += self._find_cut_off("lead-ins", own, lead_ins, is_cut)
         damaged += self._find_hidden()
         return unique(np.concatenate(damaged))
+
+    def _find_cut_off(
+        self, sort: str, rows: Int64, texts: pa.Array, is_cut: Bool
+    ) -> Iterator[Int64]:
+        """Yields the rows whose text is a fragment, or is one up to the start of another line."""
+        words = {word[:MIN_STEM] for some in self.worded for word in fixed_words(some.line)}
+        has_word = hold_any([f"(?i){'|'.join(sorted(words))}"], texts)
+        rows = rows[has_word]
+        texts = texts.filter(has_word)
+        yield from self._find_fragments(sort, rows, texts, is_cut[has_word])
+        seams, heads, _ = self.matcher.damage.split(texts, after=".")
+        is_glued = hold_any([f"{GLUE}$"], heads)
+        yield from self._find_fragments(f"heads of {sort}", rows[seams], heads, is_glued)
 
     def _find_undecoded(self, among: Bool) -> Int64:
         """Returns the rows that are not text, or that may match a template in another encoding."""
