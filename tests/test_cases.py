@@ -36,6 +36,12 @@ def test_a_case(
         ]
         assert "other" not in codes
         assert "other" not in result["trace"]["set_aside"]["codes"]
+    if "says" in case or "never_says" in case:
+        with pytest.raises(SystemExit):
+            main(["analyze", *case["run"]])
+        output = " ".join("".join(capsys.readouterr()).split())
+        assert all(phrase in output for phrase in case.get("says", ()))
+        assert not any(phrase in output for phrase in case.get("never_says", ()))
     witnesses = {
         name: [e["event"] for v in check["violations"][:1] for e in v["events"]]
         for name, check in found.items()

@@ -108,7 +108,7 @@ class Matcher:
             groups = [group.filter(is_whole) for group in groups]
         whole = as_matches(line, rows[is_whole], groups)
         if len(whole.rows) and not line.has(IGNORE):
-            self.lead_ins.append(_unusually_long(whole.rows, groups[0]))
+            self.lead_ins.append(_unusual_parts(whole.rows, groups[0]))
         return replace(whole, glued=rows[is_glued], damaged=rows[is_damaged])
 
     def search(self, line: Line, expression: Expression, among: Bool) -> tuple[Int64, pa.Array]:
@@ -184,11 +184,18 @@ class Matcher:
         return is_second | hold_any([*own, *others], behind)
 
 
-def _unusually_long(rows: Int64, texts: pa.Array) -> tuple[Int64, pa.Array]:
-    """Returns the rows and strings that are longer than the shortest, or the only one."""
-    lengths = numbers_of(pc.binary_length(texts))
-    is_long = lengths > (lengths.min() + MIN_STEM if len(rows) > 1 else 0)
-    return rows[is_long], texts.filter(is_long)
+def _unusual_parts(rows: Int64, lead_ins: pa.Array) -> tuple[Int64, pa.Array]:
+    """Returns the rows with more text before their match than the least, and that extra text."""
+    if len(rows) == 1:
+        return rows, lead_ins
+    lengths = numbers_of(pc.binary_length(lead_ins))
+    is_long = lengths > lengths.min() + MIN_STEM
+    usual = lead_ins[int(lengths.argmin())].as_py()
+    longer = lead_ins.filter(is_long)
+    if usual and len(longer):
+        extra = pc.utf8_slice_codeunits(longer, 0, -len(usual))
+        longer = pc.if_else(pc.ends_with(longer, usual), extra, longer)
+    return rows[is_long], longer
 
 
 def _longest_word(line: Line) -> str:

@@ -1,0 +1,258 @@
+"""A description is a contract: what it marks is checked, and being slightly off buys no pass."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+import tracekit
+from tests.analysis.follow.compare import Script, follow
+from tests.analysis.parts.forcing import analyze as analyze_in_parts
+from tests.analysis.parts.forcing import force_parts
+from tests.inputs.read.descriptions.support import (
+    HOLDS,
+    LEADER,
+    UNKNOWN,
+    VIOLATED,
+    analyze,
+    command,
+    verdict,
+    write,
+)
+from tests.inputs.read.descriptions.test_verbs import CASES, LOCK, as_files
+from tracekit.inputs.read.descriptions.templates import fixed_words
+from tracekit.inputs.read.language.line import parse_line
+from tracekit.inputs.recognize.choice import ByLines, as_options
+from tracekit.registry import find_check
+
+APPLY = "{process} applies {index} {command} => apply"
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def broken(name):
+    logs, _, bug = CASES[name]
+    return {file: text.replace(*bug) for file, text in as_files(logs).items()}
+
+
+def with_each_line(logs, change):
+    """Yields the logs with one line replaced by those that `change` returns."""
+    for file, text in logs.items():
+        lines = text.split(" / ")
+        for row, line in enumerate(lines):
+            yield logs | {file: " / ".join([*lines[:row], *change(line), *lines[row + 1 :]])}
+
+
+# The verbs choose the checks
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize("name", CASES)
+def test_no_run_passes_while_a_default_check_is_violated(name):
+    logs, lines, _ = CASES[name]
+    for change in (lambda line: [], lambda line: [line, line]):
+        for changed in with_each_line(as_files(logs), change):
+            try:
+                result = tracekit.analyze(write(changed), lines=list(lines), join=True)
+            except tracekit.TracekitError:
+                continue
+            violated = [find_check(check.check) for check in result.checks if check.violations]
+            defaults = [check.name for check in violated if not check.measured]
+            assert result.exit_code != HOLDS or not defaults, changed
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize(("first", "second", "plain", "complete"), [
+    ("123", "13", UNKNOWN, VIOLATED),
+    ("123", "1223", UNKNOWN, VIOLATED),
+    ("123", "132", UNKNOWN, VIOLATED),
+    ("123", "1123", UNKNOWN, VIOLATED),
+    ("123", "12123", HOLDS, VIOLATED),
+    ("134", "13", HOLDS, HOLDS),
+    ("123", "3", HOLDS, HOLDS),
+])  # fmt: skip
+def test_commands_are_applied_in_order_apart_from_restarts_and_no_ops(
+    first, second, plain, complete
+):
+    replicas = {"a": first, "b": second}
+    log = " / ".join(f"{name} applies {k} c{k}" for name in replicas for k in replicas[name])
+    assert verdict(log, APPLY) == plain
+    assert verdict(log, APPLY, options="--complete") == complete
+
+
+def test_a_described_snapshot_explains_a_jump():
+    log = "a applies 1 x / a applies 2 y / b applies 1 x / b loads 2 / b applies 3 z"
+    assert "smr.install" in analyze(log, APPLY)[1]
+    assert verdict(log, APPLY, "{process} loads {index} => smr.install") == HOLDS
+
+
+def test_only_the_holder_may_release_a_lock():
+    assert verdict("a enters / b leaves / a leaves / b enters / b leaves", *LOCK) == VIOLATED
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize(("log", "plain", "complete"), [
+    ("a stands 1 / b backs c 1 / c backs c 1 / a leads term 1", UNKNOWN, VIOLATED),
+    ("a stands 1 / b backs a 1 / c backs c 1 / a leads term 1", HOLDS, HOLDS),
+    ("a stands 1 / c backs c 1 / a leads term 1 / b backs a 1", HOLDS, HOLDS),
+])  # fmt: skip
+def test_a_leader_needs_votes_although_they_may_be_printed_late(log, plain, complete):
+    lines = (
+        LEADER,
+        "{process} stands {term} => candidate",
+        "{process} backs {candidate} {term} => vote",
+    )
+    assert verdict(log, *lines) == plain
+    assert verdict(log, *lines, options="--complete") == complete
+
+
+# No marked value is silently unused
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize(("name", "field", "longer"), [
+    ("stamp", "lamport", "logicalTime"),
+    ("stamp", "stamp", "msg_stamp"),
+    ("numeric order", "vclock", "vector_clock"),
+    ("token", "token", "fencing_token"),
+    ("groups", "group", "group_id"),
+    ("outcomes", "outcome", "call_outcome"),
+])  # fmt: skip
+def test_a_longer_name_for_a_field_reverses_no_verdict(name, field, longer):
+    logs, lines, _ = CASES[name]
+    lines = [line.replace(f"{{{field}}}", f"{{{longer}}}") for line in lines]
+    assert verdict(logs, *lines) != VIOLATED
+    assert verdict(broken(name), *lines) != HOLDS
+
+
+def test_the_output_names_the_values_that_no_check_reads():
+    line = "{host} {port} won {term} on {clock} => leader process={host} zone=lab"
+    code, output = analyze("a 80 won 1 on time / b 80 won 2 on time", line)
+    assert code == HOLDS
+    assert "no check reads `port`, `clock` or `zone`" in output
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize("rest", ["", " ...", " ... in {}"])
+def test_a_value_that_is_always_the_same_first_word_is_doubted(rest):
+    line = f"applies {{index}} {{command}}{rest} => apply"
+    logs = dict.fromkeys("ab", "applies 1 set x in 1s / applies 2 set y in 1s")
+    assert verdict(logs, line) == HOLDS
+    logs["b"] = logs["b"].replace("y", "z")
+    assert verdict(logs, line) == UNKNOWN
+    assert verdict(logs, "applies {index} {command} {...} => apply") == HOLDS
+
+
+def test_a_word_is_believed_if_another_log_has_other_words():
+    logs = {"a": "did 1 open as leader / did 2 close as leader", "b": "did 1 open as follower"}
+    assert verdict(logs, "did {index} {command} ... => apply") == HOLDS
+
+
+# A near miss is a second reading
+
+RESPELLINGS = {
+    "case": str.upper,
+    "punctuation": lambda word: f"{word}:",
+    "a longer word": lambda word: f"{word}ed",
+    "another ending": lambda word: f"{word[: max(len(word) - 1, 3)]}z",
+}
+
+
+@pytest.mark.sweep(quick=2, slow=60)
+@pytest.mark.parametrize("respelling", RESPELLINGS)
+@pytest.mark.parametrize("name", CASES)
+def test_respelling_a_line_reverses_no_verdict(name, respelling):
+    logs, lines, _ = CASES[name]
+    words = [word for line in lines for word in fixed_words(parse_line(line)) if len(word) > 2]
+    fixed = re.compile(rf"\b(?:{'|'.join(words) or '$^'})\b")
+
+    def respell(line):
+        return [fixed.sub(lambda word: RESPELLINGS[respelling](word[0]), line, count=1)]
+
+    for original, wrong in ((as_files(logs), VIOLATED), (broken(name), HOLDS)):
+        for changed in with_each_line(original, respell):
+            assert verdict(changed, *lines) != wrong, changed
+
+
+def test_a_near_miss_counts_in_its_own_run():
+    lines = ("start => new-run", "won {term} => leader")
+    logs = {"a.log": "start / won 1 / start / won 2"}
+    assert verdict(logs | {"b.log": "start / WON 1 / start / won 3"}, *lines) == UNKNOWN
+    assert verdict(logs | {"b.log": "start / WON 2 / start / won 3"}, *lines) == HOLDS
+
+
+def test_a_near_miss_that_cannot_be_read_is_not_an_error():
+    lines = ("{process} voted for {candidate} in {term} => vote",)
+    assert verdict("n1 voted for n1 in 1 / n2 votes for nobody in 1", *lines) == UNKNOWN
+
+
+# Chatter does not block a pass
+
+HEALTHY = "w1 acquired lock db / w1 released lock db / w2 acquired lock db"
+LOCKS = ("{process} acquired lock {lock} => grant", "{process} released lock {lock} => release")
+
+
+@pytest.mark.sweep(quick=3)
+@pytest.mark.parametrize("chatter", [
+    "w3 acquiring lock db",
+    "w3 failed to acquire lock db",
+    "w3 acquire lock db timed out",
+    "w3 ACQUIRED LOCK other",
+    "connection acquired",
+    "w3 acquired / w4 acquired",
+    "w3 acquired a connection",
+    "waiting for lock db",
+])  # fmt: skip
+def test_chatter_does_not_block_a_pass(chatter):
+    assert verdict(f"{HEALTHY} / {chatter}", *LOCKS) == HOLDS
+
+
+def test_sharing_punctuation_with_a_template_means_nothing():
+    log = "a 1: x / b 1: x / note: all is well / up since: noon"
+    assert verdict(log, "{process} {index}: {command} => apply") == HOLDS
+
+
+def test_a_damaged_line_can_be_ignored():
+    log = f"{HEALTHY} / w3 acquired lo"
+    assert verdict(log, *LOCKS) == UNKNOWN
+    assert verdict(log, "w3 acquired lo => ignore", *LOCKS) == HOLDS
+
+
+# The same holds however the log is read
+
+DOUBTED = {
+    "a near miss": ("a leads term 1 / b lead term 1 / a leads term 2 / b leads term 3", [LEADER]),
+    "a longer name": (
+        "a enters 5 / a leaves / b enters 4 / b leaves",
+        ["{process} enters {fencing_token} => grant", LOCK[1]],
+    ),
+    "a first word": (
+        "a did 1 set x / b did 1 set y / a did 2 set z / b did 2 set z",
+        ["{process} did {index} {command} ... => apply"],
+    ),
+    "a shared txn": (
+        "a t1 put 1 / b t2 get 1 / a t1 put 2 / b t2 get 2",
+        [
+            "{process} {txn} put {value} => write took=0",
+            "{process} {txn} get {value} => read took=0",
+        ],
+    ),
+    "a skipped command": ("a applies 1 x / a applies 2 y / b applies 1 x / b applies 3 z", [APPLY]),
+}
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize("name", DOUBTED)
+def test_a_doubt_survives_converting_following_and_splitting(name, monkeypatch, capsys):
+    log, lines = DOUBTED[name]
+    choices = (ByLines(tuple(lines)),)
+    assert verdict(log, *lines) == UNKNOWN
+    command("convert", "run.log", *as_options(choices), "-o", "run.parquet")
+    assert command("analyze", "run.parquet")[0] == UNKNOWN
+    script = Script(Path("run.log").read_bytes().splitlines(keepends=True))
+    assert follow({"run.log": script}, from_=choices)[0].exit_code == UNKNOWN
+    force_parts(monkeypatch, 2, 20)
+    assert analyze_in_parts(capsys, "run.log", *as_options(choices))[0] == UNKNOWN
