@@ -92,7 +92,7 @@ class Consensus(Timeline):
     def unrecorded(self) -> Statement | None:
         """Why a value may have been proposed without a record; None if it cannot have been."""
         begins = np.flatnonzero(self.named("consensus.begin"))
-        if len(unique(self.process[begins])) < (self.trace.run.n or np.inf):
+        if self.gaps.may_omit(len(unique(self.process[begins]))):
             return Statement(
                 Why.EVENTS_MISSING,
                 "not every process is known to record its input (declare the number of processes "

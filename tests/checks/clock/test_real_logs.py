@@ -4,6 +4,7 @@ Each allowance comes with the nearest bug, which must still be caught.
 """
 
 import json
+import re
 
 import pytest
 
@@ -143,6 +144,12 @@ STOPPING = [f"{name} internal stopping !" for name in "abc"]
 def test_lines_at_start_up_and_shutdown_need_not_tick(check):
     assert verdict(check, stamped(*STARTING, *BUSY, *STOPPING)) == "holds"
     assert verdict(check, stamped(*UNNAMED, *BUSY)) == "holds"
+
+
+def test_a_printed_vector_must_not_forget_other_processes():
+    *lines, last = stamped(*BUSY, *STOPPING)
+    forgetful = re.sub(r"vclock=\[\d+", "vclock=[0", last)
+    assert verdict("clock.vector", [*lines, forgetful]) == "violated"
 
 
 @pytest.mark.parametrize("check", BOTH)

@@ -204,7 +204,7 @@ def _records_receipts(transactions: Transactions, name: str) -> Bool:
         )
         return isin(np.arange(len(run.names)), receivers) | bool(anyone)
 
-    shown = transactions.in_run(lambda run: run.shows(run.named(name) & run.kind(Kind.RECEIVE)))
+    shown = transactions.logs_sort(lambda run: run.named(name) & run.kind(Kind.RECEIVE))
     return (transactions.assumed_whole.intact & shown) | (records & ~transactions.in_run(addressed))
 
 
@@ -238,7 +238,7 @@ def _omits_in_run(transactions: Transactions, act: Act) -> Bool:
     for p in range(3):
         for one in unique(sort[usual & ((role == p) | unclear | (p == UNKNOWN))]):
             omits[p, :recorded] |= ~isin(np.arange(recorded), acts.process[sort == one])
-    return omits
+    return omits & ~transactions.among(transactions.gaps.declared_all)
 
 
 def _records_in_role(transactions: Transactions, act: Act, acts: Acts) -> Bool:
@@ -256,5 +256,6 @@ def _records_in_role(transactions: Transactions, act: Act, acts: Acts) -> Bool:
     records = []
     for mine in ((role == p) | (role == UNKNOWN) | (p == UNKNOWN) for p in range(3)):
         everywhere = shown[:, unique(sort[mine & usual])].all(axis=1)
-        records.append(everywhere & isin(np.arange(len(shown)), acts.process[mine]))
+        recorders = everywhere & isin(np.arange(len(shown)), acts.process[mine])
+        records.append(transactions.or_declared(recorders))
     return np.stack(records)

@@ -102,7 +102,7 @@ class Broadcasts(Timeline):
             return Statement(
                 Why.FIELD_MISSING, "some broadcasts do not name their message (broadcast.message)"
             )
-        if len(unique(self.process[self.broadcast.at])) < (self.trace.run.n or np.inf):
+        if self.gaps.may_omit(len(unique(self.process[self.broadcast.at]))):
             return Statement(
                 Why.EVENTS_MISSING,
                 "not every process is known to record its broadcasts (declare the number of "

@@ -50,7 +50,7 @@ class Convention:
     choice: str = ""
 
     @classmethod
-    def of(cls, counts: Int64, whole: bool) -> Convention:
+    def of(cls, counts: Int64, whole: bool, advice: str) -> Convention:
         """Infers the convention from how many events of each class kept and advanced their clock.
 
         The counts have shape (3, 2).
@@ -61,6 +61,7 @@ class Convention:
 
         whole: whether all events are declared recorded, so that no unrecorded one can have advanced
             the clock.
+        advice: how to declare that.
         """
         must = np.ones(3, np.bool_)
         may = np.ones(3, np.bool_)
@@ -84,12 +85,16 @@ class Convention:
                 )
             else:
                 unsure.append(name)
+                meaning = "so it is unclear whether such events must tick"
+                if not whole:
+                    meaning = "which is wrong unless events are missing"
+                if is_convention(advanced, kept):
+                    meaning += advice
                 doubts.append(
                     Statement(
                         Why.AMBIGUOUS,
                         f"the clock did not advance at {count(kept, CLASSES[code])} but did at "
-                        f"{advanced:,}, which is wrong unless events are missing (--complete "
-                        "declares that none are)",
+                        f"{advanced:,}, {meaning}",
                     )
                 )
 

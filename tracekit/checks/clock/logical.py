@@ -331,6 +331,11 @@ class LogicalClocks(RowView):
         """Whether every process with a timestamp is declared recorded from start to end."""
         return bool(self.declared_whole(self.timed.first).all())
 
+    @property
+    def advice(self) -> str:
+        """How to rule out missing events; empty if the user has done what can be done."""
+        return "" if self.whole or self.execution.derive(Gaps).declared_complete else DECLARE
+
     def missing_between(self, before: Int64, rows: Int64) -> Int64:
         """The most unrecorded ticks that can lie between each pair of events of one process.
 
@@ -384,7 +389,8 @@ class LogicalClocks(RowView):
         events = self.timed.count
         root_causes = self.errors.causes(self.execution).tolist()
         why = Statement(
-            Why.EVENTS_MISSING, f"its clock is correct only if earlier events are missing{DECLARE}"
+            Why.EVENTS_MISSING,
+            f"its clock is correct only if earlier events are missing{self.advice}",
         )
         timestamps = Finding(
             examined=events - len(self.unrecorded),
@@ -538,10 +544,16 @@ class CountingClocks(LogicalClocks):
             is_receive = self.trace.is_kind(Kind.RECEIVE) & self.timed.present
             self.carrying = np.flatnonzero(is_receive & self.trace.columns[field].filled)
 
+    def has_forgotten(self, rows: Int64) -> Bool:
+        """Which timestamps count fewer events of another process than the previous one did."""
+        return np.full(len(rows), False)
+
     def _leave_out_printed(self) -> None:
         from tracekit.checks.clock.printed import find_printed
 
         printed = find_printed(self.trace, self.timed, self.clock, self.zero)
+        rows = np.flatnonzero(printed & (self.clock == self.clock[self.timed.before]))
+        printed[rows] = ~self.has_forgotten(rows)
         if printed.any():
             self.timed = self.timed.without(self.execution, printed)
             self.printed = np.flatnonzero(printed)

@@ -16,7 +16,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, combine_codes, factorize, isin, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
-from tracekit.checks.clock.logical import DECLARE, Account, CountingClocks, LogicalClocks
+from tracekit.checks.clock.logical import Account, CountingClocks, LogicalClocks
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.gaps import Gaps
 from tracekit.checks.rules.rule import Finding, never
@@ -87,7 +87,7 @@ def find_shortfalls(
         return replace(clocks.report(code, account, row, 0), unless=WITHOUT_IDS)
 
     why = Statement(
-        Why.EVENTS_MISSING, f"its clock is correct only if a send was not recorded{DECLARE}"
+        Why.EVENTS_MISSING, f"its clock is correct only if a send was not recorded{clocks.advice}"
     )
     explained = (source[cases] == NOBODY) & (not clocks.whole)
     if may_lack_sends:

@@ -19,7 +19,6 @@ from tracekit.base.words import count, listed
 from tracekit.checks.clock.convention import Convention
 from tracekit.checks.clock.lamport import LamportClocks
 from tracekit.checks.clock.logical import (
-    DECLARE,
     FROM_THE_FUTURE,
     MISSING_MERGE,
     OWN_JUMPED,
@@ -105,7 +104,9 @@ class VectorClocks(CountingClocks):
         )
         self.zero = self._all_zero(present & (self.clock == 0))
         self.link(present)
-        self.convention = Convention.of(self.ticks(np.empty(0, np.int64), tick=1), self.whole)
+        self.convention = Convention.of(
+            self.ticks(np.empty(0, np.int64), tick=1), self.whole, self.advice
+        )
         self.begun_before = self.timed.first[self.clock[self.timed.first] > STARTED + 1]
         self.learned = may_have_learned(execution)
         self.unsent = int(np.count_nonzero(self.timed.present & self.learned))
@@ -132,6 +133,13 @@ class VectorClocks(CountingClocks):
         out = np.zeros(len(rows), np.int64)
         out[has] = self.values[offsets[rows[has]] + component[has]]
         return out
+
+    def has_forgotten(self, rows: Int64) -> Bool:
+        """Which vectors have a component below that of the previous one."""
+        case, component = np.indices((len(rows), self.trace.components)).reshape(2, -1)
+        previous = self.entries(self.timed.before[rows[case]], component)
+        has_fallen = self.entries(rows[case], component) < previous
+        return isin(np.arange(len(rows)), case[has_fallen])
 
     def sends(self, rows: Int64) -> Int64:
         """The row of the send that each event received, if it has a vector; -1 otherwise."""
@@ -617,8 +625,7 @@ def check_contradictions(clocks: VectorClocks) -> Finding:
         undecided=undecided,
         why=Statement(
             Why.EVENTS_MISSING,
-            "its counts of other processes are correct only if events are "
-            f"missing{'' if clocks.whole else DECLARE}",
+            f"its counts of other processes are correct only if events are missing{clocks.advice}",
         ),
         facts={"contradictions that follow from these": following} if following else {},
     )

@@ -371,7 +371,12 @@ def may_have_missed(
     events = holdings.events
     if not holdings.given_back:
         return np.zeros(len(at), np.bool_)
-    quiet = ~locks.in_run(lambda run: run.shows(run.named(name))) | locks.assumed_whole.lost_sends
+    records = locks.in_run(lambda run: run.shows(run.named(name)))
+    # What holders log about themselves does not show what a server logs.
+    is_server = locks.in_run(lambda run: run.shows((run.holder >= 0) & (run.holder != run.process)))
+    for role in (is_server, ~is_server):
+        records = records | (locks.or_declared(records & role) & role)
+    quiet = ~records | locks.assumed_whole.lost_sends
     last = locks.execution.program_order.starts[1:] - 1
 
     def silent(process: Int64) -> Bool:

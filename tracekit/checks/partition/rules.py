@@ -410,7 +410,7 @@ def ownership(p: Partitions) -> Finding:
     to_another = consumer != p.process[assigned_at]
     in_between = time.before(revoked_at, assigned_at) & time.before(assigned_at, delivered_at)
     # A consumer that records no assignments may have gotten the partition back.
-    records_assignments = p.in_run(lambda run: run.shows(run.named("partition.assign")))
+    records_assignments = p.logs_sort(lambda run: run.named("partition.assign"))
     is_proof = to_another & in_between & records_assignments[consumer]
 
     answers = np.full(len(deliveries), MAYBE)

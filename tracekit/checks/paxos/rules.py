@@ -81,7 +81,7 @@ def _never_submitted(paxos: Paxos, used: PaxosSteps) -> Bool:
     earlier proposer.
     """
     proposed = paxos.requests[paxos.requests.process >= 0]
-    records_submissions = paxos.in_run(lambda run: run.shows(run.named("paxos.submit")))
+    records_submissions = paxos.logs_sort(lambda run: run.named("paxos.submit"))
     records_submissions &= ~paxos.shows(paxos.named("paxos.submit") & (paxos.proposed < 0))
 
     # The submission comes before every use of the value, so logs that continue past any one of them

@@ -442,8 +442,8 @@ class Paxos(Timeline):
 
     @cached_property
     def starts(self) -> Bool:
-        """Shape (names,): processes that record their start."""
-        return self.starts_with("paxos.init", "smr.init")
+        """Shape (names,): processes that record their start, or leave out nothing."""
+        return self.starts_with("paxos.init", "smr.init") | self.among(self.gaps.declared_all)
 
     def records_until(self, at: Int64, records: Bool) -> Bool:
         """Shape (events, names): the processes that recorded every event of a sort.
@@ -459,6 +459,7 @@ class Paxos(Timeline):
         reaches = np.zeros((len(at), len(self.names)), np.bool_)
         goes_on = self.happened(np.repeat(at, len(ends)), np.tile(ends, len(at)))
         reaches[:, : len(ends)] = goes_on.reshape(len(at), len(ends))
+        reaches |= self.among(self.gaps.declared_all) & self.assumed_whole.processes
         return reaches & records & self.starts
 
     def records_requested_steps(
@@ -480,4 +481,4 @@ class Paxos(Timeline):
         )
         responded = isin(np.arange(len(self.rows)), steps.at[shown])
         lost = self.named(request, answer) & ((self.instance == MISSING) | (self.ballot < 0))
-        return self.shows(responded) & ~self.shows(lost)
+        return self.or_declared(self.shows(responded)) & ~self.shows(lost)

@@ -328,7 +328,7 @@ class Pbft(Timeline):
         If none does, those whose start is declared.
         """
         shown = self.starts_with("pbft.init")
-        return shown if shown.any() else self.among(self.gaps.declared_starts)
+        return self.or_declared(shown) if shown.any() else self.among(self.gaps.declared_starts)
 
     # Descriptions
 

@@ -248,6 +248,8 @@ class AssumedWhole:
         if not self.sections.any(sent | received):
             return positions
         unrecorded = ~isin(processes, process[received])
+        if self.gaps.declared_all and self.sections.any(received):
+            unrecorded &= ~are_among(timeline.names, self.gaps.declared_all)
         responses = timeline.named(response)
         if self.sections.any(responses) and not self.sections.any(
             responses & receives & (peer < 0)

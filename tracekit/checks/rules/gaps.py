@@ -133,6 +133,17 @@ class Gaps:
         self.declared_all = frozenset(name for name, ends in coverage.items() if ends.get("all"))
         self.partial = self.trace.run.partial
 
+    @property
+    def declared_complete(self) -> bool:
+        """Whether no process leaves out any event, as ``--complete`` declares."""
+        return self.marked_complete and self.declared_all >= set(self.trace.processes) - {NEMESIS}
+
+    def may_omit(self, recorders: int) -> bool:
+        """Whether some process may leave out a sort of event that this many processes record."""
+        if recorders and self.declared_complete:
+            return self.too_few_nodes is not None
+        return recorders < (self.trace.run.n or np.inf)
+
     # Skipped rows
 
     def skipped(self, matters: Callable[[str], bool]) -> Statement | None:
@@ -378,7 +389,8 @@ class DeclaredWhole:
     """The safe policy. Get it with ``execution.derive(DeclaredWhole)``.
 
     The absence of an event is evidence only at a process that is declared recorded from start to
-    end, that has no gap in between, and that records other events of the same sort.
+    end, that has no gap in between, and that records other events of the same sort. If it is
+    declared to leave out nothing, any process may record those.
     """
 
     def __init__(self, execution: Execution) -> None:
@@ -473,6 +485,8 @@ class DeclaredWhole:
         trace = self.trace
         names = self.trace.get("name")
         who = self.trace.processes[process]
+        if who in self.gaps.declared_all:
+            return self._unrecorded_anywhere(kind, name)
         if names is None or name < 0:
             return _missing(f"{who} may leave out some kinds of messages (they have no `name`)")
         if ((trace.process == process) & (trace.kind == kind) & (names.array == name)).any():
@@ -483,6 +497,18 @@ class DeclaredWhole:
             if such_events[whole.process == process].any():
                 return None
         return _missing(f"{who} records no {kind.label} of {names.text(name)}")
+
+    def _unrecorded_anywhere(self, kind: Kind, name: int) -> Statement | None:
+        """A sort of event that no process records is a gap that the input itself shows."""
+        names = self.trace.get("name")
+        text = "" if names is None or name < 0 else names.text(name)
+        for trace in (self.trace, self.trace.whole):
+            such_events = trace.is_kind(kind)
+            if text:
+                such_events = such_events & trace.named(text)
+            if such_events.any():
+                return None
+        return _missing(f"no process records a {kind.label} of {text or 'any message'}")
 
 
 # The assumed-whole policy for the run as a whole, for checks that cannot tell which process

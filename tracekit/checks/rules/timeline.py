@@ -106,10 +106,15 @@ class Timeline:
 
     def records_in_run(self, events: Callable[[Self], Bool]) -> Bool:
         """Like `AssumedWhole.records`, but events in other parts of the run count too."""
-        shown = self.in_run(lambda view: view.shows(events(view)))
-        return self.assumed_whole.intact & (
-            shown | (self.among(self.gaps.declared_all) & shown.any())
-        )
+        return self.assumed_whole.intact & self.logs_sort(events)
+
+    def logs_sort(self, events: Callable[[Self], Bool]) -> Bool:
+        """Shape (names,): the processes that log this sort of event, though perhaps with gaps."""
+        return self.or_declared(self.in_run(lambda view: view.shows(events(view))))
+
+    def or_declared(self, recorders: Bool) -> Bool:
+        """Adds the processes that leave out nothing to those that record a sort, if any does."""
+        return recorders | (self.among(self.gaps.declared_all) & recorders.any())
 
     # Columns
 
