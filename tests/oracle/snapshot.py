@@ -110,6 +110,43 @@ def chandy_lamport(rows: list[Row], id: int, processes: tuple[str, ...], ended: 
     return found | _inconsistent(world) | _total(world)
 
 
+def skips_a_step(rows: list[Row], processes: tuple[str, ...], ended: bool, marked: bool) -> bool:
+    """Whether a step is missing that the end of the log has not cut off."""
+    ids = {r["snapshot.id"] for r in rows if "snapshot.id" in r}
+    worlds = [World(rows, id, processes, ended) for id in ids]
+    finished = [w.record(p) for w in worlds if complete(rows, w.id, processes) for p in processes]
+    steps = [r for r in rows if r["kind"] == "receive" or r["name"] == "snapshot.record"]
+    logs_channels = any(r["name"] == "snapshot.channel_state" for r in rows)
+
+    def precede(causes: list[list[Row]], events: list[Any]) -> bool:
+        return all(causes) and any(
+            all(e["process"] == c[0]["process"] and e["seq"] > c[0]["seq"] for c in causes)
+            for e in events
+        )
+
+    def is_slow(w: World, send: Row) -> bool:
+        receipt = w.receipt(send)
+        return not receipt or (precede([[send]], finished) and not precede([[receipt]], steps))
+
+    def skips(w: World, p: str, q: str) -> bool:
+        state = w.of("record", "internal", p)
+        other_state = w.of("record", "internal", q)
+        channel = w.of("channel_state", "internal", q, p) or not logs_channels
+        if not marked:
+            waits = any(is_slow(w, r) for r in rows if r["kind"] == "send" and r["peer"] == q)
+            return precede([state], finished) and not (other_state and (channel or waits))
+        sent = w.of("marker", "send", p, q)
+        received = w.of("marker", "receive", q, p)
+        markers = [w.of("marker", "receive", q, other) for other in processes if other != q]
+        duties = [(other_state, [received]), (sent, [state]), (channel, [other_state, *markers])]
+        for done, causes in duties:
+            if not done and all(causes) and (w.ended or precede(causes, steps)):
+                return True
+        return not received and precede([sent], finished)
+
+    return any(skips(w, p, q) for w in worlds for p, q in w.channels)
+
+
 def _recorded_twice(world: World) -> Broken:
     return {
         ("recorded-twice", world.id, (p,), ""): True

@@ -69,6 +69,7 @@ def judged(name: str, seed: int) -> tuple[CheckResult, oracle.Broken, bool] | No
     whole = any(oracle.complete(rows, id, names) for id in ids) and not (
         kind is Colored and oracle.presumed(rows)
     )
+    whole = whole and not oracle.skips_a_step(rows, names, ended, kind is Marked)
     return checks()[name].run(found, Options()), wanted, whole
 
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import order_by
+from tracekit.base.arrays import difference, order_by
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.checks.snapshot.channel_states import (
     compare_channel_states,
@@ -20,6 +20,7 @@ from tracekit.checks.snapshot.channel_states import (
 )
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import MARKER, Snapshots
+from tracekit.checks.snapshot.skipped import Progress, doubt_skipped, last_marker
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels
 from tracekit.checks.snapshot.violations import forbid
 from tracekit.execution import Execution
@@ -48,24 +49,27 @@ def chandy_lamport(s: Snapshots) -> Finding:
 def judge_markers(s: Snapshots) -> Finding:
     """Applies all rules to the snapshots that are taken with markers."""
     c = s.channels(s.marked)
+    progress = Progress(s, c)
     return judge(
         s,
         c,
         *once(s, c),
-        *marker_sending_rule(s, c),
-        *marker_receiving_rule(s, c),
-        *reliable_channels(s, c),
-        *channel_states(s, c),
+        *marker_sending_rule(s, c, progress),
+        *marker_receiving_rule(s, c, progress),
+        *reliable_channels(s, c, progress),
+        *channel_states(s, c, progress),
+        *skipped_steps(s, c, progress),
     )
 
 
-def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
+def marker_sending_rule(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Finding]:
     """Section 3: p sends one marker along each channel, after p records its state and before p
     sends further messages along the channel.
     """
     state = c.sender_recorded
     marker = c.marker_sent
     further = c.further_sent
+    is_too_late = (further < UNRECORDED) | s.ended | progress.is_abandoned(state)
     yield forbid(
         s,
         c,
@@ -83,7 +87,7 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
         "{p} recorded its state for snapshot {s} but sent no marker to {q}. "
         "It must send one along every channel.",
         "sender_recorded further_sent",
-        (state < marker) & (marker == UNRECORDED) & ((further < UNRECORDED) | s.ended),
+        (state < marker) & (marker == UNRECORDED) & is_too_late,
         absent="marker_sent",
     )
     yield forbid(
@@ -98,7 +102,7 @@ def marker_sending_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
     )
 
 
-def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
+def marker_receiving_rule(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Finding]:
     """Section 3: if q has not recorded its state when it receives a marker, q records it then.
 
     It does so before it goes on.
@@ -125,15 +129,16 @@ def marker_receiving_rule(s: Snapshots, c: Channels) -> Iterator[Finding]:
         "{q} received a marker of snapshot {s} but never recorded its state. "
         "A process must do so on the first marker.",
         "marker_received",
-        (marker < state) & (state == further) & s.ended,
+        (marker < state) & (state == further) & (s.ended | progress.is_abandoned(marker)),
         absent="receiver_recorded",
         subject="receiver",
     )
 
 
-def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
+def reliable_channels(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Finding]:
     """Section 2: channels are error-free and deliver messages in the order sent."""
     later = replace(c, went_on=s.traffic.next_received(c, c.marker_sent))
+    is_too_late = (later.went_on < UNRECORDED) | progress.is_abandoned(c.marker_sent)
     yield forbid(
         s,
         later,
@@ -141,7 +146,7 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
         "{q} received a message from {p}, but not the marker of snapshot {s} that {p} had sent "
         "before it. The algorithm needs reliable channels.",
         "marker_sent went_on",
-        (c.marker_received == UNRECORDED) & (later.went_on < UNRECORDED),
+        (c.marker_received == UNRECORDED) & is_too_late,
         absent="marker_received",
     )
     c = c[(c.marker_sent < UNRECORDED) & (c.marker_received < UNRECORDED)]
@@ -175,7 +180,7 @@ def reliable_channels(s: Snapshots, c: Channels) -> Iterator[Finding]:
     )
 
 
-def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
+def channel_states(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Finding]:
     """Section 3: on the marker, q records the state of the channel. It is empty if q records its
     own state on this marker, else it is what q has received along the channel since then.
     """
@@ -193,7 +198,7 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         "{q} received the marker of snapshot {s} from {p} but never recorded the state of that "
         "channel.",
         "marker_received",
-        is_due & ~is_recorded & s.ended,
+        is_due & ~is_recorded & (s.ended | progress.is_abandoned(last_marker(c))),
         absent="channel_recorded",
     )
     yield forbid(
@@ -207,6 +212,25 @@ def channel_states(s: Snapshots, c: Channels) -> Iterator[Finding]:
         absent="marker_received",
     )
     yield from _channel_contents(s, c[is_due & is_recorded])
+
+
+def skipped_steps(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Finding]:
+    """Only the end of the log may leave a snapshot unfinished."""
+    if not len(progress.finished_states):  # That alone prevents a pass.
+        return
+    if "snapshot.color" not in s.trace:  # An initiator may have sent no marker at all.
+        c += s.channels(difference(s.notes["sender_recorded"].snapshot, s.marked))
+    has_stalled = s.has_stalled(c.snapshot) | s.ended
+
+    due_since = {"receiver_recorded": c.marker_received, "marker_sent": c.sender_recorded}
+    if s.logs_each_channel:
+        due_since["channel_recorded"] = last_marker(c)
+    for step, since in due_since.items():
+        # A collector logs a channel some time after its receiver has gone on.
+        is_collected = step == "channel_recorded" and "snapshot.process" in s.trace
+        has_left = progress.finishes_another(since) if is_collected else progress.goes_on(since)
+        yield from doubt_skipped(s, c, step, (since < UNRECORDED) & (has_left | has_stalled))
+    yield from doubt_skipped(s, c, "marker_received", progress.finishes_another(c.marker_sent))
 
 
 def _channel_contents(s: Snapshots, c: Channels) -> Iterator[Finding]:

@@ -140,7 +140,7 @@ def _why_incomplete(r: Recorded, examined: int) -> Iterator[Statement]:
         number, channel = np.nonzero(r.channel_at < UNRECORDED)
         shows_progress[number, r.receiver[channel]] = True
         goes_on = np.logical_or.accumulate(shows_progress[::-1])[::-1]
-        is_missing &= goes_on
+        is_missing &= goes_on | r.s.has_stalled(r.id)[:, np.newaxis]
     for number, process in np.argwhere(is_missing)[:1]:
         sentence = f"the state of {r.s.names[process]} in snapshot {r.name(number)} is not logged"
-        yield Statement(Why.EVENTS_MISSING, sentence)
+        yield Statement(Why.EVENTS_MISSING, sentence, excusable=not examined)

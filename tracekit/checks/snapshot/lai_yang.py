@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference
+from tracekit.base.arrays import Bool, Int64, difference, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
@@ -19,6 +19,7 @@ from tracekit.checks.rules.rule import Finding, rule
 from tracekit.checks.snapshot.channel_states import compare_channel_states, with_listed_messages
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import CHANNEL_STATE, RECORD, Snapshots
+from tracekit.checks.snapshot.skipped import Progress, doubt_skipped
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes
 from tracekit.checks.snapshot.violations import forbid
 from tracekit.execution import Execution
@@ -57,8 +58,25 @@ def judge_colors(s: Snapshots) -> Finding:
         )
         return Finding(0, reasons=(why,))
     c = s.channels(difference(snapshots, s.marked))
-    rules = *once(s, c), *colors(s), *channel_states(s, c)
+    rules = *once(s, c), *colors(s), *channel_states(s, c), *_skipped_steps(s, c)
     return judge(s, c, *rules, reasons=[*_not_recorded(s)])
+
+
+def _skipped_steps(s: Snapshots, c: Channels) -> Iterator[Finding]:
+    """Once a later snapshot is finished, only a slow message may still hold up an earlier one."""
+    progress = Progress(s, c)
+    is_overtaken = progress.finishes_another(c.sender_recorded)
+    yield from doubt_skipped(s, c, "receiver_recorded", is_overtaken)
+    if not s.logs_each_channel:
+        return
+
+    # The slow message may be in flight, or have arrived just before the end.
+    messages = s.execution.messages
+    receipts = np.flatnonzero(messages.send_of[s.rows] >= 0)
+    last = receipts[~progress.goes_on(receipts)]
+    was_slow = progress.finishes_another(s.positions[messages.send_of[s.rows[last]]])
+    waiting = np.append(s.peer[s.positions[messages.undelivered]], s.process[last[was_slow]])
+    yield from doubt_skipped(s, c, "channel_recorded", is_overtaken & ~isin(c.receiver, waiting))
 
 
 def _not_recorded(s: Snapshots) -> Iterator[Statement]:

@@ -482,6 +482,14 @@ class Snapshots(Timeline):
         moves = bool((member[self.process[under_way]] & member[self.peer[under_way]]).any())
         return bool(self.trace.run.quiescent) and self.gaps.marked_complete and not moves
 
+    def has_stalled(self, snapshots: Int64) -> Bool:
+        """Which snapshots wait for no marker, in a log that is declared to lack nothing."""
+        if not self.gaps.declared_complete:
+            return np.full(len(snapshots), False)
+        sent = self.notes["marker_sent"]
+        arrived = sent.among(self.notes["marker_received"], "snapshot", "sender", "receiver")
+        return ~isin(snapshots, sent.snapshot[~arrived])
+
     @cached_property
     def started(self) -> Bool:
         """Shape (names,): processes whose first recorded event is their start."""
@@ -539,6 +547,9 @@ class Snapshots(Timeline):
         sends = isin(c.sender, sent.sender[~sent.stray]) & ~isin(c.sender, sent.sender[sent.stray])
         may_lack_receipt = isin(c.receiver, sent.receiver[under_way])
         receives = isin(c.receiver, sent.receiver[received]) & ~may_lack_receipt
+        if self.gaps.declared_complete and received.any():
+            sends = ~isin(c.sender, sent.sender[sent.stray])
+            receives = ~may_lack_receipt
         whole_log = self.assumed_whole.intact
         whole: Bool = sends & receives & whole_log[c.sender] & whole_log[c.receiver]
         return whole

@@ -92,6 +92,8 @@ def forbid(
         why = Statement(
             Why.EVENTS_MISSING, f"a {EVENTS[absent].name} that was not recorded may explain it"
         )
+        if EVENTS[absent].name not in s.trace.whole.names:
+            why = why.reworded(f"no process logs a {EVENTS[absent].name}")
         doubt = missing & ~s.records_sort(absent)[c.columns[EVENTS[absent].by]]
 
     def describe(i: int) -> Violation:
