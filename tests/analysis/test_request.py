@@ -97,7 +97,7 @@ def test_messages_do_not_pass_in_place_of_reads_and_writes(history, code):
 
 
 @pytest.mark.parametrize(
-    "name", ["channel.fifo", "clock.physical", "timing.synchrony", "consistency.bounded-staleness"]
+    "name", ["clock.physical", "timing.synchrony", "consistency.bounded-staleness"]
 )
 def test_a_named_check_without_its_declaration_is_unknown(name):
     result = tracekit.analyze("raft-healthy", check=[name, "channel.delivery"])

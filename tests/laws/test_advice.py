@@ -6,19 +6,13 @@ import re
 import pytest
 
 from tests.case_manifests import CASES
+from tests.laws.command import run
 from tests.laws.drafted import PROSE, planted
-from tracekit.cli.main import main
 from tracekit.inputs.whole.many_files import draft_for
 
 OPEN = [
     case for case in CASES if case["exit"] in ([0, 3], [1, 3]) and "--follow" not in case["run"]
 ]
-
-
-def run(arguments, capsys):
-    with pytest.raises(SystemExit) as exit_of:
-        main(["analyze", *map(str, arguments), "--format", "json"])
-    return exit_of.value.code, json.loads(capsys.readouterr().out or "{}")
 
 
 def after_advice(arguments, folder, scratch, capsys):

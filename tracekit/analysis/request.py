@@ -17,6 +17,7 @@ from tracekit.base.words import listed
 from tracekit.checks.consistency import ladder
 from tracekit.checks.isolation.checks import default_level, on_request
 from tracekit.checks.rules.check import Check
+from tracekit.checks.rules.fields import domain_occurs
 from tracekit.execution import Execution
 from tracekit.history.level_names import own_name
 from tracekit.registry import (
@@ -33,6 +34,9 @@ from tracekit.trace.guesses import Guess
 from tracekit.trace.parquet import UNDECLARED
 from tracekit.trace.run import DEFAULTS, NAMED_ONLY, names_check
 from tracekit.trace.trace import Trace
+
+STRICT = ("partition.contiguous", "partition.producer")
+"""The rules that apply only if they are claimed. A full name in ``--check`` counts as a claim."""
 
 
 @immutable
@@ -89,6 +93,9 @@ class Request:
         candidates = {name: c for name, c in known.items() if self._may_run(c, execution)}
         applicable = {name: c for name, c in candidates.items() if c.applies(execution)}
         applicable.update(self.monitors)
+        for name in STRICT:
+            if name in self.patterns and domain_occurs(execution, _family(name)):
+                applicable[name] = known[name]
         for asked in (*self.patterns.values(), self.expected or frozenset()):
             if asked.isdisjoint(applicable):
                 applicable |= on_request(asked, execution, lambda name: checks()[name])

@@ -231,6 +231,7 @@ def execution_of(source: Source | Execution, keywords: Settings) -> Execution:
         options == source.options
         and not (settings.complete or settings.repeats or settings.order)
         and settings.settle is None
+        and "channel.fifo" not in settings.check
     ):
         return source  # with all that the caller has already derived from it
     return Execution(trace_of(source.trace, settings), options)

@@ -99,8 +99,8 @@ class Settings:
         """
         trace = declare_repeats(trace, self.repeats) if self.repeats else trace
         trace = trace.declaring(complete, self.settle)
-        # Lines have no other way to declare it.
-        if trace.run.is_described and "channel.fifo" in self.check:
+        # Naming the check declares what it verifies.
+        if "channel.fifo" in self.check:
             trace = in_every_reading(
                 replace(self, assume={"channels": {"fifo": True}})._assume, trace
             )

@@ -1,6 +1,6 @@
 """What Jepsen's kafka workload demands beyond the other rules of partitions.
 
-They apply only if a run claims them.
+They apply only if a run claims them. ``--check`` also runs one that it names in full.
 """
 
 from __future__ import annotations
