@@ -129,10 +129,10 @@ def test_a_longer_name_for_a_field_reverses_no_verdict(name, field, longer):
 
 
 def test_the_output_names_the_values_that_no_check_reads():
-    line = "{host} {port} won {term} on {clock} => leader process={host} zone=lab"
+    line = "{host} {port} won {term} on {logical} => leader process={host} zone=lab"
     code, output = analyze("a 80 won 1 on time / b 80 won 2 on time", line)
     assert code == HOLDS
-    assert "no check reads `port`, `clock` or `zone`" in output
+    assert "no check reads `port`, `logical` or `zone`" in output
 
 
 @pytest.mark.sweep(quick=2)
@@ -222,6 +222,28 @@ def test_a_damaged_line_can_be_ignored():
 
 
 # The same holds however the log is read
+
+
+@pytest.mark.sweep(quick=2, slow=20)
+@pytest.mark.parametrize("name", CASES)
+def test_neither_more_input_nor_a_trip_through_pandas_changes_a_verdict(name):
+    logs, lines, _ = CASES[name]
+    for files, right in ((as_files(logs), HOLDS), (broken(name), VIOLATED)):
+        noisy = {
+            file: text.replace(" / ", " / flushing buffers / ") for file, text in files.items()
+        }
+        result = tracekit.analyze(write(noisy), lines=list(lines))
+        assert result.exit_code == right
+        assert tracekit.analyze(result.execution.trace.to_pandas()).exit_code == right
+
+
+@pytest.mark.sweep(quick=1, slow=20)
+@pytest.mark.parametrize("name", CASES)
+def test_a_violation_does_not_become_a_pass_when_a_line_loses_its_last_number(name):
+    _, lines, _ = CASES[name]
+    for changed in with_each_line(broken(name), lambda line: [re.sub(r" \d+$", "", line)]):
+        assert verdict(changed, *lines) != HOLDS, changed
+
 
 DOUBTED = {
     "a near miss": ("a leads term 1 / b lead term 1 / a leads term 2 / b leads term 3", [LEADER]),

@@ -21,7 +21,6 @@ from tracekit.base.words import both, count
 from tracekit.checks.rules.answers import answer
 from tracekit.checks.rules.facts import Facts, first_difference
 from tracekit.checks.rules.fields import is_recorded, missing_fields
-from tracekit.checks.rules.gaps import Gaps
 from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.rule import Finding, every, one, rule
 from tracekit.checks.rules.timeline import Timeline
@@ -343,7 +342,7 @@ def prefix(machines: Machines) -> Finding:
     is_complete = True
     rests_on = machines.rests_on
     if machines.trace.run.is_described and not is_in_order.all():
-        is_complete = bool(machines.execution.derive(Gaps).declared_all)
+        is_complete = machines.gaps.declared_complete
         is_usual = _skips_no_command(machines, cases, before)
         if not is_complete:
             is_usual |= _starts_over(cases, before)

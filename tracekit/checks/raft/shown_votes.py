@@ -20,7 +20,6 @@ from tracekit.checks.raft.observed import (
 from tracekit.checks.raft.state import Leaders, ServerStates
 from tracekit.checks.raft.votes import REQUEST, RESPONSE, Votes, ends_unable_to_vote, may_have_voted
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
-from tracekit.checks.rules.gaps import Gaps
 from tracekit.trace.schema import Kind
 
 VOTES_ARRIVED = Statement(
@@ -61,7 +60,7 @@ def voted_by_states(raft: ServerStates, won: Leaders, votes: Votes) -> Answers:
 
 def _have_no_vote_left(raft: ServerStates, won: Leaders, votes: Votes) -> Bool:
     """Shape (elections, names): who has a recorded vote in that term, or records all its votes."""
-    is_complete = bool(raft.execution.derive(Gaps).declared_all) and raft.trace.outline is None
+    is_complete = raft.gaps.declared_complete and raft.trace.outline is None
     have_none = np.full((len(won), len(raft.names)), is_complete)
     election, vote = won.join(votes, "term")
     have_none[election, votes.voter[vote]] = True

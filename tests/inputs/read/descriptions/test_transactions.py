@@ -130,7 +130,7 @@ def test_a_transaction_starts_when_its_first_call_does(took, right):
 
 
 def test_a_call_that_no_transaction_can_have_is_an_error():
-    code, output = analyze("a begin / a pops 1", *LINES, "{process} pops {value} => dequeue")
+    code, output = analyze("a begin / a pops 1", *LINES, "{process} pops {value} => dequeue key=q")
     assert code == ERROR
     assert "run.log:2 a pops 1" in output
 

@@ -21,7 +21,6 @@ from tracekit.checks.raft.state import Leaders
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.raft.votes import Votes, may_have_voted, votes_in_responses
 from tracekit.checks.rules.answers import NO, YES, Answers, unless
-from tracekit.checks.rules.gaps import Gaps
 from tracekit.checks.rules.rule import Finding, every, one
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
@@ -199,7 +198,7 @@ def leader_quorum(raft: Raft) -> Finding:
     why = Statement(
         Why.EVENTS_MISSING, "the votes are missing, follow the election, or name no known server"
     )
-    is_selective = raft.trace.run.is_described and not raft.execution.derive(Gaps).declared_all
+    is_selective = raft.trace.run.is_described and not raft.gaps.declared_complete
     if is_selective and (answers == NO).any():
         answers = unless(True, answers)
         sentence = "the leader has too few votes, unless some are in lines that are not described"
