@@ -173,7 +173,7 @@ VERBS = {
     "in-flight": Verb({"name": "snapshot.in_channel"}, _CHANNEL, ("value|message",)),
 }
 EVIDENCE: Evidence = {
-    "snapshot.chandy-lamport": ("record", "send-marker?", "receive-marker"),
+    "snapshot.chandy-lamport": ("record", "send-marker", "receive-marker"),
     "snapshot.consistent": ("record",),
 }
 
