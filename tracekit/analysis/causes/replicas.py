@@ -16,10 +16,11 @@ import pyarrow.compute as pc
 from tracekit.analysis.causes.lines import name_lane
 from tracekit.analysis.causes.server_logs import ServerLogs, with_columns
 from tracekit.analysis.causes.wordings import Effect
-from tracekit.analysis.causes.written import NO_KEY, Written
+from tracekit.analysis.causes.written import Written
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by
 from tracekit.execution import Execution
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.recognize.mentions import NO_KEY
 
 
 class ServerEvents:

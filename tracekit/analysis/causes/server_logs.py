@@ -20,14 +20,14 @@ from tracekit.analysis.causes.disturbances import Disturbances
 from tracekit.analysis.causes.lines import MAX_APART_NS, MAX_LINE, Lines, find_offset, read_times
 from tracekit.analysis.causes.log_files import MAX_FOUND, LogFiles
 from tracekit.analysis.causes.wordings import NETWORK, Effect, read_effect, read_topic
-from tracekit.analysis.causes.written import NO_KEY, Written, extract
+from tracekit.analysis.causes.written import Written
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
 from tracekit.execution import Execution
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.words import split_words, word_list
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.inputs.read.authors import name_of_file
-from tracekit.inputs.recognize.mentions import BETWEEN
+from tracekit.inputs.recognize.mentions import BETWEEN, NO_KEY, extract
 from tracekit.inputs.recognize.server_line import (
     ID,
     MESSAGE_LABELS,

@@ -10,12 +10,9 @@ from collections.abc import Collection
 from enum import IntEnum
 
 from tracekit.inputs.read.accounts.leftovers import has_words, signs_in
+from tracekit.inputs.recognize.mentions import KEY, VALUE
 from tracekit.inputs.recognize.server_line import SPEAKER, Stage, stage_of
 
-# These stand for a key of the run and for its value, so that lines about different writes are read
-# only once.
-KEY = "\x01"
-VALUE = "\x02"
 LEADERSHIP = "leadership"
 NETWORK = "network"
 OUTAGE = "crash, pause or restart"

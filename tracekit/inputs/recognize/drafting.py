@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tracekit.base import shell
-from tracekit.errors import TracekitError
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.text import head_of, is_binary
@@ -22,6 +20,8 @@ from tracekit.trace.parquet import MAGIC, read_encoded_table
 if TYPE_CHECKING:
     from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
     from tracekit.inputs.read.drafts.infer import Draft
+    from tracekit.inputs.recognize.kinds_of_logs import Kinds
+    from tracekit.trace.trace import Trace
 
 UNWRAP = "unwrap = true    # first remove what Docker, syslog or a similar tool added to each line"
 
@@ -72,7 +72,7 @@ def draft_of(
     """
     from tracekit.inputs.read.drafts.infer import draft
 
-    new_draft = draft(without_servers(logs), about, echoes)
+    new_draft = draft(logs, about, echoes)
     if not any(
         isinstance(log, MemoryPath) and log.origin and log.origin.is_unwrapped for log in logs
     ):
@@ -81,44 +81,21 @@ def draft_of(
     return replace(new_draft, text=f"{comments}\n\n{UNWRAP}\n{body}")
 
 
-def without_servers(logs: Sequence[Path]) -> Sequence[Path]:
-    """Leaves out the servers' logs if the others are a history.
+def kinds_of(
+    logs: Sequence[Path], about: Collection[str] = (), known: Mapping[Trace, Path] | None = None
+) -> Kinds:
+    """Tells apart some of `logs_in`. known: the run's other logs, each with its file."""
+    from tracekit.inputs.recognize.kinds_of_logs import Kinds
 
-    It keeps them if they can have a draft of their own.
-    """
-    if len(logs) < 2:
-        return logs
-    from tracekit.inputs.read.drafts.infer import by_kind
-    from tracekit.inputs.recognize.server_logs import of_clients
-
-    clients = of_clients(logs)
-    if len(clients) == len(logs) or not _has_draft(clients, of_calls=True):
-        return logs
-    apart = [alike for alike in by_kind(logs) if not any(log in clients for log in alike)]
-    kept = [
-        *clients,
-        *(log for alike in apart if _has_draft(alike, of_calls=False) for log in alike),
-    ]
-    return [log for log in logs if log in kept]
+    return Kinds(logs, partial(draft_of, about=about), known or {})
 
 
-def _has_draft(logs: Sequence[Path], *, of_calls: bool) -> bool:
-    with suppress(TracekitError):
-        drafted = draft_of(logs)
-        return drafted.checkable and drafted.is_history is of_calls
-    return False
-
-
-def draft_by_kind(logs: Sequence[Path], about: Collection[str] = ()) -> Mapping[Path, Draft]:
+def draft_by_kind(logs: Sequence[Path]) -> Mapping[Path, Draft]:
     """Drafts a mapping for each kind of log.
 
     A log that gets none here gets its own, or an error, when it is read.
     """
-    if not logs:
-        return {}
-    from tracekit.inputs.recognize.kinds_of_logs import Kinds
-
-    return Kinds(logs, partial(draft_of, about=about)).drafts()
+    return kinds_of(logs).drafts() if logs else {}
 
 
 def how_to_save(arguments: Sequence[str]) -> str:

@@ -6,57 +6,83 @@ Adding the servers' logs thus does not change how the clients' logs are read.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from tracekit.errors import TracekitError
-from tracekit.inputs.read.authors import name_of_file
-from tracekit.inputs.read.drafts import echoes
-from tracekit.inputs.read.drafts.infer import Draft, by_kind
+from tracekit.inputs.read.drafts.infer import DRAFTED, Draft, by_kind
 from tracekit.inputs.read.drafts.subjects.meanings import CALLS, MESSAGES
-from tracekit.inputs.recognize.server_logs import start_of
+from tracekit.inputs.read.mappings.reader import read_with
+from tracekit.inputs.recognize.repeated_calls import CALL
+from tracekit.inputs.recognize.server_logs import HISTORY_START, ServerLogs, start_of
+from tracekit.trace.trace import Trace
 
 SHARED_WORDS = 0.6
 """Logs with this share of their words in common are written by the same code."""
 MAX_GROUPS = 8
 START = 1 << 16
+NO_EVENTS = Draft(
+    f"""{DRAFTED}
+ignore = '.'
+[text]
+pattern = '(?<line>.+)'
+[event]
+process = "@file"
+kind = {{ constant = "internal" }}
+""",
+    "a server's log",
+    understood=0,
+    total=0,
+    checkable=True,
+)
+"""The draft for a server's log that only repeats the clients' calls."""
 
 
 class Kinds:
     """The logs of a run that no reader knows.
 
     draft: drafts one mapping for some logs, given `echoes`.
+    known: the run's other logs, each with its file.
     """
 
-    def __init__(self, logs: Sequence[Path], draft: Callable[..., Draft]) -> None:
+    def __init__(
+        self, logs: Sequence[Path], draft: Callable[..., Draft], known: Mapping[Trace, Path]
+    ) -> None:
         self.logs = list(logs)
         self.draft = draft
-        self.texts = (
-            {log: start_of(log).decode("utf-8", "replace") for log in logs} if len(logs) > 1 else {}
-        )
+        self._tried: dict[tuple[tuple[Path, ...], tuple[str, ...]], Draft | None] = {}
+        self.servers = ServerLogs(logs, known, self._read_calls)
 
     def drafts(self) -> dict[Path, Draft]:
         """Returns the draft for each log that can have one."""
-        names = {log: f"{name_of_file(log)} ({number})" for number, log in enumerate(self.texts)}
-        patterns = echoes.in_files({names[log]: text for log, text in self.texts.items()})
-        servers = [log for log in self.texts if names[log] in patterns]
-        clients = [log for log in self.logs if log not in servers]
-        drafts = self._by_format(clients, ())
-        if not servers:
-            return drafts
+        servers = self.servers
+        drafts = self._by_format(servers.of_clients(self.logs), ())
+        drafts |= self._by_format(servers.unclear, ())
+        drafts |= self._of_servers(list(servers.certain))
+        # A server may also serve clients whose logs are missing.
+        patterns = sorted(set(servers.repeats.values()))
+        return drafts | self._by_format(list(servers.repeats), patterns)
 
-        histories = [draft for draft in drafts.values() if draft.checkable and draft.topic == CALLS]
-        if not histories:
-            return self._by_format(self.logs, ())
-        ignored = list(dict.fromkeys(patterns.values()))
-        own = {
-            log: draft
-            for log, draft in self._by_format(servers, ignored).items()
-            if draft.checkable
-        }
-        # Servers without a draft of their own get the clients', which still accounts for their
-        # other lines.
-        return drafts | dict.fromkeys(servers, histories[0].ignoring(ignored)) | own
+    def _of_servers(self, logs: Sequence[Path]) -> dict[Path, Draft]:
+        """Drafts what the servers log besides the calls, such as their elections."""
+        drafts: dict[Path, Draft] = {}
+        for ignored in ((), (CALL,)):
+            rest = [log for log in logs if log not in drafts]
+            for log, draft in self._by_format(rest, ignored).items():
+                is_useful = draft.checkable and not draft.is_history
+                if is_useful and not self.servers.has_late_caller(log):
+                    drafts[log] = draft
+        rest = [log for log in logs if log not in drafts]
+        return drafts | dict.fromkeys(filter(self.servers.can_skip, rest), NO_EVENTS)
+
+    def _read_calls(self, logs: Sequence[Path]) -> dict[Trace, Path]:
+        histories = {}
+        for log, draft in self._by_format(logs, ()).items():
+            if draft.checkable and draft.is_history:
+                with suppress(TracekitError):
+                    histories[read_with(log, draft.mapping, start_of(log, HISTORY_START))] = log
+        return histories
 
     def _by_format(self, logs: Sequence[Path], ignored: Sequence[str]) -> dict[Path, Draft]:
         drafts: dict[Path, Draft] = {}
@@ -108,16 +134,19 @@ class Kinds:
         return drafts
 
     def _try(self, logs: Sequence[Path], ignored: Sequence[str]) -> Draft | None:
-        try:
-            return self.draft(logs, echoes=ignored)
-        except TracekitError:
-            return None
+        attempt = tuple(logs), tuple(ignored)
+        if attempt not in self._tried:
+            self._tried[attempt] = None
+            with suppress(TracekitError):
+                self._tried[attempt] = self.draft(logs, echoes=ignored)
+        return self._tried[attempt]
 
     def _groups(self, logs: Sequence[Path]) -> list[list[Path]]:
         """Groups the logs by their words."""
         groups: list[tuple[set[str], list[Path]]] = []
         for log in logs:
-            words = set(re.findall(r"(?<![\w=])[A-Za-z_]{2,}\b", self.texts[log][:START]))
+            text = start_of(log, START).decode("utf-8", "replace")
+            words = set(re.findall(r"(?<![\w=])[A-Za-z_]{2,}\b", text))
             alike = (
                 members
                 for known, members in groups

@@ -15,6 +15,9 @@ from tracekit.inputs.parse.words import WORDS, split_words, word_list
 from tracekit.inputs.recognize.mentions import VALUE_LABELS, labelled
 from tracekit.trace.trace import Trace
 
+SKIPPED = (
+    "this server log has no events to check, but it is still searched for the causes of violations"
+)
 MAX_SERVERS = 1000
 MESSAGE_LABELS = "msg|msg_?id|message|message_?id|mid|rpc_?id"
 ID = r"[\w.:/#@-]*\d[\w-]*"

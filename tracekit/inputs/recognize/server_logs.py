@@ -1,121 +1,198 @@
-"""Recognizes the servers' own logs next to the clients' history, if nothing reads them as events.
+"""Tells the servers' logs from the clients' history, by their content.
 
-Such a log is skipped instead of failing the command, and `tracekit.analysis.causes` searches it for
-the cause of a violation. Skipping a call could hide a violation or invent one, so one line that
-looks like a call prevents that.
+What a server logs about a call is not another call. Its log is read for its other events or else
+skipped, and `tracekit.analysis.causes` searches it for the cause of a violation.
 """
 
 from __future__ import annotations
 
-import re
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from itertools import compress
 from pathlib import Path
 
-from tracekit.errors import TracekitError
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import unique
+from tracekit.base.statements import Assumed
+from tracekit.base.words import listed
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.pieces import Text
 from tracekit.inputs.open.text import is_binary, read_start
-from tracekit.inputs.parse.words import WORDS, split_words, word_list
+from tracekit.inputs.parse.lines import joined_lines
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.authors import name_of_file
-from tracekit.inputs.recognize.mentions import names_key
-from tracekit.inputs.recognize.server_line import same_server, servers_of
+from tracekit.inputs.recognize.repeated_calls import (
+    CALL,
+    KEY_LABEL,
+    REPLICATION,
+    Comparison,
+    History,
+    Lines,
+    Side,
+    with_labels,
+)
+from tracekit.inputs.recognize.server_line import SKIPPED, same_server
+from tracekit.trace.columns import matching
+from tracekit.trace.guesses import Alternative, Guess
 from tracekit.trace.trace import Trace
 
-SKIPPED = (
-    "this server log has no events to check, but it is still searched for the causes of violations"
-)
 START = 1 << 20
-MAX_KEYS = 100
-MAX_COMPARED = 5
-WORD_WITH_DIGIT = rb"(?<![\w.:-])[A-Za-z_.:-]*+\d[\w.:-]*"
-REPLICATION = rb"(?i)replicat|\bappl(?:y|ies|ied|ying)\b"
+HISTORY_START = 1 << 24
+RANKED_START = 1 << 16
+RANKED_LINES = 100
 
 
-def has_server_name(path: Path) -> bool:
-    """Whether a file is named after a server's role.
+class ServerLogs:
+    """Finds the servers' logs among some that no reader knows.
 
-    Examples are ``primary.log`` and ``replica-2/out.log``.
+    Parameters
+    ----------
+    known: the logs that have been read, each with its file.
+    read_calls: reads the starts of some logs with drafts, if they are a history.
+
+    Attributes
+    ----------
+    certain: the servers' logs, each with its comparison to the history.
+    unclear: the logs that either a server or a client may have written.
+    repeats: for each other log that repeats some calls, a pattern for those lines.
     """
-    return not set(word_list("server_files")).isdisjoint(split_words(name_of_file(path)))
 
+    def __init__(
+        self,
+        logs: Sequence[Path],
+        known: Mapping[Trace, Path],
+        read_calls: Callable[[Sequence[Path]], Mapping[Trace, Path]] | None = None,
+    ) -> None:
+        self.certain: dict[Path, Comparison] = {}
+        self.unclear: list[Path] = []
+        self.repeats: dict[Path, str] = {}
 
-def of_clients(logs: Sequence[Path]) -> list[Path]:
-    """Leaves out the logs named like servers, if they are only about replication and others remain.
+        histories = {log: file for log, file in known.items() if "f" in log}
+        if not logs or (len(logs) == 1 and not histories):
+            return
+        clients: Sequence[Path] = []
+        for alike in _clients_first(logs) if read_calls else [logs]:
+            if clients and read_calls:
+                histories |= read_calls(clients)
+            if histories:
+                self._compare(alike, histories)
+            clients = self.of_clients(alike)
 
-    One mapping for both sorts would take what servers apply for calls, or the servers for clients.
-    """
-    servers = {log: start_of(log) for log in logs if has_server_name(log)}
-    if not 0 < len(servers) < len(logs) or not any(
-        re.search(REPLICATION, data) for data in servers.values()
-    ):
-        return list(logs)
-    if not all(map(_only_messages, servers.values())):
-        return list(logs)
-    return [log for log in logs if log not in servers]
+    def _compare(self, logs: Sequence[Path], histories: Mapping[Trace, Path]) -> None:
+        history = History({log: _lines_of(file, HISTORY_START) for log, file in histories.items()})
+        for log in logs:
+            comparison = Comparison(_lines_of(log, START), history)
+            side = Side.SERVER if _is_quiet_server(log, comparison) else comparison.side()
+            if side is Side.SERVER:
+                self.certain[log] = comparison
+            elif side is Side.UNCLEAR:
+                self.unclear.append(log)
+            elif pattern := comparison.shared_requests():
+                self.repeats[log] = pattern
 
+    def of_clients(self, logs: Sequence[Path]) -> list[Path]:
+        """Returns those of some logs that repeat no calls."""
+        others = {*self.certain, *self.unclear, *self.repeats}
+        return [log for log in logs if log not in others]
 
-def is_server_log(path: Path, logs: Collection[Trace]) -> bool:
-    """Whether a file is named like a history's server, and has no events other than messages.
+    def doubt_calls(self, trace: Trace, logs: Collection[Path]) -> Trace:
+        """Adds the reading in which servers wrote the unclear logs, if a trace is from one."""
+        is_unclear = [log in self.unclear for log in logs]
+        if "f" not in trace or not any(is_unclear):
+            return trace
+        names = listed(sorted(log.name for log in self.unclear))
+        by_servers = Alternative(
+            "servers wrote those lines",
+            "they only repeat the other logs' calls",
+            f"leave out {names}",
+            partial(trace.select, slice(0)) if all(is_unclear) else None,
+        )
+        chosen = f"clients made the calls in {names}"
+        guess = Guess(Assumed.READER, chosen, "assumed", "give a mapping with --from", [by_servers])
+        return replace(trace, inferred=(*trace.inferred, guess))
 
-    No line of it may look like any other event.
-    """
-    histories = [log for log in logs if "f" in log and "key" in log]
-    is_known = any(same_server(name_of_file(path), servers_of(log)) for log in histories)
-    if not histories or not (is_known or has_server_name(path)):
+    def can_skip(self, log: Path) -> bool:
+        """Whether a log is a server's up to its end, and has no events other than messages."""
+        if comparison := self.certain.get(log):
+            with suppress(TracekitError):
+                return all(_is_harmless(piece.data, comparison) for piece in Text(log).pieces())
         return False
-    # Then servers log their own calls.
-    if any(has_server_name(Path(log.path or "")) for log in histories):
+
+    def has_late_caller(self, log: Path) -> bool:
+        """Whether a log starts as a server's, and then has another writer's calls."""
+        comparison = self.certain[log]
+        with suppress(TracekitError):
+            return any(_has_caller(_split(piece.data), comparison) for piece in Text(log).pieces())
+        return True
+
+
+def skip(log: Path) -> TracekitError:
+    """Returns the outcome for a server's log that gives no events."""
+    return TracekitError("TK201", SKIPPED, at=str(log), kind=ErrorKind.ALL_IGNORED)
+
+
+def _clients_first(logs: Sequence[Path]) -> list[Sequence[Path]]:
+    """Groups the logs by how much they look like a client's."""
+    starts = [_lines_to_rank(log) for log in logs]
+    # Compiling the patterns takes longer than searching a log, so all are searched at once.
+    texts = pa.concat_arrays(starts)
+    owner = np.repeat(np.arange(len(logs)), list(map(len, starts)))
+    matters = matching(texts, f"{CALL}|{KEY_LABEL}")
+    ranks = Lines(texts.filter(matters)).rank(owner[matters], len(logs))
+    return [list(compress(logs, ranks == rank)) for rank in unique(ranks)[::-1]]
+
+
+def _lines_to_rank(log: Path) -> pa.Array:
+    lines = _lines_of(log, RANKED_START)
+    return lines[:: len(lines) // RANKED_LINES | 1]
+
+
+def _is_quiet_server(log: Path, comparison: Comparison) -> bool:
+    """Whether a server has written a log that says nothing about the calls."""
+    lines = comparison.lines
+    if lines.has_call.any() or (comparison.has_value & ~comparison.repeats).any():
         return False
-    start = start_of(path)
-    if is_binary(start) or not (
-        is_known or _mentions_a_key(start.decode("utf-8", "replace"), histories)
-    ):
+    if not matching(lines.texts, ".").any():
         return False
-    with suppress(TracekitError):
-        return all(_only_messages(piece.data) for piece in Text(path).pieces())
-    return False
+    if same_server(name_of_file(log), comparison.history.servers.to_pylist()):
+        return True
+    has_data = comparison.has_key | matching(lines.texts, KEY_LABEL)
+    return bool(comparison.is_by_server.any() and not has_data.any())
 
 
-def written_like(known: Sequence[Path], files: Collection[Path]) -> list[Path]:
-    """Returns the files of which at least half the lines are in the known logs too.
-
-    Numbers and hosts are ignored in the comparison.
-    """
-    usual = {line for log in known[:MAX_COMPARED] for line in _wordings(log)}
-    wordings = {file: _wordings(file) for file in files}
-    return [
-        file
-        for file, lines in wordings.items()
-        if 2 * sum(map(usual.__contains__, lines)) >= len(lines) > 0
-    ]
+def _has_caller(texts: pa.Array, comparison: Comparison) -> bool:
+    calls = texts.filter(matching(texts, CALL) & ~matching(texts, REPLICATION))
+    return comparison.has_other_caller(Lines(calls))
 
 
-def _wordings(log: Path) -> list[bytes]:
-    return [
-        re.sub(WORD_WITH_DIGIT, b"0", line) for line in start_of(log).splitlines() if line.strip()
-    ]
+def _is_harmless(data: bytes, comparison: Comparison) -> bool:
+    """Whether the lines that repeat no call look like no event, other than a send or a receive."""
+    texts = _split(data)
+    if _has_caller(texts, comparison):
+        return False
+    others = joined_lines(texts.filter(~matching(texts, CALL)).cast(pa.large_string()))
+    account, _ = Ledger("", "", others).settle(Clues(by_words=True))
+    return all(set(shape.fields) <= {"message"} for shape in account.shapes)
 
 
-def start_of(path: Path) -> bytes:
-    """Returns the first megabyte of a log in UTF-8, or nothing if it cannot be read."""
-    with suppress(TracekitError):
-        return read_start(path, START).text
+def _lines_of(log: Path, size: int) -> pa.Array:
+    start = start_of(log, size)
+    return _split(b"" if is_binary(start[:RANKED_START]) else start)
+
+
+def _split(data: bytes) -> pa.Array:
+    text = pa.array([data.decode("utf-8", "replace")])
+    return with_labels(pc.split_pattern(text, "\n").flatten())
+
+
+def start_of(path: Path, size: int = START) -> bytes:
+    """Returns the first lines of a log in UTF-8, or nothing if it cannot be read."""
+    with suppress(TracekitError, OSError):
+        return read_start(path, size, finish_line=True).text
     return b""
-
-
-def _only_messages(data: bytes) -> bool:
-    """Whether no line has the words of a call, or of any other event than a send or a receive."""
-    calls = {word for words in WORDS["calls"].values() for word in words.split() if len(word) > 1}
-    shapes = Ledger("", "", data).settle(Clues(by_words=True))[0].shapes
-    return all(
-        set(shape.fields) <= {"message"} and calls.isdisjoint(split_words(shape.example))
-        for shape in shapes
-    )
-
-
-def _mentions_a_key(text: str, histories: Sequence[Trace]) -> bool:
-    columns = [column for log in histories if (column := log.get("key")) is not None]
-    keys = {column.at(row) for column in columns for row in range(min(len(column), MAX_KEYS))}
-    return any(str(key) in text and names_key(text, str(key)) for key in keys - {None})

@@ -21,11 +21,10 @@ from tracekit.inputs.recognize.catalog import find_format
 from tracekit.inputs.recognize.choice import INFER, ByDraft, ByFormat, Choice
 from tracekit.inputs.recognize.detection import is_declared
 from tracekit.inputs.recognize.drafting import (
-    draft_by_kind,
     draft_of,
     how_to_save,
+    kinds_of,
     logs_in,
-    without_servers,
 )
 from tracekit.inputs.recognize.near_traces import Outcome, is_better, needs_draft, readers_of
 from tracekit.inputs.whole.one_file import Reader, read_span_files
@@ -127,24 +126,25 @@ class Logs:
         stated = [choice for choice in self.choices if choice != INFER]
         is_asked = INFER in self.choices
         outcomes = dict(zip(files, self._try_each(list(files.values()), stated), strict=True))
+        known = {log: files[paths] for paths, log in _single_logs(outcomes).items()}
         if stated:
             unknown = {
                 paths: file
                 for paths, file in files.items()
                 if is_asked and _is_misfit(outcomes[paths])
             }
-            return outcomes | self._read_as_drafted(unknown, is_asked)
+            return outcomes | self._read_as_drafted(unknown, known, is_asked)
 
         alike = self._read_like_the_others(files, outcomes)
         outcomes |= alike
         if is_asked:
             remaining = {paths: file for paths, file in files.items() if paths not in alike}
-            return outcomes | self._read_as_drafted(remaining, is_asked)
+            return outcomes | self._read_as_drafted(remaining, known, is_asked)
 
         unknown = {
             p: file for p, file in files.items() if p[0] in self.named and needs_draft(outcomes[p])
         }
-        drafted = self._read_as_drafted(unknown, is_asked)
+        drafted = self._read_as_drafted(unknown, known, is_asked)
         return outcomes | {
             p: found for p, found in drafted.items() if is_better(found, outcomes[p], files[p])
         }
@@ -194,7 +194,7 @@ class Logs:
 
         It still writes what its siblings write, and a client does not.
         """
-        from tracekit.inputs.recognize.server_logs import written_like
+        from tracekit.inputs.recognize.siblings import written_like
 
         similar = written_like(siblings, files.values())
         outcomes = {
@@ -202,44 +202,59 @@ class Logs:
         }
         return {paths: outcome for paths, outcome in outcomes.items() if _is_idle(outcome)}
 
-    def _read_as_drafted(self, files: Mapping[Paths, Path], is_asked: bool) -> dict[Paths, Outcome]:
+    def _read_as_drafted(
+        self, files: Mapping[Paths, Path], known: Mapping[Trace, Path], is_asked: bool
+    ) -> dict[Paths, Outcome]:
         """Reads files with one draft for each kind, unless they are separate runs.
 
+        known: the logs that have been read without a draft, each with its file.
         is_asked: whether ``--from infer`` is given. If not, a draft that no check can use is
             dropped.
         """
+        if self.join is not False:
+            return self._draft_together(files, known, is_asked)
         outcomes: dict[Paths, Outcome] = {}
-        groups = [[paths] for paths in files] if self.join is False else [list(files)]
-        for group in groups:
-            logs_of = {paths: _logs_to_draft(files[paths], is_asked) for paths in group}
-            kept_logs = without_servers([log for logs in logs_of.values() for log in logs])
-            candidates = [
-                paths
-                for paths in group
-                if not logs_of[paths] or any(log in kept_logs for log in logs_of[paths])
-            ]
+        for paths, file in files.items():
+            outcomes |= self._draft_together({paths: file}, {}, is_asked)
+        return outcomes
 
-            drafts = draft_by_kind(kept_logs, self.about)
-            drafts = {log: draft for log, draft in drafts.items() if is_asked or draft.checkable}
-            drafts_of = {
-                paths: {drafts[log] for log in logs if log in drafts}
-                for paths, logs in logs_of.items()
-            }
+    def _draft_together(
+        self, files: Mapping[Paths, Path], known: Mapping[Trace, Path], is_asked: bool
+    ) -> dict[Paths, Outcome]:
+        logs_of = {paths: _logs_to_draft(file, is_asked) for paths, file in files.items()}
+        is_fallback = is_asked and len(self.choices) > 1
+        if not any(logs_of.values()) and not is_fallback:
+            return {}
+        from tracekit.inputs.recognize.kinds_of_logs import NO_EVENTS
+        from tracekit.inputs.recognize.server_logs import skip
 
-            for paths in candidates:
-                is_forced = is_asked and (logs_of[paths] or len(self.choices) > 1)
-                if not drafts_of[paths] and not is_forced:
-                    continue
-                alike = [other for other in candidates if drafts_of[other] == drafts_of[paths]]
+        redrafted = {files[paths] for paths, logs in logs_of.items() if logs}
+        known = {log: file for log, file in known.items() if file not in redrafted}
+        kinds = kinds_of([log for logs in logs_of.values() for log in logs], self.about, known)
+        drafts = {log: one for log, one in kinds.drafts().items() if is_asked or one.checkable}
+        drafts_of = {
+            paths: {drafts[log] for log in logs if log in drafts} for paths, logs in logs_of.items()
+        }
+
+        outcomes: dict[Paths, Outcome] = {}
+        skipped: dict[Paths, Outcome] = {}
+        for paths, logs in logs_of.items():
+            may_have_calls = any(log not in kinds.servers.certain for log in logs)
+            is_forced = is_asked and may_have_calls if logs else is_fallback
+            if {drafts.get(log) for log in logs} == {NO_EVENTS}:
+                skipped[paths] = skip(files[paths])
+            elif drafts_of[paths] or is_forced:
+                alike = [other for other in files if drafts_of[other] == drafts_of[paths]]
                 note = how_to_save([path for other in alike for path in other])
                 outcome = self._try(files[paths], (ByDraft(drafts),))
                 if isinstance(outcome, list):
                     outcome = [_with_note(trace, note) for trace in outcome]
+                    outcome = [kinds.servers.doubt_calls(trace, logs) for trace in outcome]
                 outcomes[paths] = outcome
 
-            drafted = {paths: outcomes[paths] for paths in candidates if drafts_of[paths]}
-            outcomes |= self._with_guessed_lines(drafted, files, drafts)
-        return outcomes
+        drafted = {paths: outcome for paths, outcome in outcomes.items() if drafts_of[paths]}
+        used = {log: draft for log, draft in drafts.items() if draft is not NO_EVENTS}
+        return skipped | outcomes | self._with_guessed_lines(drafted, files, used)
 
     def _with_guessed_lines(
         self,
@@ -404,7 +419,9 @@ def draft_for(files: Mapping[str, Path]) -> Draft:
         if not any(path in log.files for log in rotated)
     ]
     whole = [*(log.joined() for log in rotated), *map(as_file, whole)]
-    return draft_of([log for file in whole for log in logs_in(file)] or whole)
+    logs = [log for file in whole for log in logs_in(file)]
+    servers = kinds_of(logs).servers.certain
+    return draft_of([log for log in logs if log not in servers] or whole)
 
 
 def _as_own_log(piece: Outcome, whole: Trace, rotated: Rotated) -> Outcome:

@@ -304,14 +304,20 @@ def _server_logs(
     failed: Mapping[str, TracekitError], files: Files, logs: Origins
 ) -> dict[str, str]:
     """The unreadable files that are the logs of a history's servers, with the reason to skip."""
-    from tracekit.inputs.recognize.server_logs import SKIPPED, is_server_log
+    histories = {log: files.paths[own[0]] for log, own in logs.items() if own and "f" in log}
+    if not histories:
+        return {}
+    from tracekit.inputs.recognize.server_line import SKIPPED
+    from tracekit.inputs.recognize.server_logs import ServerLogs
 
     misfits = [
         path
         for path, error in failed.items()
         if error.code in MISFITS or error.kind in (ErrorKind.UNKNOWN_FORMAT, ErrorKind.ALL_IGNORED)
     ]
-    return {path: SKIPPED for path in misfits if is_server_log(files.paths[path], logs)}
+    unjudged = {path: files.paths[path] for path in misfits if failed[path].summary != SKIPPED}
+    servers = ServerLogs(list(unjudged.values()), histories)
+    return {path: SKIPPED for path, file in unjudged.items() if servers.can_skip(file)}
 
 
 def _may_skip(

@@ -18,7 +18,7 @@ from tracekit.analysis.causes.lines import read_times
 from tracekit.analysis.causes.log_files import LogFiles, read_pieces
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
-from tracekit.inputs.recognize.server_logs import SKIPPED
+from tracekit.inputs.recognize.server_line import SKIPPED
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, Trace

@@ -56,17 +56,7 @@ def repeated_ids(ids: Mapping[str, Set[str]]) -> dict[str, set[str]]:
     return repeated
 
 
-def in_files(texts: Mapping[str, str]) -> dict[str, str]:
-    """Returns, for each server's log, a pattern for the lines that repeat a call.
-
-    texts: by the log's name.
-    """
-    ids = {name: set(re.findall(REQUEST_ID, text)) for name, text in texts.items()}
-    patterns = {name: _pattern(shared, ids[name]) for name, shared in repeated_ids(ids).items()}
-    return {name: pattern for name, pattern in patterns.items() if pattern}
-
-
-def _pattern(shared: Set[str], every: Set[str]) -> str | None:
+def ignore_pattern(shared: Set[str], every: Set[str]) -> str | None:
     """Returns a pattern for the shared ids, unless it would have to list too many of them."""
     if shared == every:
         return rf"{LABEL}[\w-]*\d"
@@ -91,7 +81,7 @@ def in_rows(log: LogColumns) -> tuple[Bool, str] | None:
         ids = {name: set(requests.only(writers.among([name])).labels) for name in log.words(path)}
         repeated = repeated_ids(ids)
         shared = set[str]().union(*repeated.values())
-        with_id = _pattern(shared, set[str]().union(*map(ids.__getitem__, repeated)))
+        with_id = ignore_pattern(shared, set[str]().union(*map(ids.__getitem__, repeated)))
         rows = writers.among(repeated) & requests.among(shared)
         if with_id and rows.any():
             by_server = _as_writer(sorted(repeated), log.table.texts[int(rows.argmax())].as_py())
