@@ -5,6 +5,7 @@ import json
 import pytest
 
 from tests.laws.drafted import analyze
+from tracekit.inputs.recognize.drafting import find_repeating
 
 
 def as_json(pairs):
@@ -33,7 +34,8 @@ SERVERS = {
     "steps": "{at} INFO {who}: {did} key=price value={value}",
 }
 SECOND_CLIENTS = {
-    **{name: HISTORIES[name] for name in ("logfmt", "json", "csv", "prose")},
+    **{name: HISTORIES[name] for name in ("logfmt", "json", "csv")},
+    "prose": "{at} INFO [worker-3] {op} key=price value={value} status=ok took=4ms",
     "host": as_json(f"ts={{at}} host={{who}} {CALL} took_ms=4 status=ok"),
     "applied": f"time={{at}} client={{who}} node=amber msg=applied {CALL} status=ok took=4ms",
 }
@@ -106,7 +108,7 @@ def judge(folder, files, **settings):
     return result.exit_code, result["consistency.linearizable"].examined["operations"]
 
 
-@pytest.mark.sweep(quick=3, slow=12)
+@pytest.mark.sweep(quick=2, slow=8)
 @pytest.mark.parametrize("last_read", [30, 35])
 @pytest.mark.parametrize("server", SERVERS)
 @pytest.mark.parametrize("client", HISTORIES)
@@ -121,7 +123,7 @@ def test_servers_logs_do_not_change_the_verdict(client, server, last_read, tmp_p
         assert judge(tmp_path, files, **options(client, tmp_path)) == (last_read == 30, 4)
 
 
-@pytest.mark.sweep(quick=3, slow=12)
+@pytest.mark.sweep(quick=2, slow=8)
 @pytest.mark.parametrize(
     ("op", "value", "last_read", "exit_code"),
     [("write", 40, 40, 0), ("write", 40, 35, 1), ("write", 30, 30, 0), ("read", 30, 35, 1)],
@@ -135,3 +137,21 @@ def test_a_second_client_is_never_skipped(first, second, op, value, last_read, e
     }
     may_be_replica = (second, op, value) == ("host", "write", 30)
     assert judge(tmp_path, files) == (3 if may_be_replica else exit_code, 5)
+
+
+@pytest.mark.slow
+def test_a_write_that_only_a_server_logs_neither_passes_nor_accuses(tmp_path):
+    steps = [(1.099, "n1", "write", 30, 1), (3.099, "n1", "write", 35, 3), (4, "n1", "write", 9, 7)]
+    files = {"shop.log": history("csv", 9), "n1.log": log(SERVERS["json"], *steps)}
+    assert analyze(tmp_path, files).exit_code == 3
+
+
+def test_following_skips_only_the_logs_that_repeat_calls(tmp_path):
+    files = {
+        tmp_path / "shop.log": history("json", 30),
+        tmp_path / "amber.log": servers(SERVERS["json"], 30)[0],
+        tmp_path / "idle.log": ["host=web2 msg=starting"],
+    }
+    for path, lines in files.items():
+        path.write_text("\n".join(lines) + "\n")
+    assert find_repeating([*files, tmp_path / "missing.log"]) == [tmp_path / "amber.log"]

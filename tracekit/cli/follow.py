@@ -33,7 +33,8 @@ from tracekit.inputs.config import Config
 from tracekit.inputs.find.archives import is_pipe
 from tracekit.inputs.find.paths import expand_glob
 from tracekit.inputs.find.rotation import has_live_file, named_alike
-from tracekit.inputs.recognize.choice import Choice, find_function
+from tracekit.inputs.recognize.choice import INFER, Choice, find_function
+from tracekit.inputs.recognize.drafting import find_repeating
 from tracekit.report.ci.baseline import Baseline
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.terminal import render_violation
@@ -248,7 +249,8 @@ def followed(
         is_over = False
         if file:
             stack.callback(lambda: file.close(remove=is_over))
-        progress, notes = _resume(file, state is not None, names, terminal)
+        with_events = _skip_server_logs(names, config, terminal)
+        progress, notes = _resume(file, state is not None, with_events, terminal)
         room = resources.memory - BASE
         choices = choices_by_file({name: _path_of(name) for name in names}, config, join=True)
         inputs = [
@@ -268,6 +270,15 @@ def followed(
         terminal.clear()
         yield replace(result, notes=(*notes, *result.notes))
         is_over = has_ended or (state is None and signal.SIGTERM not in received)
+
+
+def _skip_server_logs(names: Sequence[str], config: Config, terminal: Terminal) -> Sequence[str]:
+    """Each log is drafted by itself, which would take what a server applies for more calls."""
+    drafted = [Path(name) for name in names if list(config.settings(name).from_) == [INFER]]
+    servers = find_repeating(drafted) if len(drafted) > 1 else []
+    for log in servers:
+        terminal.note(f"skipped {log}: this server log only repeats the clients' calls")
+    return [name for name in names if Path(name) not in servers]
 
 
 def _open_state(

@@ -98,6 +98,14 @@ def draft_by_kind(logs: Sequence[Path]) -> Mapping[Path, Draft]:
     return kinds_of(logs).drafts() if logs else {}
 
 
+def find_repeating(files: Sequence[Path]) -> list[Path]:
+    """Returns the servers' logs that have so far only repeated the calls in the other files."""
+    logs = [file for file in files if file.is_file() and _needs_draft(file)]
+    servers = kinds_of(logs).servers
+    proven = [log for log, comparison in servers.certain.items() if comparison.is_proof.any()]
+    return list(filter(servers.can_skip, proven))
+
+
 def how_to_save(arguments: Sequence[str]) -> str:
     """Says how to save the draft for some files."""
     name = Path(arguments[0]).name.partition(".")[0].strip("-") or "log"

@@ -14,7 +14,6 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.read.drafts.infer import DRAFTED, Draft, by_kind
 from tracekit.inputs.read.drafts.subjects.meanings import CALLS, MESSAGES
 from tracekit.inputs.read.mappings.reader import read_with
-from tracekit.inputs.recognize.repeated_calls import CALL
 from tracekit.inputs.recognize.server_logs import HISTORY_START, ServerLogs, start_of
 from tracekit.trace.trace import Trace
 
@@ -57,24 +56,51 @@ class Kinds:
     def drafts(self) -> dict[Path, Draft]:
         """Returns the draft for each log that can have one."""
         servers = self.servers
-        drafts = self._by_format(servers.of_clients(self.logs), ())
-        drafts |= self._by_format(servers.unclear, ())
-        drafts |= self._of_servers(list(servers.certain))
+        clients = [log for log in self.logs if any(log in alike for alike in servers.clients)]
+        drafts = self._of_clients(clients)
+        drafts |= self._by_format(
+            [log for log in servers.unclear if log not in servers.repeats], ()
+        )
         # A server may also serve clients whose logs are missing.
-        patterns = sorted(set(servers.repeats.values()))
-        return drafts | self._by_format(list(servers.repeats), patterns)
+        drafts |= self._by_format(list(servers.repeats), sorted(set(servers.repeats.values())))
+        if not servers.certain:
+            return drafts
 
-    def _of_servers(self, logs: Sequence[Path]) -> dict[Path, Draft]:
-        """Drafts what the servers log besides the calls, such as their elections."""
-        drafts: dict[Path, Draft] = {}
-        for ignored in ((), (CALL,)):
-            rest = [log for log in logs if log not in drafts]
-            for log, draft in self._by_format(rest, ignored).items():
-                is_useful = draft.checkable and not draft.is_history
-                if is_useful and not self.servers.has_late_caller(log):
-                    drafts[log] = draft
-        rest = [log for log in logs if log not in drafts]
-        return drafts | dict.fromkeys(filter(self.servers.can_skip, rest), NO_EVENTS)
+        # A server that never saw a call still takes part in the elections.
+        peers = [log for log in clients if log not in drafts or not drafts[log].is_history]
+        certain = [log for log in servers.certain if not servers.has_late_caller(log)]
+        own = self._besides_calls([*certain, *peers], ())
+        own |= {log: NO_EVENTS for log in certain if log not in own and servers.can_skip(log)}
+        if any(log not in own for log in certain):
+            calls = {servers.certain[log].history.call_pattern for log in certain}
+            own |= self._besides_calls(certain, sorted(calls))
+        return drafts | own
+
+    def _of_clients(self, logs: Sequence[Path]) -> dict[Path, Draft]:
+        """Drafts histories in different layouts apart, if a joint draft loses lines or times."""
+        joint = self._by_format(logs, ())
+        apart: dict[Path, Draft] = {}
+        for alike in filter(None, self.servers.clients):
+            own = self._by_format(alike, ())
+            if len(own) < len(alike) or not all(
+                one.checkable and one.is_history for one in own.values()
+            ):
+                return joint
+            apart |= own
+
+        def count_lines(drafts: Mapping[Path, Draft]) -> int:
+            return sum(draft.understood for draft in set(drafts.values()))
+
+        def count_timed(drafts: Mapping[Path, Draft]) -> int:
+            return sum(map(_has_times, drafts.values()))
+
+        loses = count_lines(joint) < count_lines(apart) or count_timed(joint) < count_timed(apart)
+        return apart if loses else joint
+
+    def _besides_calls(self, logs: Sequence[Path], ignored: Sequence[str]) -> dict[Path, Draft]:
+        """Drafts what servers log besides the calls, such as their elections."""
+        drafts = self._by_format(logs, ignored)
+        return {log: one for log, one in drafts.items() if one.checkable and not one.is_history}
 
     def _read_calls(self, logs: Sequence[Path]) -> dict[Trace, Path]:
         histories = {}
@@ -158,6 +184,10 @@ class Kinds:
             else:
                 groups.append((words, [log]))
         return [members for _, members in groups]
+
+
+def _has_times(draft: Draft) -> bool:
+    return any(source.target in ("time_ns", "start", "end") for source in draft.mapping.sources)
 
 
 def _reads_better(own: Draft, joint: Draft | None, meant: int) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from enum import Enum, auto
+from functools import cached_property
 
 import numpy as np
 import pyarrow as pa
@@ -26,10 +27,11 @@ from tracekit.inputs.recognize.mentions import (
     find_values,
     is_searchable,
 )
-from tracekit.inputs.recognize.server_line import servers_of
+from tracekit.inputs.recognize.server_line import REPLICATING, servers_of
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import Trace
 
+MAX_EVENTS = 500_000
 MAX_LINES = 2000
 """This many lines of a log are compared with the history, value by value."""
 
@@ -51,7 +53,7 @@ def _label(*lists: str) -> str:
 
 CALL = _verb(*WORDS["calls"].values())
 READ = _verb(WORDS["calls"]["read"])
-REPLICATION = _verb(r"replicat\w+ appl(?:y|ies|ied|ying)")
+REPLICATION = _verb(REPLICATING)
 STAGE = _verb(*WORDS["stages"].values())
 KEY_LABEL = _label(KEY_LABELS)
 CLIENT_LABEL = _label(WORDS["columns"]["client"])
@@ -60,6 +62,9 @@ SERVER_NAME = rf"\b{_any_of(WORDS['lists']['server_files'])}(?:\b|[_\d])|^[nsr]-
 TIMED = rf"{_label(WORDS['columns']['duration'], WORDS['columns']['start'])}|\d ?[mµun]s\b"
 NAME = r"[\w.:/@-]*\w"
 LEVEL = rf"\[?\b{_any_of(WORDS['lists']['levels'])}\b *\]?:?"
+STAMP = r"^(?:[A-Z][a-z]{2} +\d+ +\d|[IWE]\d{4})?(?:\d[TZ]|[^A-Za-z{])*"
+THREAD = _any_of(WORDS["columns"]["thread"])
+ADDRESS = r"\d\.\d+\.\d|:\d{4}"
 ONLY_KEY = "@"
 """Stands for the key of a history that has none."""
 
@@ -83,7 +88,7 @@ class Lines:
         self.request = _request_ids(texts)
 
         plain = pc.replace_substring_regex(texts, LEVEL, "")
-        in_header = extract(plain, r"^(?:[^A-Za-z{]|\d[TZ])*", r"[A-Za-z][\w.-]*", r"[\]: ]")
+        in_header = extract(plain, STAMP, r"[A-Za-z][\w.-]*", r"[\]: ]")
         in_header = pc.if_else(matching(in_header, f"^(?:{CALL}|{STAGE})$"), "", in_header)
         client = extract(texts, CLIENT_LABEL, NAME)
         server = extract(texts, SERVER_LABEL, NAME)
@@ -95,6 +100,9 @@ class Lines:
         self.names_client = has_client_name & ~has_server_name
         self.names_server = matching(server, ".") | matching(in_header, SERVER_NAME)
         self.names_server |= has_server_name
+        # A server may know its client only by an address, or by the thread that serves it.
+        self.is_of_connection = matching(self.writer, ADDRESS) & self.names_server
+        self.is_of_connection |= matching(self.writer, THREAD) & ~self.is_timed
 
     def rank(self, log: Int64, logs: int) -> Int64:
         """Ranks some logs. Of two records of the same calls, the client's has the higher rank.
@@ -123,9 +131,14 @@ class History:
     """The calls of some clients.
 
     logs: each trace, with the first lines of its file.
+
+    `reads` and `writes` spell each call in the ways that a line can repeat it: as key and value, as
+    request id, key and value, and as request id and key.
     """
 
     def __init__(self, logs: Mapping[Trace, pa.Array]) -> None:
+        logs = {log.select(slice(MAX_EVENTS // len(logs))): lines for log, lines in logs.items()}
+
         def column(name: str) -> pa.Array:
             return pa.concat_arrays([as_texts(log.get(name), len(log)) for log in logs])
 
@@ -140,11 +153,23 @@ class History:
         # A compare-and-set writes the second value of its pair.
         value = pc.replace_substring_regex(column("value"), r"^\[[^,]*, ?([^,]*)\]$", r"\1")
         value = _plain_values(value)
-        request = pa.concat_arrays([_requests_of(log, lines) for log, lines in logs.items()])
+        self.request = pa.concat_arrays([_requests_of(log, lines) for log, lines in logs.items()])
         self.keys = pc.unique(key)
-        self.is_read = matching(f, READ)
-        self.pairs = _join(key, value)
-        self.requests = _join(request, key)
+        is_read = matching(f, READ)
+        pairs = _join(key, value)
+        spellings = (pairs, _join(self.request, pairs), _join(self.request, key, ""))
+        self.reads = pc.unique(pa.chunked_array([one.filter(is_read) for one in spellings]))
+        self.writes = pc.unique(pa.chunked_array([one.filter(~is_read) for one in spellings]))
+
+    @cached_property
+    def call_pattern(self) -> str:
+        """Matches the lines about calls, but not chatter such as "set the timer"."""
+        if not self.has_keys:
+            return CALL
+        keys = self.keys.filter(matching(self.keys, "[A-Za-z]"))[:MAX_LINES].to_pylist()
+        shapes = {re.sub(r"\d+", r"\\d+", re.escape(key)) for key in keys if is_searchable(key)}
+        data = "|".join([KEY_LABEL, LABEL, *(rf"\b{shape}\b" for shape in sorted(shapes))])
+        return f"{CALL}.*(?:{data})|(?:{data}).*{CALL}"
 
     def find_pairs(self, texts: pa.Array) -> tuple[Bool, pa.Array, pa.Array]:
         """Returns which lines name a key of the history, that key, and the value next to it."""
@@ -165,7 +190,8 @@ class Comparison:
     """The first lines of a log, next to a history."""
 
     def __init__(self, texts: pa.Array, history: History) -> None:
-        if len(texts) > MAX_LINES:
+        self.is_whole = len(texts) <= MAX_LINES
+        if not self.is_whole:
             texts = texts.filter(matching(texts, f"{CALL}|{STAGE}|{KEY_LABEL}"))[:MAX_LINES]
         self.history = history
         self.lines = lines = Lines(texts)
@@ -173,67 +199,79 @@ class Comparison:
         self.has_value = matching(value, ".")
         self.pairs = _join(key, value)
 
-        says_read = matching(texts, READ)
+        self.says_read = matching(texts, READ)
+        self.repeats = self.has_value & self._is_in_history(self.pairs)
+        self.repeats_write = self.has_value & ~self.says_read & _among(self.pairs, history.writes)
+        self.is_new = self.has_value & ~self.repeats
 
-        def is_in_history(own: pa.Array, of_calls: pa.Array) -> Bool:
-            as_read = _among(own, of_calls.filter(history.is_read))
-            as_write = _among(own, of_calls.filter(~history.is_read))
-            return (as_read & (says_read | ~lines.has_call)) | (as_write & ~says_read)
+        self.is_by_server = lines.names_server | _among(lines.writer, history.servers)
+        self.is_by_server &= ~lines.names_client
+        self.is_by_stranger = lines.names_client & ~_among(lines.writer, history.clients)
+        self.is_by_stranger &= ~lines.is_of_connection
+        self.shares_request = self._find_shared_requests()
+        self.is_proof = self.shares_request | self._find_replication()
 
-        self.repeats = self.has_value & is_in_history(self.pairs, history.pairs)
-        self.repeats_write = self.repeats & ~says_read
-        self.shares_request = matching(lines.request, ".") & (self.repeats | ~self.has_value)
-        self.shares_request &= is_in_history(_join(lines.request, key), history.requests)
+    def _is_in_history(self, calls: pa.Array) -> Bool:
+        may_read = self.says_read | ~(self.lines.has_call | self.lines.replicates)
+        as_read = may_read & _among(calls, self.history.reads)
+        as_write = ~self.says_read & _among(calls, self.history.writes)
+        return as_read | as_write
+
+    def _find_shared_requests(self) -> Bool:
+        """The lines that repeat a call under its request id."""
+        lines = self.lines
+        is_known = matching(lines.request, ".") & _among(lines.request, self.history.request)
         # Each client may count from 1, but two do not pick the same random id.
         is_random = matching(lines.request, r"\d[a-f]+\d") & matching(lines.request, ".{8}")
-        like_server = lines.names_server | ~lines.is_timed
-        self.shares_request &= is_random | (like_server & ~self._names_other_client(lines))
+        agrees = self._is_in_history(_join(lines.request, self.pairs))
+        differs = is_known & self.has_key & lines.has_call & ~agrees
+        if 10 * differs.sum() > is_known.sum():
+            return is_known & is_random
+        like_server = (lines.names_server | ~lines.is_timed) & ~self.is_by_stranger
+        has_key = self.has_key | matching(lines.texts, KEY_LABEL)
+        return is_known & (is_random | (like_server & (agrees | ~has_key & self.is_by_server)))
 
-        self.is_by_server = ~lines.names_client & (
-            lines.names_server | _among(lines.writer, history.servers)
-        )
-        applies = lines.replicates & self.has_key & (self.repeats | ~lines.has_call)
-        applies &= lines.names_server | ~lines.names_client
-        is_step = self.is_by_server & self.has_key & ~lines.has_call & matching(texts, STAGE)
-        is_step &= self.repeats & ~lines.is_timed
-        self.is_proof = self.shares_request | applies | is_step | self._copies_writes()
+    def _find_replication(self) -> Bool:
+        """The lines that say, or show, that their writer handles the calls of others."""
+        lines = self.lines
+        applies = lines.replicates & (self.repeats_write | self.has_key & ~lines.has_call)
+        applies &= ~self.is_by_stranger
 
-    def _names_other_client(self, lines: Lines) -> Bool:
-        return lines.names_client & ~_among(lines.writer, self.history.clients)
-
-    def _copies_writes(self) -> Bool:
-        """The lines in which a server repeats writes without timing them, if they are several."""
-        copies = self.is_by_server & self.repeats_write & ~self.lines.is_timed
-        return copies & (len(pc.unique(self.pairs.filter(copies))) > 1)
+        # A client would time its calls.
+        is_note = self.is_by_server & ~lines.is_timed
+        is_step = is_note & self.repeats & ~lines.has_call & matching(lines.texts, STAGE)
+        copies = is_note & self.repeats_write
+        copies &= len(pc.unique(self.pairs.filter(copies))) > 1
+        return applies | is_step | copies
 
     def side(self) -> Side:
         """Says who has written the log."""
         lines = self.lines
         has_other_key = lines.has_call & ~self.has_key & matching(lines.texts, KEY_LABEL)
-        is_new = self.has_value & ~self.repeats
+        is_unknown = (self.is_new | has_other_key) & ~self.shares_request
         if not self.is_proof.any():
-            like_server = self.is_by_server | ~(lines.is_timed | lines.names_client)
-            only_repeats = self.repeats_write.any() and not (is_new | has_other_key).any()
+            names_caller = lines.names_client & ~(lines.names_server | lines.replicates)
+            like_server = self.is_by_server | ~(lines.is_timed | names_caller)
+            only_repeats = self.repeats_write.any() and not is_unknown.any()
             return Side.UNCLEAR if only_repeats and like_server[self.has_key].all() else Side.CLIENT
+        if self.has_other_caller(lines):
+            return Side.CLIENT
 
-        if self.has_other_caller(lines) or (is_new & lines.has_call & ~lines.replicates).any():
-            return Side.CLIENT
-        # Without such a write, a read of its value would be a violation.
-        is_needed = is_new & _among(self.pairs, self.history.pairs)
-        writes = self.history.pairs.filter(~self.history.is_read)
-        is_needed |= self.repeats & lines.replicates & ~_among(self.pairs, writes)
-        if is_needed.any() or is_new.sum() > self.repeats.sum():
-            return Side.CLIENT
-        has_own_request = matching(lines.request, ".") & ~self.shares_request
-        has_own_request &= lines.has_call & self.has_key & self.shares_request.any()
-        if ((has_own_request | has_other_key) & ~lines.replicates).any():
-            return Side.CLIENT
+        has_own_request = self.has_key & matching(lines.request, ".") & ~self.shares_request
+        has_own_request &= self.shares_request.any()
+        is_own_call = (is_unknown | has_own_request) & lines.has_call & ~lines.replicates
+        # Without such a write, the read of its value would be a violation.
+        is_needed = is_unknown & _among(self.pairs, self.history.reads)
+        is_mostly_new = (is_unknown & self.has_key).sum() > self.repeats.sum()
+        if is_own_call.any() or is_needed.any() or is_mostly_new:
+            return Side.UNCLEAR
         return Side.SERVER
 
     def has_other_caller(self, lines: Lines) -> bool:
         """Whether some of the log's lines may be calls of a writer that is not one of its servers."""
         writers = self.lines.writer.filter(self.is_proof)
         is_server = _among(lines.writer, writers) | matching(lines.writer, SERVER_NAME)
+        is_server |= lines.is_of_connection & self.lines.is_of_connection[self.is_proof].any()
         is_other = lines.has_call & ~lines.replicates & ~is_server
         has_key, _, _ = self.history.find_pairs(lines.texts.filter(is_other)[:MAX_LINES])
         return bool(has_key.any() or (is_other & lines.names_client).any())
@@ -282,8 +320,8 @@ def _first_of(*names: pa.Array) -> pa.Array:
     return pc.coalesce(*present).fill_null("")
 
 
-def _join(first: pa.Array, second: pa.Array) -> pa.Array:
-    return pc.binary_join_element_wise(first, second, " ")
+def _join(*parts: pa.Array | str) -> pa.Array:
+    return pc.binary_join_element_wise(*parts, " ")
 
 
 def _among(texts: pa.Array, known: pa.Array) -> Bool:

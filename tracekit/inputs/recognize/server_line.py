@@ -18,6 +18,7 @@ from tracekit.trace.trace import Trace
 SKIPPED = (
     "this server log has no events to check, but it is still searched for the causes of violations"
 )
+REPLICATING = r"replicat\w+|appl(?:y|ies|ied|ying)"
 MAX_SERVERS = 1000
 MESSAGE_LABELS = "msg|msg_?id|message|message_?id|mid|rpc_?id"
 ID = r"[\w.:/#@-]*\d[\w-]*"

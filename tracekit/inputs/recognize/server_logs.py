@@ -58,9 +58,10 @@ class ServerLogs:
 
     Attributes
     ----------
+    clients: the logs that repeat no calls, grouped by how they are written.
     certain: the servers' logs, each with its comparison to the history.
     unclear: the logs that either a server or a client may have written.
-    repeats: for each other log that repeats some calls, a pattern for those lines.
+    repeats: for each log that repeats only some calls, a pattern for those lines.
     """
 
     def __init__(
@@ -70,19 +71,19 @@ class ServerLogs:
         read_calls: Callable[[Sequence[Path]], Mapping[Trace, Path]] | None = None,
     ) -> None:
         self.certain: dict[Path, Comparison] = {}
+        self.clients: list[list[Path]] = []
         self.unclear: list[Path] = []
         self.repeats: dict[Path, str] = {}
 
         histories = {log: file for log, file in known.items() if "f" in log}
-        if not logs or (len(logs) == 1 and not histories):
-            return
-        clients: Sequence[Path] = []
-        for alike in _clients_first(logs) if read_calls else [logs]:
-            if clients and read_calls:
-                histories |= read_calls(clients)
+        groups = _clients_first(logs) if read_calls and len(logs) > 1 else [logs]
+        for alike in filter(None, groups):
+            if self.clients and read_calls:
+                histories |= read_calls(self.clients[-1])
             if histories:
                 self._compare(alike, histories)
-            clients = self.of_clients(alike)
+            others = {*self.certain, *self.unclear, *self.repeats}
+            self.clients.append([log for log in alike if log not in others])
 
     def _compare(self, logs: Sequence[Path], histories: Mapping[Trace, Path]) -> None:
         history = History({log: _lines_of(file, HISTORY_START) for log, file in histories.items()})
@@ -91,15 +92,11 @@ class ServerLogs:
             side = Side.SERVER if _is_quiet_server(log, comparison) else comparison.side()
             if side is Side.SERVER:
                 self.certain[log] = comparison
-            elif side is Side.UNCLEAR:
+                continue
+            if side is Side.UNCLEAR:
                 self.unclear.append(log)
-            elif pattern := comparison.shared_requests():
+            if pattern := comparison.shared_requests():
                 self.repeats[log] = pattern
-
-    def of_clients(self, logs: Sequence[Path]) -> list[Path]:
-        """Returns those of some logs that repeat no calls."""
-        others = {*self.certain, *self.unclear, *self.repeats}
-        return [log for log in logs if log not in others]
 
     def doubt_calls(self, trace: Trace, logs: Collection[Path]) -> Trace:
         """Adds the reading in which servers wrote the unclear logs, if a trace is from one."""
@@ -109,7 +106,7 @@ class ServerLogs:
         names = listed(sorted(log.name for log in self.unclear))
         by_servers = Alternative(
             "servers wrote those lines",
-            "they only repeat the other logs' calls",
+            "their lines repeat the calls in other logs",
             f"leave out {names}",
             partial(trace.select, slice(0)) if all(is_unclear) else None,
         )
@@ -119,7 +116,8 @@ class ServerLogs:
 
     def can_skip(self, log: Path) -> bool:
         """Whether a log is a server's up to its end, and has no events other than messages."""
-        if comparison := self.certain.get(log):
+        comparison = self.certain.get(log)
+        if comparison and not self.has_late_caller(log):
             with suppress(TracekitError):
                 return all(_is_harmless(piece.data, comparison) for piece in Text(log).pieces())
         return False
@@ -127,6 +125,8 @@ class ServerLogs:
     def has_late_caller(self, log: Path) -> bool:
         """Whether a log starts as a server's, and then has another writer's calls."""
         comparison = self.certain[log]
+        if comparison.is_whole and len(start_of(log)) < START // 2:
+            return False
         with suppress(TracekitError):
             return any(_has_caller(_split(piece.data), comparison) for piece in Text(log).pieces())
         return True
@@ -156,7 +156,7 @@ def _lines_to_rank(log: Path) -> pa.Array:
 def _is_quiet_server(log: Path, comparison: Comparison) -> bool:
     """Whether a server has written a log that says nothing about the calls."""
     lines = comparison.lines
-    if lines.has_call.any() or (comparison.has_value & ~comparison.repeats).any():
+    if lines.has_call.any() or comparison.is_new.any():
         return False
     if not matching(lines.texts, ".").any():
         return False
@@ -174,10 +174,9 @@ def _has_caller(texts: pa.Array, comparison: Comparison) -> bool:
 def _is_harmless(data: bytes, comparison: Comparison) -> bool:
     """Whether the lines that repeat no call look like no event, other than a send or a receive."""
     texts = _split(data)
-    if _has_caller(texts, comparison):
-        return False
-    others = joined_lines(texts.filter(~matching(texts, CALL)).cast(pa.large_string()))
-    account, _ = Ledger("", "", others).settle(Clues(by_words=True))
+    others = texts.filter(~matching(texts, comparison.history.call_pattern))
+    ledger = Ledger("", "", joined_lines(others.cast(pa.large_string())))
+    account, _ = ledger.settle(Clues(by_words=True))
     return all(set(shape.fields) <= {"message"} for shape in account.shapes)
 
 

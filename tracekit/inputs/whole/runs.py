@@ -6,6 +6,7 @@ what the user declares about the run is applied.
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -155,7 +156,7 @@ def _skip_strays(
             skipped[path] = error.summary
 
     if failed and logs and join is not False:
-        skipped |= _server_logs(failed, files, logs)
+        skipped |= _server_logs(failed, skipped, files, logs)
     return skipped
 
 
@@ -301,23 +302,26 @@ def _read_with_function(
 
 
 def _server_logs(
-    failed: Mapping[str, TracekitError], files: Files, logs: Origins
+    failed: Mapping[str, TracekitError], skipped: Mapping[str, str], files: Files, logs: Origins
 ) -> dict[str, str]:
     """The unreadable files that are the logs of a history's servers, with the reason to skip."""
+    from tracekit.inputs.recognize.server_line import REPLICATING, SKIPPED
+
     histories = {log: files.paths[own[0]] for log, own in logs.items() if own and "f" in log}
-    if not histories:
+    misfits = {}
+    for path, error in failed.items() if histories else ():
+        is_misfit = error.code in MISFITS or error.kind is ErrorKind.UNKNOWN_FORMAT
+        if not is_misfit or error.summary == SKIPPED:
+            continue
+        # A file that is skipped anyway gains only a better note, so it must be quick to tell.
+        if path not in skipped or re.search(REPLICATING.encode(), head_of(files.paths[path])):
+            misfits[path] = files.paths[path]
+    if not misfits:
         return {}
-    from tracekit.inputs.recognize.server_line import SKIPPED
     from tracekit.inputs.recognize.server_logs import ServerLogs
 
-    misfits = [
-        path
-        for path, error in failed.items()
-        if error.code in MISFITS or error.kind in (ErrorKind.UNKNOWN_FORMAT, ErrorKind.ALL_IGNORED)
-    ]
-    unjudged = {path: files.paths[path] for path in misfits if failed[path].summary != SKIPPED}
-    servers = ServerLogs(list(unjudged.values()), histories)
-    return {path: SKIPPED for path, file in unjudged.items() if servers.can_skip(file)}
+    servers = ServerLogs(list(misfits.values()), histories)
+    return {path: SKIPPED for path, file in misfits.items() if servers.can_skip(file)}
 
 
 def _may_skip(
