@@ -5,6 +5,7 @@ import json
 import pytest
 
 from tests.laws.drafted import analyze
+from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.drafting import find_repeating
 
 
@@ -35,7 +36,6 @@ SERVERS = {
 }
 SECOND_CLIENTS = {
     **{name: HISTORIES[name] for name in ("logfmt", "json", "csv")},
-    "prose": "{at} INFO [worker-3] {op} key=price value={value} status=ok took=4ms",
     "host": as_json(f"ts={{at}} host={{who}} {CALL} took_ms=4 status=ok"),
     "applied": f"time={{at}} client={{who}} node=amber msg=applied {CALL} status=ok took=4ms",
 }
@@ -144,6 +144,23 @@ def test_a_write_that_only_a_server_logs_neither_passes_nor_accuses(tmp_path):
     steps = [(1.099, "n1", "write", 30, 1), (3.099, "n1", "write", 35, 3), (4, "n1", "write", 9, 7)]
     files = {"shop.log": history("csv", 9), "n1.log": log(SERVERS["json"], *steps)}
     assert analyze(tmp_path, files).exit_code == 3
+
+
+@pytest.mark.slow
+def test_a_second_client_in_prose_is_read_or_refused(tmp_path):
+    second = log(HISTORIES["prose"], (4, "wes", "write", 30, 1), (6, "wes", "read", 30, 2))
+    assert judge(tmp_path, {"a.log": history("logfmt", 30), "replica.log": second}) == (0, 6)
+    with pytest.raises(TracekitError, match="TK201"):  # One sentence is too little for a draft.
+        analyze(tmp_path, {"a.log": history("json", 30), "replica.log": second[:1]})
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize("last_read", [30, 35])
+def test_servers_in_the_output_of_compose_do_not_change_the_verdict(last_read, tmp_path):
+    amber, jade = servers(SERVERS["logfmt"], last_read)
+    sources = {"amber": amber, "shop": history("logfmt", last_read), "jade": jade}
+    lines = [f"{name}-1  | {line}" for name, own in sources.items() for line in own]
+    assert judge(tmp_path, {"compose.log": lines}) == (last_read == 30, 4)
 
 
 def test_following_skips_only_the_logs_that_repeat_calls(tmp_path):

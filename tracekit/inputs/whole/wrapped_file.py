@@ -89,17 +89,24 @@ def _by_content(unwrapped: Unwrapped, choice: Choice | None) -> list[Trace]:
             ]
         )
 
+    servers: list[str] = []
     if isinstance(choice, ByDraft) and unknown:
+        from tracekit.inputs.recognize.kinds_of_logs import NO_EVENTS
+
         drafts = choice.drafts
         if drafts is None:
             drafts = draft_by_kind(unknown_sources(unwrapped))
         by_draft = defaultdict(list)
         for source in unknown:
             by_draft[drafts.get(unwrapped.path_of([source]))].append(source)
+        servers = by_draft.pop(NO_EVENTS, [])
+        unknown = [source for source in unknown if source not in servers]
         for draft, sources in by_draft.items():
             if draft is not None and (draft.checkable or not traces):
                 traces += _mapped(unwrapped, sources, draft.mapping, with_times=True)
                 unknown = [source for source in unknown if source not in sources]
+    if traces and servers:
+        traces[0] = _with_unread(traces[0], unwrapped, servers, Clues(dismissed=("...",)))
     if traces and unknown:
         traces[0] = _with_unread(traces[0], unwrapped, unknown, Clues(by_likeness=False))
     return traces
