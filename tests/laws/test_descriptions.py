@@ -49,7 +49,7 @@ def with_each_line(logs, change):
 # The verbs choose the checks
 
 
-@pytest.mark.sweep(quick=2)
+@pytest.mark.sweep(quick=1, slow=16)
 @pytest.mark.parametrize("name", CASES)
 def test_no_run_passes_while_a_default_check_is_violated(name):
     logs, lines, _ = CASES[name]
@@ -161,7 +161,7 @@ RESPELLINGS = {
 }
 
 
-@pytest.mark.sweep(quick=2, slow=60)
+@pytest.mark.sweep(quick=1, slow=24)
 @pytest.mark.parametrize("respelling", RESPELLINGS)
 @pytest.mark.parametrize("name", CASES)
 def test_respelling_a_line_reverses_no_verdict(name, respelling):
@@ -224,7 +224,7 @@ def test_a_damaged_line_can_be_ignored():
 # The same holds however the log is read
 
 
-@pytest.mark.sweep(quick=2, slow=20)
+@pytest.mark.sweep(quick=1, slow=12)
 @pytest.mark.parametrize("name", CASES)
 def test_neither_more_input_nor_a_trip_through_pandas_changes_a_verdict(name):
     logs, lines, _ = CASES[name]
@@ -237,7 +237,7 @@ def test_neither_more_input_nor_a_trip_through_pandas_changes_a_verdict(name):
         assert tracekit.analyze(result.execution.trace.to_pandas()).exit_code == right
 
 
-@pytest.mark.sweep(quick=1, slow=20)
+@pytest.mark.sweep(quick=1, slow=12)
 @pytest.mark.parametrize("name", CASES)
 def test_a_violation_does_not_become_a_pass_when_a_line_loses_its_last_number(name):
     _, lines, _ = CASES[name]

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Sequence
-from functools import cached_property, reduce
+from functools import cached_property, lru_cache, reduce
 from typing import NamedTuple
 
 import numpy as np
@@ -29,6 +29,7 @@ MAX_START = 80
 GLUE = r"""(?:[A-SU-Za-z\d)\]}>!%]|\DT|[A-Za-z]\.|\w["'])"""
 """Matches how a line may end, but not what a message puts before a time or a record that it
 quotes."""
+_TO_ZEROS = str.maketrans("123456789", "0" * 9)
 _OWN_START = r"\S[\s,;].*?"
 _UP_TO_TIME = re.compile(r"(.{0,40}?(?:\d\d:\d\d:\d\d|\b1\d{9}))(\S*\s[^A-Za-z]*[A-Za-z]+)?")
 _FIRST_WORDS = re.compile(r"\S+\s+\S+(\s+\S+)?")
@@ -91,7 +92,9 @@ class Damage:
     def start_like_lines(self, texts: pa.Array) -> Bool:
         """Returns which strings start as a line does, and are more than a time."""
         starts = [f"^(?:{self._short_starts})"] if self._short_starts else []
-        return hold_any(starts, texts) & hold_any([r"\s\W*\pL"], texts)
+        are_alike = hold_any(starts, texts)
+        are_alike[are_alike] = hold_any([r"\s\W*\pL"], texts.filter(are_alike))
+        return are_alike
 
     def is_usual(self, sort: str, numbers: Int64, is_suspect: Bool) -> bool:
         """Whether most lines of some sort are suspect. That is then how they are written."""
@@ -111,9 +114,11 @@ class Damage:
     def _starts(self) -> set[_Start]:
         rows = np.arange(0, len(self.lines), len(self.lines) // SAMPLE + 1)
         lines = self.lines.take(rows).to_pylist()
-        return {_start_of(line[:MAX_START].strip()) for line in lines}
+        starts = (line[:MAX_START].strip() for line in lines)
+        one_of_each = {start.translate(_TO_ZEROS): start for start in starts}
+        return set(map(_start_of, one_of_each.values()))
 
-    @property
+    @cached_property
     def _short_starts(self) -> str:
         return "|".join(sorted({start.short for start in self._starts if start.short}))
 
@@ -162,6 +167,7 @@ def _start_of(line: str) -> _Start:
     return _Start(_escape(words[0], r"\d+") + ("" if words[1] else "$"))
 
 
+@lru_cache(maxsize=1024)
 def _escape(text: str, number: str) -> str:
     """Returns an RE2 expression for a text.
 

@@ -62,7 +62,6 @@ class Matcher:
     Attributes
     ----------
     is_free: which rows no template has taken.
-    may_match: which rows have enough in common with some template to be worth a look.
     lead_ins: rows with the text before their match, if that has room for the remains of a line.
     is_drafted: whether the optional templates are unreviewed guesses.
     """
@@ -75,7 +74,7 @@ class Matcher:
         self.compiled = [(line, compile_line(line, description)) for line in description.templates]
         self.is_free = np.ones(len(log), np.bool_)
         self.lead_ins: list[tuple[Int64, pa.Array]] = []
-        self.may_match = _find_candidates(log, description.templates)
+        self._may_match = _find_candidates(log, description.templates)
 
     def match_all(self) -> list[Matches]:
         """Returns the matches of each template."""
@@ -116,7 +115,7 @@ class Matcher:
 
         Each text has as many lines as the expression spans.
         """
-        rows = np.flatnonzero((among & self.may_match)[: max(len(self.log) - line.height + 1, 0)])
+        rows = np.flatnonzero((among & self._may_match)[: max(len(self.log) - line.height + 1, 0)])
         if not len(rows):
             return rows, self.log.texts[:0]
         # Searching all lines is cheaper than copying most.
@@ -203,13 +202,12 @@ def _longest_word(line: Line) -> str:
 
 
 def _find_candidates(log: Log, lines: Sequence[Line]) -> Bool:
-    """Returns the rows with a word that a match, a near miss or a fragment would have.
+    """Returns the rows with the stem of the longest word of some template.
 
     If most lines are chatter, that saves many passes.
     """
     if len(log) > SLICE and all(_longest_word(line) and line.height == 1 for line in lines):
-        words = [word for line in lines for word in fixed_words(line) if len(word) > MIN_STEM]
-        stems = dict.fromkeys(map(stem_of, [*words, *map(_longest_word, lines)]))
+        stems = (stem_of(_longest_word(line)) for line in lines)
         expression = Expression(f"(?i){'|'.join(stems)}", ())
         if expression.found_in(log.texts_at(sample(np.arange(len(log))))).mean() < 0.5:
             return expression.found_in(log.texts)

@@ -52,6 +52,14 @@ class Fragments:
         return is_fragment
 
     @cached_property
+    def signs(self) -> list[str]:
+        """An expression for what each fragment has, even if another line follows it."""
+        little, _ = self._lengths
+        if self.are_ends or little == len(self.parts):
+            return self._compile(little)
+        return ["".join(map(self._translate, self.parts[:little]))]
+
+    @cached_property
     def _lengths(self) -> tuple[int, int]:
         """How many parts are a little of the template, and how many are most of it."""
         outline = "".join(map(_outline_of, self.parts))

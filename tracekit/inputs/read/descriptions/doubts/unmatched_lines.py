@@ -17,7 +17,7 @@ from tracekit.inputs.read.accounts.damage import GLUE, hold_any
 from tracekit.inputs.read.accounts.ledger import sample
 from tracekit.inputs.read.descriptions.doubts.fragments import Fragments
 from tracekit.inputs.read.descriptions.doubts.misreadings import as_misread
-from tracekit.inputs.read.descriptions.doubts.near_misses import MIN_STEM, compile_near, stem_of
+from tracekit.inputs.read.descriptions.doubts.near_misses import compile_near, stem_of
 from tracekit.inputs.read.descriptions.matching import Matcher, Matches, as_matches
 from tracekit.inputs.read.descriptions.templates import fixed_words, has_letters
 from tracekit.inputs.read.language.verbs import IGNORE, NEW_RUN
@@ -129,7 +129,9 @@ class UnmatchedLines:
 
     def _find_damaged(self, among: Bool, *, ends_with_feed: bool) -> Int64:
         """Returns the rows that hold a part of a described line."""
-        rows = np.flatnonzero(among & self.matcher.may_match)
+        if among.sum() > len(among) // 2:  # Searching all lines is cheaper than copying most.
+            among = among & self._have_signs(self.log.texts)
+        rows = np.flatnonzero(among)
         is_cut = (rows == len(self.log) - 1) & (not ends_with_feed)
         texts = self.log.texts_at(rows)
         damaged = [rows[:0], *self._find_cut_off("lines", rows, texts, is_cut)]
@@ -143,14 +145,20 @@ class UnmatchedLines:
         self, sort: str, rows: Int64, texts: pa.Array, is_cut: Bool
     ) -> Iterator[Int64]:
         """Yields the rows whose text is a fragment, or is one up to the start of another line."""
-        words = {word[:MIN_STEM] for some in self.worded for word in fixed_words(some.line)}
-        has_word = hold_any([f"(?i){'|'.join(sorted(words))}"], texts)
-        rows = rows[has_word]
-        texts = texts.filter(has_word)
-        yield from self._find_fragments(sort, rows, texts, is_cut[has_word])
+        has_sign = self._have_signs(texts)
+        if not has_sign.any():
+            return
+        rows = rows[has_sign]
+        texts = texts.filter(has_sign)
+        yield from self._find_fragments(sort, rows, texts, is_cut[has_sign])
         seams, heads, _ = self.matcher.damage.split(texts, after=".")
         is_glued = hold_any([f"{GLUE}$"], heads)
         yield from self._find_fragments(f"heads of {sort}", rows[seams], heads, is_glued)
+
+    def _have_signs(self, texts: pa.Array) -> Bool:
+        """Rules out nearly all strings that hold no fragment, in few passes."""
+        fragments = self._fragments if len(texts) else ()
+        return hold_any([sign for some in fragments for sign in some.signs], texts)
 
     def _find_undecoded(self, among: Bool) -> Int64:
         """Returns the rows that are not text, or that may match a template in another encoding."""
