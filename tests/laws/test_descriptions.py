@@ -19,7 +19,7 @@ from tests.inputs.read.descriptions.support import (
     verdict,
     write,
 )
-from tests.inputs.read.descriptions.test_verbs import CASES, LOCK, as_files
+from tests.inputs.read.descriptions.test_verbs import CASES, COMMIT, LOCK, as_files
 from tracekit.inputs.read.descriptions.templates import fixed_words
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.recognize.choice import ByLines, as_options
@@ -89,6 +89,17 @@ def test_a_described_snapshot_explains_a_jump():
     assert verdict(log, APPLY, "{process} loads {index} => smr.install") == HOLDS
 
 
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize(("logs", "right"), [
+    ({"a": "1 yes / 1 commit / 2 yes / 2 commit", "b": "1 yes / 1 commit / 2 commit"}, UNKNOWN),
+    ({"boss": "1 commit", "p1": "1 yes / 1 commit", "p2": "1 commit"}, UNKNOWN),
+    ({"a": "1 commit / 2 yes / 2 commit", "b": "1 yes / 1 commit / 2 commit"}, HOLDS),
+    ({"boss": "1 commit", "client": "1 commit", "p1": "1 yes / 1 commit"}, HOLDS),
+])  # fmt: skip
+def test_only_a_coordinator_commits_without_a_vote(logs, right):
+    assert verdict(logs, *COMMIT) == right
+
+
 def test_only_the_holder_may_release_a_lock():
     assert verdict("a enters / b leaves / a leaves / b enters / b leaves", *LOCK) == VIOLATED
 
@@ -97,6 +108,7 @@ def test_only_the_holder_may_release_a_lock():
 @pytest.mark.parametrize(("log", "plain", "complete"), [
     ("a stands 1 / b backs c 1 / c backs c 1 / a leads term 1", UNKNOWN, VIOLATED),
     ("a stands 1 / b backs a 1 / c backs c 1 / a leads term 1", HOLDS, HOLDS),
+    ("b stands 1 / a stands 2 / b backs a 2 / a leads term 2", HOLDS, HOLDS),
     ("a stands 1 / c backs c 1 / a leads term 1 / b backs a 1", HOLDS, HOLDS),
 ])  # fmt: skip
 def test_a_leader_needs_votes_although_they_may_be_printed_late(log, plain, complete):

@@ -7,6 +7,7 @@ three-phase commit adds (7.5).
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any
@@ -180,6 +181,8 @@ def validity(transactions: Transactions) -> Finding:
             assumption = "yes votes arrived before the decisions to commit (assumed)"
             rests_on += (Statement(Assumed.ORDER, assumption),)
     all_voted_yes = _all(commits, voters, voted_yes)
+    lacks_own_vote = _lack_own_vote(transactions, commits)
+    all_voted_yes[lacks_own_vote & (all_voted_yes == YES)] = MAYBE
 
     # A no vote rules out the commit, whenever it was cast.
     no_votes = votes[votes.value == NO_VOTE]
@@ -193,6 +196,12 @@ def validity(transactions: Transactions) -> Finding:
         return _describe_commit_without_yes(transactions, commits[[commit]], lacking)
 
     def why(commit: int) -> Statement:
+        if lacks_own_vote[commit]:
+            return Statement(
+                Why.AMBIGUOUS,
+                f"{transactions.name(commits.at[commit])} committed without having voted, which "
+                "only a coordinator may do (describe its decision as `prepared; committed`)",
+            )
         unclear = voters[(voters.decision == commit) & (voted_yes == MAYBE)]
         return _why_unclear(transactions, unclear, VOTE)
 
@@ -207,6 +216,21 @@ def validity(transactions: Transactions) -> Finding:
         rests_on=rests_on,
         method="votes of all participants",
     )
+
+
+def _lack_own_vote(transactions: Transactions, commits: Acts) -> Bool:
+    """Returns the commits of processes that seem to be participants, but have not voted.
+
+    No verb names the participants. If each transaction has one such process, it is the coordinator.
+    """
+    if not transactions.trace.run.is_described:
+        return np.zeros(len(commits), np.bool_)
+    has_no_vote = ~commits.among(transactions.done[VOTE], "txn", "process")
+    if (np.bincount(commits.txn, has_no_vote)[commits.txn] == 1).all():
+        return np.zeros(len(commits), np.bool_)
+    is_voter = transactions.in_run(lambda run: run.shows(run.present("commit.vote")))
+    series = np.array([re.sub(r"\d+", "0", name) for name in transactions.names])
+    return has_no_vote & np.isin(series, series[is_voter])[commits.process]
 
 
 def _describe_commit_despite_no(

@@ -79,6 +79,8 @@ def unrecorded_own_votes(raft: ServerStates, votes: Votes) -> tuple[Votes, Int64
     returns where it is not certain.
     """
     at = np.flatnonzero(raft.campaigns & (raft.term >= 0))
+    if raft.trace.run.is_described:  # Each candidacy has its line, but stepping down need not.
+        at = at[raft.states_role[at]]
     process = raft.process[at]
     entered = (raft.before(raft.term) != raft.term)[at] & ~raft.restart[at]
     entered &= raft.states_role[at]  # Otherwise it may have stepped down when it entered the term.

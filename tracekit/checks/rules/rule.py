@@ -435,9 +435,11 @@ def _describe_undecided(view: View, finding: Finding, unit: str) -> tuple[Statem
         return ()
     cases = f"{len(undecided)} of {count(finding.examined + len(undecided), unit)}"
     why = finding.why or Statement(Why.EVENTS_MISSING, "")
-    return (
-        why.reworded(f"{cases} cannot be checked (first: {view.event(int(undecided[0]))}): {why}"),
-    )
+    first = view.event(int(undecided[0]))
+    trace = view.execution.trace
+    if trace.run.is_described:  # Its author knows the lines, not the events.
+        first = trace.source(int(view.rows_at(undecided[:1])[0])) or first
+    return (why.reworded(f"{cases} cannot be checked (first: {first}): {why}"),)
 
 
 def _undecided(view: View, finding: Finding) -> Int64:

@@ -114,8 +114,8 @@ class Accountant:
         self.ledger = ledger
         self.matches = matches
         is_other = is_free.copy()
-        for rows in (leftovers.misfits, leftovers.undecoded, leftovers.damaged):
-            is_other[rows] = False
+        is_other[leftovers.misfits] = False
+        is_other[leftovers.undecoded] = False
         self.others = np.flatnonzero(is_other)
         self.near_misses = leftovers.near_rows
         ledger.undecoded = log.numbers[leftovers.undecoded] - 1
@@ -126,7 +126,6 @@ class Accountant:
             self._skip(some.glued, GLUED)
             self._skip(some.damaged, DAMAGED)
         self._skip(leftovers.misfits, NEAR)
-        self._skip(leftovers.damaged, DAMAGED)
 
     def close(self, trace: Trace, mapping: MappingFile, batches: Sequence[Batch]) -> Trace:
         """Adds the account to a trace.

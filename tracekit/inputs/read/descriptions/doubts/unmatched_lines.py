@@ -34,17 +34,16 @@ class Leftovers:
     Attributes
     ----------
     near_misses: what the templates would match if they were a little looser.
-    misfits: rows that have all of a template's fixed text, but not its values.
+    misfits: rows that have all of a template's fixed text, but not its values, or that hold the
+        remains of a described line.
     mistyped: those of them that have a word in place of a number.
     undecoded: rows that are not text.
-    damaged: rows that hold a part of a described line.
     """
 
     near_misses: Sequence[Matches]
     misfits: Int64
     mistyped: Sequence[Matches]
     undecoded: Int64
-    damaged: Int64
 
     @property
     def near_rows(self) -> Int64:
@@ -77,19 +76,21 @@ class UnmatchedLines:
         is_misfit, mistyped = self._find_misfits(is_left)
         is_left &= ~is_misfit
 
-        undecoded = damaged = np.zeros(0, np.int64)
+        undecoded = np.zeros(0, np.int64)
         if may_be_undecoded(data):
             undecoded = self._find_undecoded(is_left)
             is_left[undecoded] = False
         if not is_drafted:
             damaged = self._find_damaged(is_left, ends_with_feed=data.endswith((b"\n", b"\r")))
-        return Leftovers(near_misses, np.flatnonzero(is_misfit), mistyped, undecoded, damaged)
+            is_misfit[damaged] = True
+        return Leftovers(near_misses, np.flatnonzero(is_misfit), mistyped, undecoded)
 
     def _find_near_misses(self) -> list[Matches]:
         """Returns what the templates would match if case, punctuation and endings did not count."""
         is_left = self.matcher.is_free.copy()
         near_misses = []
-        for some in self.worded:
+        # "marked: by" is nearer to "marked by" than to "marks".
+        for some in sorted(self.worded, key=lambda some: -len(fixed_words(some.line))):
             line = some.line
             if line.has(NEW_RUN):  # The other reading would have other runs.
                 continue
@@ -111,7 +112,7 @@ class UnmatchedLines:
         return near_misses
 
     def _find_misfits(self, among: Bool) -> tuple[Bool, list[Matches]]:
-        """Returns which rows are misfits, and the mistyped ones among them."""
+        """Returns which rows have all of a template's fixed text, and the mistyped among them."""
         is_misfit = np.zeros(len(self.log), np.bool_)
         mistyped = []
         unusual, normalized = self._normalize(among)
