@@ -19,7 +19,7 @@ from tests.inputs.read.descriptions.support import (
     verdict,
     write,
 )
-from tests.inputs.read.descriptions.test_verbs import CASES, COMMIT, LOCK, as_files
+from tests.inputs.read.descriptions.test_verbs import CASES, COMMIT, LOCK, MARKERS, as_files
 from tracekit.inputs.read.descriptions.templates import fixed_words
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.recognize.choice import ByLines, as_options
@@ -98,6 +98,12 @@ def test_a_described_snapshot_explains_a_jump():
 ])  # fmt: skip
 def test_only_a_coordinator_commits_without_a_vote(logs, right):
     assert verdict(logs, *COMMIT) == right
+
+
+def test_a_state_that_only_a_collector_logs_is_not_missing_from_a_complete_log():
+    logs = {"a": "marks / marked by b", "b": "marked by a / marks", "boss": "a has 1 / b has 1"}
+    lines = ("{owner} has {value} => record total=2", *MARKERS[1:])
+    assert verdict(logs, *lines, options="--complete") != VIOLATED
 
 
 def test_only_the_holder_may_release_a_lock():

@@ -505,6 +505,8 @@ class Snapshots(Timeline):
         happened = self.named(event.name) & (True if event.kind is None else self.kind(event.kind))
         vague = happened.copy()
         vague[self.notes[sort].at] = False
+        if event.name == RECORD:  # A collector's report does not show that anyone logs its own.
+            happened = happened & ~self.present("snapshot.process")
         has_vague_event = isin(np.arange(len(self.names)), self.process[vague])
         known: Bool = self.assumed_whole.records(happened) & ~has_vague_event
         # Then rules also miss events that would have come after a process's last line.
