@@ -1,16 +1,28 @@
-"""Suggests a meaning for a line that a draft did not understand."""
+"""Shows the way from a draft to ``--line``, for a line that it left out or may have misread."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import replace
 
 from tracekit.analysis.causes.log_files import LogFiles
+from tracekit.analysis.draft_suspicions import drafts_of
 from tracekit.base import shell
 from tracekit.base.statements import Why, has_code
 from tracekit.base.words import listed
+from tracekit.errors import TracekitError
 from tracekit.execution import Execution
+from tracekit.inputs.config import Config
+from tracekit.inputs.find.paths import Files
+from tracekit.inputs.open.text import read_start
+from tracekit.inputs.read.drafts.infer import MAX_BYTES
 from tracekit.inputs.read.drafts.line_shapes import is_sentence, template_of
+from tracekit.inputs.read.drafts.translation import translate
+from tracekit.inputs.recognize.choice import ByLines
+from tracekit.inputs.recognize.drafting import logs_in
+from tracekit.inputs.whole.runs import read_runs
 from tracekit.results import CheckResult
 from tracekit.trace.accounts import DRAFTED, Shape, joint_uses
 from tracekit.trace.trace import Trace
@@ -53,6 +65,56 @@ def with_line_advice(result: CheckResult, execution: Execution) -> CheckResult:
     elif has_guessed_lines and has_code(result.reasons, Why.OPEN_QUESTION):
         steps.append("or check the lines that READ shows as guessed, and pass each one with --line")
     return replace(result, tried=tuple(dict.fromkeys(steps)))
+
+
+def steps_to_confirm(
+    check: str, execution: Execution, is_confirmed: Callable[[Trace], bool] | None
+) -> tuple[str, ...]:
+    """Returns the command that turns a suspicion into a violation. It is tried, so it is true.
+
+    is_confirmed: whether the check is violated in another reading. Without it, nothing is tried.
+    """
+    trace = execution.trace
+    files = Files({str(path): path for path in trace.files})
+    options = ["--check", check]
+    if isinstance(execution.options.model, str):
+        options += ["--model", execution.options.model]
+    if execution.options.skew_ns:
+        options += ["--skew", f"{execution.options.skew_ns}ns"]
+
+    for lines in _descriptions(check, trace) if is_confirmed else ():
+        with suppress(TracekitError, OSError):
+            inputs = read_runs(files, Config(given={"from_": (ByLines(tuple(lines)),)}))
+            if is_confirmed and not inputs.errors and any(map(is_confirmed, inputs.runs)):
+                options += [word for line in lines for word in ("--line", line)]
+                command = shell.command("analyze", *shell.inputs(files.paths), *options)
+                return (f"correct these templates, or confirm them as they are: {command}",)
+    return (
+        "say what the lines mean with --line (tracekit explain lines)",
+        "if the draft is right, save it, delete its line `drafted = true`, and pass it with --from",
+    )
+
+
+def _descriptions(check: str, trace: Trace) -> Iterator[list[str]]:
+    """Yields ways to say a draft in lines. Those about the check alone are tried first."""
+    own = "|".join(VERBS.get(check.partition(".")[0], ()))
+    is_relevant = re.compile(rf"=> (?:{own})\b")
+    if check.startswith("clock."):
+        is_relevant = re.compile(r"\{(?:lamport|vclock)\}")
+    with suppress(TracekitError, OSError):
+        logs = [log for path in trace.files for log in logs_in(path)]
+        data = b"\n".join(read_start(log, MAX_BYTES // len(logs)).text for log in logs)
+        for mark_time in (False, True):
+            lines = [
+                line
+                for draft in drafts_of(trace)
+                for line in translate(draft, data, mark_time=mark_time)
+            ]
+            relevant = list(filter(is_relevant.search, lines))
+            if 0 < len(relevant) < len(lines):
+                yield relevant
+            if lines:
+                yield lines
 
 
 def templates_for_other_lines(trace: Trace) -> dict[str, str]:

@@ -4,7 +4,8 @@ No other code does that.
 
 A verdict becomes UNKNOWN if another plausible reading of the input would reverse it, if the mapping
 has an open question about it, or if it is a pass and a line that was not understood could be an
-event that the check reads. An excerpt has no verdict but the violation that it was made for.
+event that the check reads. So does a violation whose lines a draft may have misread. An excerpt has
+no verdict but the violation that it was made for.
 """
 
 from __future__ import annotations
@@ -82,6 +83,7 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
     UNKNOWN.
     """
     trace = execution.trace
+    results = [_without_misreadings(result, execution, judge) for result in results]
     doubts = [*_open_questions(results, trace), *_lines_not_understood(results, trace)]
     for guess, scope in _guesses(results, execution):
         affected = [result for result in results if scope is None or result.check in scope]
@@ -105,6 +107,34 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
         return _as_excerpt(weighed, execution.excerpt)
     advised = _suggest_complete(list(weighed.values()), execution, judge)
     return [_suggest_meaning(result, execution) for result in advised]
+
+
+def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge) -> CheckResult:
+    """Keeps the plain violations of a drafted log. If there is none, the others become suspects."""
+    trace = execution.trace
+    if not result.violations or all(account.reader != DRAFTED for account in trace.accounts):
+        return result
+    from tracekit.analysis.draft_advice import steps_to_confirm
+    from tracekit.analysis.draft_suspicions import sift_violations
+
+    def is_read(field: str) -> bool:
+        return reads(result.check, (field,))
+
+    def is_confirmed(described: Trace) -> bool:
+        again = judge(Execution(described, execution.options), {result.check})
+        return any(one.violations for one in again if one.check == result.check)
+
+    plain, evidence = sift_violations(result, trace, is_read)
+    if not evidence:
+        return result
+    if plain:
+        return replace(result, violations=plain, violations_total=len(plain))
+    steps: tuple[str, ...] = ()
+    if result.required:
+        can_try = len(trace) <= MAX_EVENTS_TO_TRY
+        steps = steps_to_confirm(result.check, execution, is_confirmed if can_try else None)
+    reason = Statement(Why.AMBIGUOUS, f"The log may have been misread: {evidence}.")
+    return _withdraw(result, Doubt(result, reason, steps))
 
 
 def weigh_against(

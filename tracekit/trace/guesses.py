@@ -27,6 +27,8 @@ VIOLATION = "violated"
 RIVALS = "rivals"
 """The fact of a guess whose alternatives have other checks, so that only the verdicts of the whole
 run compare."""
+DRAFT = "draft"
+"""The fact of a drafted guess that holds its mapping. It is not plain data, so it is not stored."""
 READ_WHOLE = "analyze the log without --max-memory or --follow"
 SETTLED = "settles_order"
 """The fact of a guess that changes or questions the order in which a log was read."""
@@ -130,9 +132,9 @@ class Guess(Statement):
 
         Its alternatives can be named but not tried.
         """
-        return self.with_alternatives(
-            replace(other, reread=None, options={}) for other in self.alternatives
-        )
+        others = [replace(other, reread=None, options={}) for other in self.alternatives]
+        facts = {name: fact for name, fact in self.facts.items() if name != DRAFT}
+        return Guess(self.code, self.chosen, self.evidence, self.declare, others, **facts)
 
     def to_json(self) -> dict[str, Any]:
         """The guess's part of the JSON contract."""

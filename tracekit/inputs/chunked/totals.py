@@ -292,6 +292,7 @@ def statement_to_json(statement: str) -> dict[str, Any]:
             for o in statement.alternatives
         ]
         entry |= {
+            "facts": dict(statement.frozen().facts),
             "guess": [statement.chosen, statement.evidence, statement.declare],
             "alternatives": others,
         }

@@ -18,7 +18,7 @@ from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.language.line import PART
 from tracekit.inputs.read.language.mapping import MappingFile, Source
-from tracekit.inputs.read.language.message_templates import MEANING, Template
+from tracekit.inputs.read.language.message_templates import MEANING, Template, compile_template
 from tracekit.inputs.read.language.verbs import IGNORE, find_verb, short_verbs
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader
 from tracekit.inputs.read.mappings.rows.table import FILE, PATH, read_table
@@ -56,10 +56,12 @@ def translate(mapping: MappingFile, data: bytes, *, mark_time: bool) -> list[str
         one.
     """
     layout = mapping.layout
-    [(message, templates)] = layout.templates.items()
     groups = layout.pattern.groups if layout.pattern else ()
     paths = [*groups, *(path for source in mapping.sources for path in source.paths)]
     table = read_table(data, layout, Path("log"), Needs(paths), Rejects(""))
+    if len(layout.templates) != 1:
+        return list(_lines_for_tags(mapping, table, groups, mark_time))
+    [(message, templates)] = layout.templates.items()
     prefix = groups[: groups.index(message)] if message in groups else ()
     lines = []
     for template in templates:
@@ -73,6 +75,23 @@ def translate(mapping: MappingFile, data: bytes, *, mark_time: bool) -> list[str
             )
             table = table.select(~fits)
     return list(dict.fromkeys(lines))
+
+
+def _lines_for_tags(
+    mapping: MappingFile, table: LogTable, groups: tuple[str, ...], mark_time: bool
+) -> Iterator[str]:
+    """Yields a line for each tag that has a meaning, such as ``[LEADER]``, whatever follows it."""
+    any_message = compile_template("...", "tag")
+    for source in mapping.sources:
+        if source.target != "name" or not source.values or source.columns[0] not in groups:
+            continue
+        for tag in source.values:
+            rows = table.select(table.column(source.columns[0]).among([tag]))
+            if len(rows):
+                writer = _LineWriter(any_message, rows, groups[:-1], groups[-1])
+                writer.marks[source.columns[0]] = tag
+                origins = _origins(mapping, rows) | {"name": Origin(source.values[tag])}
+                yield writer.write(origins, mark_time)
 
 
 def implied_names() -> set[str]:

@@ -15,6 +15,7 @@ from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.language.mapping import MappingFile, OtherReading, Source
 from tracekit.trace.guesses import (
     ANY_FIELD,
+    DRAFT,
     PASS,
     RIVALS,
     VIOLATION,
@@ -109,6 +110,7 @@ class Guesses:
                 facts = {
                     "drafted": target,
                     "unconfirmed": mapping.drafted,
+                    DRAFT: mapping if mapping.drafted and not mapping.lines else None,
                     "mapping": mapping.title,
                 }
                 self.made.append(

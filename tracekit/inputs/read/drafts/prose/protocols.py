@@ -188,7 +188,15 @@ def _vote(s: Sentence) -> Reading | None:
         for word in ("candidate", "to", "for", "from")
         for k in s.positions(word)
     ]
-    return Reading("vote", verb, {"candidate": first(*(k for k in named if k != _term(s)))})
+    candidate = first(*(k for k in named if k != _term(s)))
+    # The verb may be a label in another clause: "cannot vote for n2, votedFor=n1".
+    if (
+        candidate is not None
+        and s.in_clause(candidate, "@hedges")
+        and s.in_clause(candidate, "@vote")
+    ):
+        return None
+    return Reading("vote", verb, {"candidate": candidate})
 
 
 def _known_leader(s: Sentence) -> Reading | None:

@@ -1,0 +1,94 @@
+"""Decides which violations of a drafted log are only suspicions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+
+from tracekit.analysis.causes.log_files import LogFiles
+from tracekit.base.arrays import unique
+from tracekit.base.words import clean
+from tracekit.errors import TracekitError
+from tracekit.inputs.read.drafts.witnesses.lines import WitnessLine, reread
+from tracekit.inputs.read.drafts.witnesses.misreadings import Witness, misreadings
+from tracekit.inputs.read.language.mapping import MappingFile
+from tracekit.results import CheckResult, Violation
+from tracekit.trace.guesses import DRAFT, guesses_among
+from tracekit.trace.trace import Trace
+
+MANY = 20
+"""With fewer comparisons, a real fault may well spoil most of them."""
+MAX_WITNESSES = 8
+"""Only the last events of a longer violation are read again."""
+MAX_PREFIX = 6
+"""A wrapper such as syslog's puts up to this many words before a line."""
+
+
+def drafts_of(trace: Trace) -> list[MappingFile]:
+    """Returns the unconfirmed mappings that a run was read with."""
+    drafts = (guess.facts.get(DRAFT) for guess in guesses_among(trace.inferred))
+    return list({id(draft): draft for draft in drafts if draft}.values())
+
+
+def sift_violations(
+    result: CheckResult, trace: Trace, is_read: Callable[[str], bool]
+) -> tuple[tuple[Violation, ...], str]:
+    """Returns the plain violations of a check, and a clause that says why the others are in doubt.
+
+    is_read: whether the check reads a field.
+    """
+    witnesses = _witnesses(result.violations, trace, is_read)
+    reasons = [next(misreadings(some, trace.processes), "") for some in witnesses]
+    first_reason = clean(next(filter(None, reasons), ""))
+    is_of_sentences = any(one.line.positions for some in witnesses for one in some)
+    if is_of_sentences and (excess := _too_often(result, trace)):
+        return (), first_reason or excess
+
+    # Lines that are misread in one violation may look plain in another by chance.
+    shapes = [frozenset(one.line.template for one in some) for some in witnesses]
+    doubted = {shape for shape, reason in zip(shapes, reasons, strict=True) if reason}
+    pairs = zip(result.violations, shapes, strict=True)
+    return tuple(violation for violation, shape in pairs if shape not in doubted), first_reason
+
+
+def _too_often(result: CheckResult, trace: Trace) -> str:
+    """A fault seldom breaks a rule most of the time, and a wrong guess usually does."""
+    comparisons = max(result.examined.values(), default=0)
+    index = trace.get("smr.index")
+    if result.check == "smr.slot-agreement" and index is not None:  # It fails once per index.
+        comparisons = max(len(unique(index.array[index.filled])), result.violations_total)
+    if comparisons < MANY or 2 * result.violations_total <= comparisons:
+        return ""
+    return f"as drafted, {result.violations_total:,} of {comparisons:,} comparisons fail"
+
+
+def _witnesses(
+    violations: Sequence[Violation], trace: Trace, is_read: Callable[[str], bool]
+) -> list[list[Witness]]:
+    """Returns the events of each violation that a draft took from prose."""
+    stories = [violation.events[-MAX_WITNESSES:] for violation in violations]
+    places = {one.event: one.source for story in stories for one in story if one.source}
+    texts = LogFiles(trace).quote(places.values())
+    drafts = drafts_of(trace)
+
+    by_event = {}
+    for event, place in places.items():
+        row = trace.find(event)
+        line = next(_readings(texts.get(place, ""), drafts), None)
+        if row is not None and line is not None:
+            fields = {
+                field: value
+                for field, value in trace.fields(row).items()
+                if is_read(value if field == "name" else field)
+            }
+            by_event[event] = Witness(place, trace.processes[trace.process[row]], fields, line)
+    return [[by_event[one.event] for one in story if one.event in by_event] for story in stories]
+
+
+def _readings(text: str, drafts: Sequence[MappingFile]) -> Iterator[WitnessLine]:
+    """The file has the line in its wrapper, which the draft has not seen."""
+    for skipped in range(min(MAX_PREFIX + 1, len(text.split()))):
+        for draft in drafts:
+            with suppress(TracekitError):
+                if line := reread(text.split(maxsplit=skipped)[-1], draft):
+                    yield line

@@ -1,0 +1,1 @@
+"""Tests a drafted violation against the lines that show it."""
