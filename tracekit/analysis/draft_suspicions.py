@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 
@@ -38,11 +39,11 @@ def sift_violations(
     is_read: whether the check reads a field.
     """
     witnesses = _witnesses(result.violations, trace, is_read)
-    reasons = [next(misreadings(some, trace.processes), "") for some in witnesses]
+    reasons = [next(misreadings(some, trace), "") for some in witnesses]
     first_reason = clean(next(filter(None, reasons), ""))
     is_of_sentences = any(one.line.positions for some in witnesses for one in some)
-    if is_of_sentences and (excess := _too_often(result, trace)):
-        return (), first_reason or excess
+    if is_of_sentences and (of_all := _too_often(result, trace) or _starts_over(result, trace)):
+        return (), first_reason or of_all
 
     # Lines that are misread in one violation may look plain in another by chance.
     shapes = [frozenset(one.line.template for one in some) for some in witnesses]
@@ -60,6 +61,40 @@ def _too_often(result: CheckResult, trace: Trace) -> str:
     if comparisons < MANY or 2 * result.violations_total <= comparisons:
         return ""
     return f"as drafted, {result.violations_total:,} of {comparisons:,} comparisons fail"
+
+
+def _starts_over(result: CheckResult, trace: Trace) -> str:
+    """Terms and indexes are used again if one file holds several runs.
+
+    The sign is that each process repeats its first message amid the lines of every violation.
+    """
+    is_numbered = result.check.startswith(("raft.", "smr."))
+    if not is_numbered or len(trace.files) != 1 or not 1 < len(trace.processes) <= MANY:
+        return ""
+    stories = [
+        [
+            int(number)
+            for one in violation.events
+            for number in re.findall(r":(\d+)$", one.source or "")
+        ]
+        for violation in result.violations
+    ]
+    if not all(stories):
+        return ""
+
+    files = LogFiles(trace)
+    (path,) = trace.files
+    for process in trace.processes:
+        name = rf"\b{re.escape(process)}\b"
+        _, lines = files.search(path, name)
+        opening = re.search(f"{name}.*\\S", lines[0].as_py()) if len(lines) else None
+        if opening is None:
+            return ""
+        repeats, _ = files.search(path, rf"\b{re.escape(opening[0])}\s*$")
+        is_rare = len(repeats) * 2 < len(lines) and (repeats < min(map(min, stories))).sum() == 1
+        if not is_rare or not all(((min(s) < repeats) & (repeats < max(s))).any() for s in stories):
+            return ""
+    return "every process repeats its first line, so the file may hold several runs"
 
 
 def _witnesses(

@@ -54,6 +54,7 @@ CHECK_READING = {
     "raft.role": "raft.election-safety",
     "commit.decision": "atomic-commit.agreement",
     "lock.name": "lock.mutual-exclusion",
+    "broadcast.message": "broadcast.integrity",
     "lamport": "clock.lamport",
     "vclock": "clock.vector",
 }
@@ -121,7 +122,8 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
         return reads(result.check, (field,))
 
     def is_confirmed(described: Trace) -> bool:
-        again = judge(Execution(described, execution.options), {result.check})
+        other = Execution(described, execution.options)
+        again = weigh(judge(other, {result.check}), other, judge)
         return any(one.violations for one in again if one.check == result.check)
 
     plain, evidence = sift_violations(result, trace, is_read)

@@ -2,7 +2,7 @@
 
 It is a call, an applied entry, a vote or a clock value, or it names a transaction, index, key or
 request that the understood lines name too. Servers' lines that only repeat a client's call or its
-replication are exempt.
+replication are exempt. Another subject counts too, and so does the rest of a state with several keys.
 """
 
 from __future__ import annotations
@@ -19,9 +19,10 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.leftovers import mask, signs_in
 from tracekit.inputs.read.accounts.naming import CLOCKS, labels_of, naming
 from tracekit.inputs.read.drafts.echoes import REQUEST_ID, is_client, request_ids
-from tracekit.inputs.read.drafts.guesses import any_of, is_named, words
+from tracekit.inputs.read.drafts.guesses import any_of, has_word, is_named, listed, words
 from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns
 from tracekit.inputs.read.drafts.parts import Part
+from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.trace.columns import matching, numbers_of
 
 MAX_SHAPES = 5000
@@ -32,8 +33,16 @@ NAMES = {
     "key": ("a key", "f"),
 }
 """By field, what it names, and the field that a line with that name may have recorded."""
+SUBJECT_WORDS = {
+    "lock.name": ("locks", "@lock"),
+    "commit.decision": ("commits", "@verbs.transaction.abort"),
+    "raft.role": ("leaders", "@leads @election"),
+    "broadcast.message": ("broadcasts", "@verbs.broadcast.deliver"),
+}
+"""By field, its subject and the words that show it, whatever the verb beside them."""
 REPLICATION = r"(?i)replicat|\bappl(?:y|ies|ied|ying)\b|\bcommit"
 _INDEX = rf"""{labels_of("smr.index")}["'\s]*[=:# ]\s*\d"""
+_IS_SET = r"""["']? ?[=:] ?[\w"']"""
 _COMMAND = r"""(?i)(?:^|[^a-z])(?:command|cmd)["']?[=: ]"""
 
 
@@ -94,6 +103,10 @@ class Omissions:
             yield field, self._unread_receipts(), "what may be the receipt of a message"
         for part in self.parts:
             yield from self._spare_names(part)
+            yield from self._rest_of_states(part)
+            yield "smr.command", self._longer_commands(part), "a part of a command"
+        yield "f", self._with_several_keys(), "all keys of a line but the first"
+        yield from self._other_subjects()
         requests = set(request_ids(self.texts.filter(self._has("f"))).labels)
         repeats = self._repeats(requests)
         suspects = self.left_out & ~repeats
@@ -119,11 +132,91 @@ class Omissions:
             yield field, rows, f"a line that names {what} of the run"
         yield "f", self._naming(suspects, requests, "op"), "a line that names a request of the run"
 
-    def _signs(self, rows: Bool) -> Iterator[tuple[str, Bool]]:
+    def _other_subjects(self) -> Iterator[tuple[str, Bool, str]]:
+        """Finds the subjects that the log speaks of, and that no part reads.
+
+        A line's clock does not account for its words. Beside a protocol, a subject's word may be
+        chatter, so several processes must seem to take or give up a lock.
+        """
+        topics = {part.subject.topic for part in self.parts}
+        has_only_clocks = all(part.subject.is_messages for part in self.parts)
+        kinds = self.parts[0].columns.get("kind", Values.absent(len(self.log.table)))
+        is_local = self._padded(kinds.among(["internal"]))
+        for field, (topic, spec) in SUBJECT_WORDS.items():
+            if topic in topics or field in self._targets():
+                continue
+            if has_only_clocks:
+                rows = self._saying(self.left_out | is_local, spec)
+                yield field, rows, f"what a line says about {topic}"
+            elif field == "lock.name":
+                rows = self._saying(self.left_out, spec)
+                [(_, has_sign)] = self._signs(rows, [field])
+                rows = has_sign | self._saying(rows, "@starts")
+                rows &= ~self._saying(rows, "@hedges @leadership")
+                if len(self._writers().only(rows).labels) > 1:
+                    yield field, rows, f"what a line says about {topic}"
+
+    def _saying(self, rows: Bool, spec: str) -> Bool:
+        """Returns the lines whose text has one of some words. A level or a name does not count."""
+        saying = self.log.present(None)
+        if not rows.any():
+            return rows
+        writers = {path for part in self.parts for path in part.paths("process")}
+        for path in self.log.paths:
+            column = self.log.table.column(path)
+            if column.is_text and path not in writers and not is_named(path, "level"):
+                shapes = mask(column.texts().fill_null("").filter(rows[: len(saying)]))
+                chosen = [shape for shape in shapes.labels[:MAX_SHAPES] if has_word(shape, spec)]
+                saying = saying | shapes.spread(rows[: len(saying)]).among(chosen)
+        return self._padded(saying)
+
+    def _with_several_keys(self) -> Bool:
+        """Returns the calls that give values for two keys, as ``read x=1 y=2`` does."""
+        names = (key for key in self._labels("key") if key.isidentifier())
+        keys = sorted(key for key in names if len(key) == 1 or key not in listed("@columns"))
+        if not 1 < len(keys) <= MAX_SHAPES or not any(part.log.templates for part in self.parts):
+            return np.zeros_like(self.left_out)
+        any_key = "|".join(keys)
+        expression = rf"\b(?P<first>{any_key}){_IS_SET}.*\b(?P<last>{any_key}){_IS_SET}"
+        rows = self._matching(self._has("f"), expression)
+        pairs = pc.extract_regex(self.texts.filter(rows), expression)
+        rows[rows.copy()] = numbers_of(pc.not_equal(*pairs.flatten()))
+        return rows
+
+    def _longer_commands(self, part: Part) -> Bool:
+        """Returns the lines in which a skipped value follows the command at once."""
+        rows = self.log.present(None)
+        for column, templates in part.mapping.layout.templates.items() if part.mapping else ():
+            for template in (one for one in templates if "{command} {}" in one.text):
+                texts = self.log.table.column(column).texts().fill_null("")
+                rows = rows | template.expression.found_in(texts)
+        return self._padded(rows)
+
+    def _rest_of_states(self, part: Part) -> Iterator[tuple[str, Bool, str]]:
+        """Finds recorded states with more numbers than the one that the draft adds up."""
+        if part.subject.topic != "snapshots" or "name" not in part.columns:
+            return
+        log = part.log
+        records = log.meant(*(word for word in log.words(MEANING) if "record" in word.split()))
+        used = set(part.paths())
+        amounts = set(part.paths("snapshot.value"))
+        parents = {path.rpartition(".")[0] for path in amounts} - {""}
+        numbers = np.zeros(len(records), np.int64)
+        for path in log.paths:
+            is_part = is_named(path, "balance", "amount") or path.rpartition(".")[0] in parents
+            is_part |= path in log.slots and path.startswith(("number", "subject"))
+            if is_part and (path in amounts or path not in used):
+                texts = log.table.column(path).texts().fill_null("")
+                numbers += numbers_of(pc.count_substring_regex(texts, r"\b\d+(?:\.\d+)?\b"))
+        rows = np.zeros_like(part.drafted)
+        rows[part.drafted] = records & (numbers > 1)
+        yield "snapshot.value", self._padded(rows), "a part of a recorded state"
+
+    def _signs(self, rows: Bool, wanted: Collection[str] = SIGNS) -> Iterator[tuple[str, Bool]]:
         """Judges the whole text of each shape, with the labels of its fields."""
         shapes = mask(self.texts.filter(rows)).spread(rows)
         signs = [signs_in(shape) for shape in shapes.labels[:MAX_SHAPES]]
-        for field in SIGNS:
+        for field in wanted:
             with_sign = shapes.among(
                 [
                     shape

@@ -14,6 +14,7 @@ from tracekit.inputs.read.descriptions.linking.names import resolve_names
 from tracekit.inputs.read.drafts.guesses import CLOCK, listed
 from tracekit.inputs.read.drafts.witnesses.lines import WitnessLine
 from tracekit.inputs.read.language.message_templates import DURATION
+from tracekit.trace.trace import Trace
 
 LABELS = {
     "raft.term": "@term @raft.term",
@@ -50,16 +51,17 @@ class Witness(NamedTuple):
         )
 
 
-def misreadings(witnesses: Sequence[Witness], processes: Sequence[str]) -> Iterator[str]:
+def misreadings(witnesses: Sequence[Witness], trace: Trace) -> Iterator[str]:
     """Yields the reasons to doubt the draft's reading of one violation."""
     for witness in witnesses:
         yield from _carried_term(witness)
-        yield from _unclear_names(witness)
-        yield from _longer_names(witness)
+        yield from _unclear_names(witness, trace)
         if witness.is_step:
+            yield from _bare_tag(witness)
             yield from _dropped_words(witness)
             yield from _second_values(witness)
-    yield from _strangers(witnesses, processes)
+    yield from _longer_names(witnesses)
+    yield from _strangers(witnesses, trace.processes)
     steps = [witness for witness in witnesses if witness.is_step]
     for one, other in combinations(steps, 2):
         yield from _dropped_differences(one, other)
@@ -74,43 +76,64 @@ def _carried_term(witness: Witness) -> Iterator[str]:
         yield f"{witness.place} names no term, so the draft took that of an earlier line"
 
 
-def _unclear_names(witness: Witness) -> Iterator[str]:
+def _bare_tag(witness: Witness) -> Iterator[str]:
+    """A tag such as ``[LEADER]`` may name a part of the program, or hold for one ballot only."""
     line = witness.line
-    sentence = line.sentence
     is_tag = not line.template and line.columns.get("name", "").startswith("bracket")
-    if is_tag and witness.is_step and line.dropped_values():
+    if is_tag and line.dropped_values():
         yield f"the draft reads only a tag of {witness.place}, and drops its message"
 
-    for field, names in LABELS.items():
-        if field not in witness.fields or not line.positions.get(field):
-            continue
-        position = line.positions[field][0]
-        value = sentence.at(position).text
-        label = line.label(position)
-        taken = f"the draft takes `{value}` in {witness.place} for {field}"
-        is_named = label.says(names)
-        lists = [token for token in sentence.tokens if re.fullmatch(CLOCK, token.text)]
-        is_assigned = sentence.at(position - 1).text == "=" and sentence.at(position).variable
-        if not is_named and is_assigned and len(label.text) > 2:
-            yield f"{taken}, but the line calls it `{label.text}`"
-        elif field == "vclock" and len(lists) > 2 and not sentence.positions(names):
-            yield f"{taken}, but it is one of several lists without a name"
-        elif field == "raft.term" and sentence.at(position + 1).says("@unit_words"):
-            yield f"{taken}, but it has a unit of time"
 
-
-def _longer_names(witness: Witness) -> Iterator[str]:
-    """In ``fork 3``, the word alone is not the name."""
+def _unclear_names(witness: Witness, trace: Trace) -> Iterator[str]:
     line = witness.line
-    dropped = line.dropped_values()
-    for field in OBJECTS:
+    for field in LABELS:
         if field not in witness.fields or not line.positions.get(field):
             continue
-        position = line.positions[field][-1]
-        name = line.sentence.at(position)
-        rest = dropped.get(position + 1, "")
-        if name.words and rest and not re.fullmatch(DURATION, rest):
-            yield f"the draft drops the `{rest}` of `{name.text} {rest}` in {witness.place}"
+        value = line.sentence.at(line.positions[field][0]).text
+        if objection := _objection(field, line, trace):
+            yield f"the draft takes `{value}` in {witness.place} for {field}, but {objection}"
+
+
+def _objection(field: str, line: WitnessLine, trace: Trace) -> str:
+    """Says why a value may not be the field that the draft takes it for."""
+    sentence = line.sentence
+    position = line.positions[field][0]
+    label = line.label(position)
+    if field == "raft.term" and sentence.at(position + 1).says("@unit_words"):
+        return "it has a unit of time"
+    if field == "raft.term" and label.text == "t":
+        return "`t` may also be a time"
+    if label.says(LABELS[field]) or not sentence.at(position).variable:
+        return ""
+
+    is_identifier = len(label.words) > 2  # such as nextIndex
+    is_assigned = sentence.at(position - 1).text == "=" and len(label.text) > 2
+    if is_assigned or (is_identifier and label.says("@field")):
+        return f"the line calls it `{label.text}`"
+    if field not in ("lamport", "vclock") or sentence.positions("@lamport @vclock"):
+        return ""
+    if sum(bool(re.fullmatch(CLOCK, token.text)) for token in sentence.tokens) > 2:
+        return "it is one of several lists without a name"
+    if trace.columns[field].filled.mean() < 0.5:
+        return "it has no name, and most events lack it"
+    return ""
+
+
+def _longer_names(witnesses: Sequence[Witness]) -> Iterator[str]:
+    """In ``fork 3``, the word alone is not the name."""
+    for field in OBJECTS:
+        first: dict[str, str] = {}
+        for line in (one.line for one in witnesses if one.line.positions.get(field)):
+            position = line.positions[field][-1]
+            name = line.sentence.at(position).text
+            following = (
+                position + 2 if line.sentence.at(position + 1).text in "#[(" else position + 1
+            )
+            rest = line.dropped_values().get(following)
+            if rest is None or re.fullmatch(DURATION, rest) or not name.isalpha():
+                continue
+            if first.setdefault(name, rest) != rest:
+                yield f"the draft takes `{name} {first[name]}` and `{name} {rest}` for the same"
 
 
 def _dropped_words(witness: Witness) -> Iterator[str]:
@@ -158,7 +181,8 @@ def _strangers(witnesses: Sequence[Witness], processes: Sequence[str]) -> Iterat
     for name, witness in votes.items():
         is_alike = _form(name) in forms or (len(processes) == 1 and not name.startswith("-"))
         is_only_vote = len(votes) == 1 and all(one.process == witness.process for one in witnesses)
-        if name not in resolved and not is_alike:
+        is_spelling = name in resolved and not name.endswith("-1")  # S-1 is nobody, and not S1.
+        if not is_spelling and not is_alike:
             yield f"`{name}` in {witness.place} is not the name of a process"
         elif is_only_vote and resolved.get(name) == witness.process:
             yield f"`{name}` in {witness.place} may be another name for {witness.process}"
@@ -190,6 +214,7 @@ def _unexplained_values(witness: Witness) -> dict[str, str]:
         label = line.label(position)
         is_measure = re.fullmatch(rf"{DURATION}|{CLOCK}|\d+[.:/][\d.:/]+|\d{{7,}}", value)
         is_harmless = label.says(HARMLESS) or label.says("@fillers")
+        is_harmless |= line.sentence.at(position + 1).says("@vote @measures @unit_words")
         if label.words and not is_measure and not is_harmless:
             values[label.text] = value
     return values

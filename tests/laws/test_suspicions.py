@@ -1,0 +1,139 @@
+"""A guess does not accuse, and a draft does not pass on a part of what its log says."""
+
+import shlex
+
+import pytest
+
+import tracekit
+from tests.laws.drafted import analyze
+from tracekit.inputs.read.drafts.infer import draft
+
+STANDS = ["n1 became candidate in term 1", "n2 became candidate in term 1"]
+BOOTS = ["n1 is up", "n2 is up", "n1 is idle", "n2 is idle", "n1 naps", "n2 naps"]
+
+
+def timed(lines):
+    return [f"08:{k // 60:02}:{k % 60:02} {line}" for k, line in enumerate(lines)]
+
+
+def leaders(first="", second=""):
+    return [f"n1 became leader in term 2{first}", f"n2 became leader in term 2{second}"]
+
+
+def desks(second):
+    steps = ("acquired", "released")
+    return [f"{who} {did} desk {k}" for did in steps for who, k in (("w1", 4), ("w2", second))]
+
+
+def entries(wrong):
+    return [
+        f"n{n} applied command {100 + k + (n == 2 and k <= wrong)} at index {k}"
+        for k in range(1, 25)
+        for n in (1, 2)
+    ]
+
+
+DOUBTFUL = {
+    "names no term": [*STANDS, "n2 votes for n1"],
+    "not the name of a process": [*STANDS, "n2 voted for n-1 in term 1"],
+    "another name for n2": [*STANDS, "n2 voted for 2 in term 1"],
+    "the word `refused`": [*STANDS, "n2 vote for n1 in term 1, refused"],
+    "the word `won't`": [*STANDS, "n2 won't vote for n1 in term 1"],
+    "second value": leaders("", ", own term 1"),
+    "`desk 4` and `desk 6`": desks(6),
+    "`ring 7`": leaders(" of ring 7", " of ring 8"),
+    "also names n1": leaders("", " (n1)"),
+    "calls it `appliedUpTo`": [f"n{n} committed index 5, appliedUpTo={n}" for n in (1, 2)],
+    "comparisons fail": entries(wrong=24),
+    "several runs": [*BOOTS, leaders()[0], *BOOTS, leaders()[1]],
+}
+PLAIN = {
+    "two votes": [*STANDS, "n2 voted for n1 in term 1"],
+    "a candidate without a log": [*STANDS, "n2 voted for n7 in term 1"],
+    "one desk": desks(4),
+    "one ring": leaders(" of ring 7", " of ring 7"),
+    "tallies": leaders(" with 2 votes", " with 3 votes"),
+    "delays": leaders(" after waiting 20ms", " after waiting 31ms"),
+    "the term of the campaign": [*STANDS, "n1 became leader", "n2 became leader"],
+    "one entry of many": entries(wrong=1),
+    "beside a doubtful one": [*STANDS, "n2 votes for n1", "n1 voted for n2 in term 1"],
+}
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize("reason", DOUBTFUL)
+def test_a_doubtful_violation_is_a_suspicion_that_its_command_confirms(reason, tmp_path):
+    result = analyze(tmp_path, {"run.log": timed(DOUBTFUL[reason])})
+    assert result.exit_code == 3
+    (check,) = (one for one in result.required if reason in " ".join(one.reasons))
+    assert check.suspected
+    if reason == "another name for n2":  # Lines resolve the name, so nothing can be confirmed.
+        return
+
+    (step,) = (step for step in check.tried if "tracekit analyze" in step)
+    path, _, name, *options = shlex.split(step.partition("tracekit analyze")[2])
+    assert tracekit.analyze(path, checks=name, lines=options[1::2]).exit_code == 1
+
+
+@pytest.mark.sweep(quick=2)
+@pytest.mark.parametrize("name", PLAIN)
+def test_a_plain_violation_stands(name, tmp_path):
+    assert analyze(tmp_path, {"run.log": timed(PLAIN[name])}).exit_code == 1
+
+
+def test_a_saved_draft_accuses_only_once_it_is_confirmed(tmp_path):
+    log = tmp_path / "run.log"
+    log.write_text("\n".join([*timed(desks(6)), ""]))
+    text = draft([log]).text
+    for expected, saved in ((3, text), (1, text.replace("drafted = true", ""))):
+        mapping = tmp_path / f"{expected}.toml"
+        mapping.write_text(saved)
+        assert tracekit.analyze(log, format=str(mapping)).exit_code == expected
+
+
+def test_a_label_does_not_turn_a_refusal_into_a_vote(tmp_path):
+    lines = [*STANDS, "n2 cannot vote for n1, votedFor=n2, term=1"]
+    result = analyze(tmp_path, {"run.log": timed(lines)})
+    assert not any(check.violations or check.suspected for check in result.checks)
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize(
+    ("step", "expected"), [("is inside the mutex", 3), ("aborts", 3), ("sorts a block", 0)]
+)
+def test_clocks_do_not_pass_for_another_subject(step, expected, tmp_path):
+    steps = [("P1 sent m1 to P2", 1), ("P2 received m1 from P1", 2)]
+    steps += [(f"P1 {step}", 2), (f"P2 {step}", 3)]
+    files = {"run.log": [f"{text}, Lamport clock {clock}" for text, clock in steps]}
+    assert analyze(tmp_path, files).exit_code == expected
+    assert analyze(tmp_path, files, checks="clock.lamport").exit_code == 0
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize(
+    ("state", "expected"), [("money=5 bolts=2", 3), ("{nuts: 5, bolts: 2}", 3), ("money=5", 0)]
+)
+def test_a_snapshot_does_not_pass_on_one_key_of_its_states(state, expected, tmp_path):
+    lines = [
+        "P1 sent 3 to P2",
+        "P2 received 3 from P1",
+        f"P1 recorded state {state}",
+        "P1 sent marker to P2",
+        "P2 received marker from P1",
+        f"P2 recorded state {state}",
+        "P2 sent marker to P1",
+        "P1 received marker from P2",
+    ]
+    assert analyze(tmp_path, {"run.log": lines}).exit_code == expected
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize(
+    "lines",
+    [
+        [f"client1 {call}" for call in ("write x=1", "write y=2", "read x=1 y=9")],
+        [f"n{n} applied command 7 {n} at index 1" for n in (1, 2)],
+    ],
+)
+def test_a_line_does_not_pass_on_its_first_value(lines, tmp_path):
+    assert analyze(tmp_path, {"run.log": timed(lines)}).exit_code == 3
