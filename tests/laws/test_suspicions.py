@@ -43,7 +43,7 @@ DOUBTFUL = {
     "`desk 4` and `desk 6`": desks(6),
     "`ring 7`": leaders(" of ring 7", " of ring 8"),
     "also names n1": leaders("", " (n1)"),
-    "calls it `appliedUpTo`": [f"n{n} committed index 5, appliedUpTo={n}" for n in (1, 2)],
+    "calls it `appliedUpTo`": [f"n{n} is through index 5, appliedUpTo={n}" for n in (1, 2)],
     "comparisons fail": entries(wrong=24),
     "several runs": [*BOOTS, leaders()[0], *BOOTS, leaders()[1]],
 }

@@ -27,6 +27,8 @@ from tracekit.results import CheckResult
 from tracekit.trace.accounts import DRAFTED, Shape, joint_uses
 from tracekit.trace.trace import Trace
 
+MAX_EVENTS = 100_000
+"""A larger run is not read again only to give advice."""
 VERBS = {
     "raft": ("leader", "candidate", "follower", "vote"),
     "smr": ("apply",),
@@ -68,11 +70,11 @@ def with_line_advice(result: CheckResult, execution: Execution) -> CheckResult:
 
 
 def steps_to_confirm(
-    check: str, execution: Execution, is_confirmed: Callable[[Trace], bool] | None
+    check: str, execution: Execution, is_confirmed: Callable[[Trace], bool]
 ) -> tuple[str, ...]:
     """Returns the command that turns a suspicion into a violation. It is tried, so it is true.
 
-    is_confirmed: whether the check is violated in another reading. Without it, nothing is tried.
+    is_confirmed: whether the check is violated in another reading.
     """
     trace = execution.trace
     files = Files({str(path): path for path in trace.files})
@@ -82,10 +84,10 @@ def steps_to_confirm(
     if execution.options.skew_ns:
         options += ["--skew", f"{execution.options.skew_ns}ns"]
 
-    for lines in _descriptions(check, trace) if is_confirmed else ():
+    for proposed in _descriptions(check, trace) if len(trace) <= MAX_EVENTS else ():
         with suppress(TracekitError, OSError):
-            inputs = read_runs(files, Config(given={"from_": (ByLines(tuple(lines)),)}))
-            if is_confirmed and not inputs.errors and any(map(is_confirmed, inputs.runs)):
+            lines = _used_lines(proposed, files)
+            if lines and any(map(is_confirmed, _read(lines, files))):
                 options += [word for line in lines for word in ("--line", line)]
                 command = shell.command("analyze", *shell.inputs(files.paths), *options)
                 return (f"correct these templates, or confirm them as they are: {command}",)
@@ -93,6 +95,19 @@ def steps_to_confirm(
         "say what the lines mean with --line (tracekit explain lines)",
         "if the draft is right, save it, delete its line `drafted = true`, and pass it with --from",
     )
+
+
+def _read(lines: list[str], files: Files) -> list[Trace]:
+    inputs = read_runs(files, Config(given={"from_": (ByLines(tuple(lines)),)}))
+    return [] if inputs.errors else list(inputs.runs)
+
+
+def _used_lines(lines: list[str], files: Files) -> list[str]:
+    """Drops the templates whose lines an earlier one takes, since they would be errors."""
+    optional = {re.sub(r"^.* => \S+", r"\g<0>?", line): line for line in lines}
+    accounts = (account for run in _read(list(optional), files) for account in run.accounts)
+    unused = {use.line for use in joint_uses(accounts) if not use.count}
+    return [line for marked, line in optional.items() if marked not in unused]
 
 
 def _descriptions(check: str, trace: Trace) -> Iterator[list[str]]:

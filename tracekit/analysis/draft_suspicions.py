@@ -71,14 +71,7 @@ def _starts_over(result: CheckResult, trace: Trace) -> str:
     is_numbered = result.check.startswith(("raft.", "smr."))
     if not is_numbered or len(trace.files) != 1 or not 1 < len(trace.processes) <= MANY:
         return ""
-    stories = [
-        [
-            int(number)
-            for one in violation.events
-            for number in re.findall(r":(\d+)$", one.source or "")
-        ]
-        for violation in result.violations
-    ]
+    stories = list(map(_line_numbers, result.violations))
     if not all(stories):
         return ""
 
@@ -91,10 +84,17 @@ def _starts_over(result: CheckResult, trace: Trace) -> str:
         if opening is None:
             return ""
         repeats, _ = files.search(path, rf"\b{re.escape(opening[0])}\s*$")
-        is_rare = len(repeats) * 2 < len(lines) and (repeats < min(map(min, stories))).sum() == 1
-        if not is_rare or not all(((min(s) < repeats) & (repeats < max(s))).any() for s in stories):
+        earlier = repeats[repeats < min(map(min, stories))]
+        is_rare = len(earlier) == 1 and len(repeats) * 2 < len(lines)
+        is_amid = (((min(story) < repeats) & (repeats < max(story))).any() for story in stories)
+        if not is_rare or not all(is_amid):
             return ""
     return "every process repeats its first line, so the file may hold several runs"
+
+
+def _line_numbers(violation: Violation) -> list[int]:
+    numbers = (one.source.rpartition(":")[2] for one in violation.events if one.source)
+    return [int(number) for number in numbers if number.isdecimal()]
 
 
 def _witnesses(

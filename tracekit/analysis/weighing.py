@@ -131,10 +131,7 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
         return result
     if plain:
         return replace(result, violations=plain, violations_total=len(plain))
-    steps: tuple[str, ...] = ()
-    if result.required:
-        can_try = len(trace) <= MAX_EVENTS_TO_TRY
-        steps = steps_to_confirm(result.check, execution, is_confirmed if can_try else None)
+    steps = steps_to_confirm(result.check, execution, is_confirmed) if result.required else ()
     reason = Statement(Why.AMBIGUOUS, f"The log may have been misread: {evidence}.")
     return _withdraw(result, Doubt(result, reason, steps))
 

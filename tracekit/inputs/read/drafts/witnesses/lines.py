@@ -5,12 +5,14 @@ from __future__ import annotations
 import itertools
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from tracekit.base.immutable import immutable
 from tracekit.inputs.read.accounts.rejects import Rejects
+from tracekit.inputs.read.drafts.guesses import listed
 from tracekit.inputs.read.drafts.prose.sentences import Sentence, Token, tokenize
-from tracekit.inputs.read.language.mapping import MappingFile
+from tracekit.inputs.read.language.mapping import Layout, MappingFile
 from tracekit.inputs.read.language.message_templates import (
     Template,
     apply_templates,
@@ -34,7 +36,6 @@ class WitnessLine:
     carried: the fields that come from an earlier line.
     """
 
-    mapping: MappingFile
     template: str
     sentence: Sentence
     columns: Mapping[str, str]
@@ -57,7 +58,7 @@ class WitnessLine:
             token = self.sentence.at(k)
             if token.variable or token.text in ",;":
                 break
-            if token.words and not token.says("@links to"):
+            if token.words and token.words[-1] not in listed("@links to"):
                 return token
         return Token("")
 
@@ -67,12 +68,13 @@ def reread(line: str, mapping: MappingFile) -> WitnessLine | None:
     layout = mapping.layout
     if layout.kind == "csv" or not (layout.templates or layout.pattern):
         return None
+    layout = _with_likely_templates(layout, line)
     paths = [*layout.templates, *(path for source in mapping.sources for path in source.paths)]
     row = read_table(line.encode(), layout, Path("log"), Needs([*paths, "text"]), Rejects(""))
     if len(row) != 1:
         return None
 
-    column, template = next(_matching_templates(row, mapping), ("text", None))
+    column, template = next(_matching_templates(row, layout), ("text", None))
     if not row.column(column).present.any() or (layout.templates and template is None):
         return None
     message = row.column(column).texts()[0].as_py()
@@ -94,11 +96,22 @@ def reread(line: str, mapping: MappingFile) -> WitnessLine | None:
     positions = {path: slots[path] for path in paths if path in slots}
     positions |= {field: slots[path] for field, path in columns.items() if path in slots}
     text = template.text if template else ""
-    return WitnessLine(mapping, text, sentence, columns, positions, tuple(carried))
+    return WitnessLine(text, sentence, columns, positions, tuple(carried))
 
 
-def _matching_templates(row: LogTable, mapping: MappingFile) -> Iterator[tuple[str, Template]]:
-    for column, templates in mapping.layout.templates.items():
+def _with_likely_templates(layout: Layout, line: str) -> Layout:
+    """Keeps the templates whose words are in a line, since each one is costly to try."""
+
+    def is_likely(template: Template) -> bool:
+        fixed_text = re.sub(r"\{\w+", " ", template.text)
+        return all(word in line for word in re.findall("[A-Za-z]+", fixed_text))
+
+    likely = {column: tuple(filter(is_likely, some)) for column, some in layout.templates.items()}
+    return replace(layout, templates=likely)
+
+
+def _matching_templates(row: LogTable, layout: Layout) -> Iterator[tuple[str, Template]]:
+    for column, templates in layout.templates.items():
         texts = row.column(column).texts().drop_null()
         for template in templates:
             if len(texts) and template.expression.found_in(texts).any():

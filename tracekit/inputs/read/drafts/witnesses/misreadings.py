@@ -14,6 +14,7 @@ from tracekit.inputs.read.descriptions.linking.names import resolve_names
 from tracekit.inputs.read.drafts.guesses import CLOCK, listed
 from tracekit.inputs.read.drafts.witnesses.lines import WitnessLine
 from tracekit.inputs.read.language.message_templates import DURATION
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 LABELS = {
@@ -114,8 +115,9 @@ def _objection(field: str, line: WitnessLine, trace: Trace) -> str:
         return ""
     if sum(bool(re.fullmatch(CLOCK, token.text)) for token in sentence.tokens) > 2:
         return "it is one of several lists without a name"
-    if trace.columns[field].filled.mean() < 0.5:
-        return "it has no name, and most events lack it"
+    is_stamped = trace.columns[field].filled[trace.is_kind(Kind.SEND, Kind.RECEIVE)]
+    if 2 * is_stamped.sum() < len(is_stamped):
+        return "it has no name, and most sends and receives lack it"
     return ""
 
 
