@@ -29,7 +29,7 @@ LABELS = {
 OBJECTS = ("lock.name", "key", "commit.txn", "partition.name")
 """The fields that name what a rule is about. A value right after one may be a part of the name."""
 HARMLESS = (
-    "@measures @unit_words @time @duration @lamport @vclock @thread @op @vote @lock.token "
+    "@measures @unit_words @time @duration @lamport @vclock @thread @op @vote @lock @lock.token "
     "@lock.lease_ns @of_entry @smr.index @raft.commit @smr.command @term @address @process @from"
 )
 """The labels of values that describe an event, and do not say which object it concerns."""
