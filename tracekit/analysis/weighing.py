@@ -17,6 +17,7 @@ from tracekit.base.immutable import amend, immutable
 from tracekit.base.statements import Statement, Why, facts_of, has_code
 from tracekit.base.words import count, shorten
 from tracekit.checks.rules.gaps import Gaps
+from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.accounts import DRAFTED, Shape
@@ -89,25 +90,40 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
     for guess, scope in _guesses(results, execution):
         affected = [result for result in results if scope is None or result.check in scope]
         for other in guess.alternatives:
-            if not other.can_be_tried or not other.fields:
+            try:
+                doubts += _try_reading(affected, scope, guess, other, execution, judge)
+            except TracekitError as error:
+                if error.code != "TK213":
+                    raise
+                # A line contradicts the meaning that only this reading gives it.
                 doubts += _possible_reversals(affected, guess, other)
-            elif guess.facts.get(RIVALS):
-                doubts += _disagreements(
-                    affected, judge(_under(other, execution), None), guess, other
-                )
-            elif PASS in other.reverses:
-                doubts += _reversals(affected, judge(_under(other, execution), scope), guess, other)
-            elif failing := [
-                r for r in affected if r.verdict is not Verdict.HOLDS and _is_shown(r)
-            ]:
-                names = {result.check for result in failing}
-                doubts += _reversals(failing, judge(_under(other, execution), names), guess, other)
 
     weighed = _apply(doubts, results)
     if execution.excerpt is not None:
         return _as_excerpt(weighed, execution.excerpt)
     advised = _suggest_complete(list(weighed.values()), execution, judge)
     return [_suggest_meaning(result, execution) for result in advised]
+
+
+def _try_reading(
+    results: Sequence[CheckResult],
+    scope: Collection[str] | None,
+    guess: Guess,
+    other: Alternative,
+    execution: Execution,
+    judge: Judge,
+) -> Iterable[Doubt]:
+    if not other.can_be_tried or not other.fields:
+        return _possible_reversals(results, guess, other)
+    if guess.facts.get(RIVALS):
+        return _disagreements(results, judge(_under(other, execution), None), guess, other)
+    if PASS in other.reverses:
+        return _reversals(results, judge(_under(other, execution), scope), guess, other)
+    failing = [one for one in results if one.verdict is not Verdict.HOLDS and _is_shown(one)]
+    if not failing:
+        return ()
+    names = {result.check for result in failing}
+    return _reversals(failing, judge(_under(other, execution), names), guess, other)
 
 
 def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge) -> CheckResult:
