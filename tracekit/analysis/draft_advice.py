@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 
 from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.draft_suspicions import drafts_of
@@ -77,7 +78,7 @@ def steps_to_confirm(
     is_confirmed: whether the check is violated in another reading.
     """
     trace = execution.trace
-    files = Files({str(path): path for path in trace.files})
+    files = Files({_argument(path): path for path in trace.files})
     options = ["--check", check]
     if isinstance(execution.options.model, str):
         options += ["--model", execution.options.model]
@@ -95,6 +96,11 @@ def steps_to_confirm(
         "say what the lines mean with --line (tracekit explain lines)",
         "if the draft is right, save it, delete its line `drafted = true`, and pass it with --from",
     )
+
+
+def _argument(path: Path) -> str:
+    is_piped = str(path) == "stdin" and not Path("stdin").exists()
+    return "-" if is_piped else str(path)
 
 
 def _read(lines: list[str], files: Files) -> list[Trace]:
