@@ -44,6 +44,10 @@ DOUBTFUL = {
     "`ring 7`": leaders(" of ring 7", " of ring 8"),
     "also names n1": leaders("", " (n1)"),
     "calls it `appliedUpTo`": [f"n{n} is through index 5, appliedUpTo={n}" for n in (1, 2)],
+    "only a key": [
+        *(f"n1 sent broadcast: m{k}" for k in (1, 2)),
+        *(f"n2 delivered: {{'origin': 'n1', 'body': 'm{k}'}}" for k in (1, 2)),
+    ],
     "comparisons fail": entries(wrong=24),
     "several runs": [*BOOTS, leaders()[0], *BOOTS, leaders()[1]],
 }

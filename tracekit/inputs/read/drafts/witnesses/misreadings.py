@@ -28,6 +28,7 @@ LABELS = {
 """By field, the words that name it."""
 OBJECTS = ("lock.name", "key", "commit.txn", "partition.name")
 """The fields that name what a rule is about. A value right after one may be a part of the name."""
+IDS = ("message", "broadcast.message", "commit.txn", "lock.name")
 HARMLESS = (
     "@measures @unit_words @time @duration @lamport @vclock @thread @op @vote @lock @lock.token "
     "@lock.lease_ns @of_entry @smr.index @raft.commit @smr.command @term @address @process @from"
@@ -57,6 +58,7 @@ def misreadings(witnesses: Sequence[Witness], trace: Trace) -> Iterator[str]:
     for witness in witnesses:
         yield from _carried_term(witness)
         yield from _unclear_names(witness, trace)
+        yield from _key_as_value(witness)
         if witness.is_step:
             yield from _bare_tag(witness)
             yield from _dropped_words(witness)
@@ -93,6 +95,16 @@ def _unclear_names(witness: Witness, trace: Trace) -> Iterator[str]:
         value = line.sentence.at(line.positions[field][0]).text
         if objection := _objection(field, line, trace):
             yield f"the draft takes `{value}` in {witness.place} for {field}, but {objection}"
+
+
+def _key_as_value(witness: Witness) -> Iterator[str]:
+    """The first key of a printed object is the same in every line, so it identifies nothing."""
+    for field in IDS:
+        name = str(witness.fields.get(field, ""))
+        if name.isidentifier() and re.search(
+            rf"""\{{["']?{name}["']?[:=]""", witness.line.sentence.text
+        ):
+            yield f"the draft takes `{name}` in {witness.place} for {field}, but it is only a key"
 
 
 def _objection(field: str, line: WitnessLine, trace: Trace) -> str:
