@@ -9,6 +9,7 @@ import tracekit
 from tests.analysis.follow.compare import Script, follow
 from tests.analysis.parts.forcing import analyze as analyze_in_parts
 from tests.analysis.parts.forcing import force_parts
+from tests.inputs.read.descriptions.planted import CASES, COMMIT, LOCK, MARKERS, as_files
 from tests.inputs.read.descriptions.support import (
     HOLDS,
     LEADER,
@@ -19,7 +20,6 @@ from tests.inputs.read.descriptions.support import (
     verdict,
     write,
 )
-from tests.inputs.read.descriptions.test_verbs import CASES, COMMIT, LOCK, MARKERS, as_files
 from tracekit.inputs.read.descriptions.templates import fixed_words
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.recognize.choice import ByLines, as_options

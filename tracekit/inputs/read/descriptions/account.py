@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from difflib import SequenceMatcher
 from functools import cached_property
 
 import numpy as np
@@ -20,6 +19,7 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.inputs.read.accounts.rejects import DAMAGED, Clues
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers
+from tracekit.inputs.read.descriptions.doubts.unused_templates import STEM, closeness
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matches
@@ -33,8 +33,6 @@ from tracekit.trace.trace import Trace
 
 MAX_SHAPES = 20
 MANY_ROWS = 20_000
-STEM = 4
-"""Words are alike if they begin with the same this many letters, as "voted" and "votes" do."""
 
 
 class Shapes:
@@ -88,12 +86,6 @@ class Shapes:
         if shape:
             return TemplateUse(str(line), 0, shape.place, shape.example)
         return TemplateUse(str(line), 0)
-
-
-def closeness(line: Line, text: str) -> tuple[int, float]:
-    """Ranks a line of the log as an example of a template."""
-    shared = sum(len(word) for word in fixed_words(line) if word[:STEM] in text.lower())
-    return shared, SequenceMatcher(None, line.template, text).ratio()
 
 
 class Accountant:

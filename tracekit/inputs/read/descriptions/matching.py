@@ -16,9 +16,14 @@ from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.damage import Damage, hold_any
 from tracekit.inputs.read.accounts.ledger import sample
-from tracekit.inputs.read.descriptions.doubts.near_misses import MIN_STEM, stem_of
 from tracekit.inputs.read.descriptions.log import Log, deduplicate, scatter
-from tracekit.inputs.read.descriptions.templates import Expressions, compile_line, fixed_words
+from tracekit.inputs.read.descriptions.templates import (
+    MIN_STEM,
+    Expressions,
+    compile_line,
+    fixed_words,
+    stem_of,
+)
 from tracekit.inputs.read.language.description import TIME_FIELD, Description
 from tracekit.inputs.read.language.line import Line
 from tracekit.inputs.read.language.verbs import IGNORE

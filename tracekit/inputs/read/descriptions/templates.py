@@ -29,6 +29,8 @@ Part = re.Match[str]
 BEFORE = "before"
 BEHIND = "behind"
 """The groups with the text on either side of a match."""
+MIN_STEM = 3
+MAX_ENDING = 2
 
 
 def _nested(opening: str, closing: str, depth: int) -> str:
@@ -245,3 +247,10 @@ def _is_word(part: Part) -> bool:
 
 def _escape(part: Part) -> str:
     return part[0] if _is_word(part) else rf"\x{{{ord(part[0]):x}}}"
+
+
+def stem_of(word: str) -> str:
+    """Returns what all near misses of a word begin with."""
+    stem = word[: max(len(word) - MAX_ENDING, MIN_STEM)]
+    # A consonant may be doubled before an ending.
+    return stem[:-1] if len(stem) > MIN_STEM and stem[-1] == stem[-2] else stem

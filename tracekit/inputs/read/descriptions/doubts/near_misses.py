@@ -17,10 +17,13 @@ from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.templates import (
+    MAX_ENDING,
+    MIN_STEM,
     VALUE,
     Part,
     forms_of,
     parts_of,
+    stem_of,
     translate_part,
     with_groups,
 )
@@ -29,19 +32,10 @@ from tracekit.inputs.read.language.line import Line
 from tracekit.trace.guesses import Alternative, Guess
 from tracekit.trace.trace import Trace
 
-MIN_STEM = 3
-MAX_ENDING = 2
 QUOTED_LINES = 3
 SEPARATOR = r"[ \t\xa0[:punct:]\x{2010}-\x{2027}\x{2190}-\x{21ff}\x{3000}-\x{3011}\x{ff01}-\x{ff0f}\x{ff1a}-\x{ff20}]"
 NOT_EVENTS = "lines that only nearly match a template are not events"
 LETTERS, DIGITS, PUNCTUATION, OTHER = range(4)
-
-
-def stem_of(word: str) -> str:
-    """Returns what all near misses of a word begin with."""
-    stem = word[: max(len(word) - MAX_ENDING, MIN_STEM)]
-    # A consonant may be doubled before an ending.
-    return stem[:-1] if len(stem) > MIN_STEM and stem[-1] == stem[-2] else stem
 
 
 def compile_near(line: Line, description: Description) -> Expression:

@@ -17,9 +17,9 @@ from tracekit.inputs.read.accounts.damage import GLUE, hold_any
 from tracekit.inputs.read.accounts.ledger import sample
 from tracekit.inputs.read.descriptions.doubts.fragments import Fragments
 from tracekit.inputs.read.descriptions.doubts.misreadings import as_misread
-from tracekit.inputs.read.descriptions.doubts.near_misses import compile_near, stem_of
+from tracekit.inputs.read.descriptions.doubts.near_misses import compile_near
 from tracekit.inputs.read.descriptions.matching import Matcher, Matches, as_matches
-from tracekit.inputs.read.descriptions.templates import fixed_words, has_letters
+from tracekit.inputs.read.descriptions.templates import fixed_words, has_letters, stem_of
 from tracekit.inputs.read.language.verbs import IGNORE, NEW_RUN
 from tracekit.trace.columns import matching, numbers_of
 

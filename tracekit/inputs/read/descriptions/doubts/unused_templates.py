@@ -5,16 +5,19 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from difflib import SequenceMatcher
 
 import pyarrow as pa
 
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
-from tracekit.inputs.read.descriptions.account import closeness
-from tracekit.inputs.read.descriptions.templates import compile_line
+from tracekit.inputs.read.descriptions.templates import compile_line, fixed_words
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
 from tracekit.trace.accounts import Account, TemplateUse
+
+STEM = 4
+"""Words are alike if they begin with the same this many letters, as "voted" and "votes" do."""
 
 
 def require_matches(lines: Sequence[Line], accounts: Iterable[Account]) -> None:
@@ -53,3 +56,9 @@ def _matches_nothing(
         found=clean(f"the nearest is {nearest.place}  {nearest.example}") if nearest else None,
         help=f"{advice}\nif a run may lack such lines, add a question mark: => {clean(optional)}",
     )
+
+
+def closeness(line: Line, text: str) -> tuple[int, float]:
+    """Ranks a line of the log as an example of a template."""
+    shared = sum(len(word) for word in fixed_words(line) if word[:STEM] in text.lower())
+    return shared, SequenceMatcher(None, line.template, text).ratio()
