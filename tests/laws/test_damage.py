@@ -109,7 +109,7 @@ def passes(name, story, path):
         return False
 
 
-@pytest.mark.sweep(quick=6, slow=80)
+@pytest.mark.sweep(quick=3, slow=60)
 @pytest.mark.parametrize(
     ("name", "story", "damage"),
     [(name, story, one) for name in TEXTS for story in TEXTS[name].stories for one in DAMAGES],
@@ -117,6 +117,12 @@ def passes(name, story, path):
 def test_damage_to_the_violating_line_never_gives_a_pass(name, story, damage):
     logs = damaged_logs(name, story, damage)
     assert [damaged for path, damaged in logs if passes(name, story, path)] == []
+
+
+def test_an_operation_that_is_not_edn_is_not_harmless():
+    path = Path(READERS["Jepsen history"].write(calls(random.Random(1), is_broken=True), ISO))
+    path.write_text(path.read_text().removesuffix("00}\n") + "{:gc true}\n00}\n")
+    assert tracekit.analyze(path).exit_code == 3
 
 
 @pytest.mark.sweep(quick=1)

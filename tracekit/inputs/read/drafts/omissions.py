@@ -8,6 +8,7 @@ replication are exempt. Another subject counts too, and so does the rest of a st
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
+from itertools import pairwise
 
 import numpy as np
 import pyarrow as pa
@@ -40,6 +41,8 @@ SUBJECT_WORDS = {
     "broadcast.message": ("broadcasts", "@verbs.broadcast.deliver"),
 }
 """By field, its subject and the words that show it, whatever the verb beside them."""
+MAIN_FIELDS = ("f", "lock.name", "commit.decision", "smr.command", "raft.role")
+"""For each subject but clocks, whose absence shows anyway, a field that its checks read."""
 REPLICATION = r"(?i)replicat|\bappl(?:y|ies|ied|ying)\b|\bcommit"
 _INDEX = rf"""{labels_of("smr.index")}["'\s]*[=:# ]\s*\d"""
 _IS_SET = r"""["']? ?[=:] ?[\w"']"""
@@ -104,6 +107,7 @@ class Omissions:
         for part in self.parts:
             yield from self._spare_names(part)
             yield from self._rest_of_states(part)
+            yield from self._torn_lines(part)
             yield "smr.command", self._longer_commands(part), "a part of a command"
         yield "f", self._with_several_keys(), "all keys of a line but the first"
         yield from self._other_subjects()
@@ -182,6 +186,33 @@ class Omissions:
         pairs = pc.extract_regex(self.texts.filter(rows), expression)
         rows[rows.copy()] = numbers_of(pc.not_equal(*pairs.flatten()))
         return rows
+
+    def _torn_lines(self, part: Part) -> Iterator[tuple[str, Bool, str]]:
+        """Finds a sentence that breaks off where several others go on, in a word or before a field.
+
+        A draft would give it a meaning of its own.
+        """
+        fields = [field for field in MAIN_FIELDS if field in part.columns]
+        if not fields or not part.log.templates:
+            return
+        shapes = mask(self.lines).only(self._padded(part.understood))
+        counts = np.bincount(shapes.codes[shapes.present], minlength=len(shapes.labels))
+        ranked = sorted(zip(shapes.labels, counts.tolist(), strict=True))
+        torn = []
+        for (shape, number), (longer, others) in pairwise(ranked):
+            if number == 1 and others > 1 and longer.startswith(shape):
+                is_in_word = longer[len(shape) - 1 : len(shape) + 1].isalpha()
+                own, usual = (
+                    self._count_values(part, shapes.among([one])) for one in (shape, longer)
+                )
+                if is_in_word or own < usual:
+                    torn.append(shape)
+        yield fields[0], shapes.among(torn), "the end of a line that may be torn"
+
+    def _count_values(self, part: Part, rows: Bool) -> int:
+        """Counts the columns that a part reads from some lines."""
+        own = rows[: len(part.drafted)][part.drafted]
+        return sum(bool(part.log.present(path)[own].any()) for path in set(part.paths()))
 
     def _longer_commands(self, part: Part) -> Bool:
         """Returns the lines in which a skipped value follows the command at once."""

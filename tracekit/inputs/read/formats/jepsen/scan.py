@@ -445,15 +445,15 @@ def _to_plain_form(text: str) -> str:
     try:
         return edn.plain_map(edn.parse(text))
     except edn.EdnError as error:
-        return f'"{error}"'.replace("\\", "/")
+        return _to_error(text, str(error).replace("\\", "/"))
 
 
-def _to_error(text: str) -> str:
-    """Replaces a map that is still unusual after rewriting.
+def _to_error(text: str, reason: str = "the map cannot be read") -> str:
+    """Replaces a map that cannot be rewritten, such as one with a zero byte in a keyword.
 
-    An example is a map with a zero byte in a keyword.
+    If it was an operation, what is left must not look harmless.
     """
-    return '"the map cannot be read"'
+    return f'"{reason} (it has a :type)"' if ":type" in text else f'"{reason}"'
 
 
 def canonical_edn(text: str, *, exact: bool = False) -> str | None:
