@@ -146,6 +146,11 @@ def test_a_longer_name_for_a_field_reverses_no_verdict(name, field, longer):
     assert verdict(broken(name), *lines) != HOLDS
 
 
+def test_a_name_that_only_mentions_a_field_is_believed():
+    lines = ("{process} enters after {lock_wait} => grant", LOCK[1])
+    assert verdict("a enters after 1 / b enters after 2 / a leaves / b leaves", *lines) == VIOLATED
+
+
 def test_the_output_names_the_values_that_no_check_reads():
     line = "{host} {port} won {term} on {logical} => leader process={host} zone=lab"
     code, output = analyze("a 80 won 1 on time / b 80 won 2 on time", line)

@@ -135,8 +135,9 @@ def test_a_call_that_no_transaction_can_have_is_an_error():
     assert "run.log:2 a pops 1" in output
 
 
-def test_without_the_verbs_a_txn_matters_only_if_calls_share_it():
-    lines = ("{txn} put {value} => write", "{txn} get {value} => read")
+@pytest.mark.parametrize("txn", ["{txn}", "{TXN}", "{transaction_id}"])
+def test_without_the_verbs_a_txn_matters_only_if_calls_share_it(txn):
+    lines = (txn + " put {value} => write", txn + " get {value} => read")
     assert verdict("t1 put 1 / t2 get 1", *lines) == HOLDS
     code, output = analyze("t1 put 1 / t1 get 1", *lines)
     assert code == UNKNOWN

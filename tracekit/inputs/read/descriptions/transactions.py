@@ -14,9 +14,10 @@ from tracekit.base.arrays import Int64, combine_codes, order_by
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.calls import pair_calls, refuse_events
+from tracekit.inputs.read.descriptions.doubts.placeholders import spells_out
 from tracekit.inputs.read.descriptions.events import INSTANT, WHOLE, select
 from tracekit.inputs.read.descriptions.log import Log, count_within, deduplicate, latest
-from tracekit.inputs.read.language.description import RESPONSES, own_column
+from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.events.statements import BOUNDS, transactions
 from tracekit.inputs.read.mappings.events.timing import as_values
@@ -54,9 +55,10 @@ def group_statements(events: Events, log: Log, *, has_begins: bool) -> Events:
 
 def doubt_single_calls(events: Events, log: Log) -> Iterator[Guess]:
     """Doubts calls that share a `txn`, if no verb says how transactions end."""
-    txn = events.column(own_column("txn"))
-    if not len(txn.distinct):
+    names = [name for name in events.columns if spells_out(name, "txn")]
+    if not names:
         return
+    txn = events.columns[names[0]]
     is_call = events.columns["kind"].among(("invoke",)) | events.column(WHOLE).present
     calls = np.flatnonzero(is_call & txn.present)
     later = calls[count_within(txn.codes[calls]) > 1]
@@ -67,11 +69,11 @@ def doubt_single_calls(events: Events, log: Log) -> Iterator[Guess]:
         return
     other = Alternative(
         "they are one transaction",
-        f"{log.place(events.rows[later[0]])} has the `txn` of an earlier call",
+        f"{log.place(events.rows[later[0]])} names the transaction of an earlier call",
         "describe how transactions end, with the verbs txn-commit and txn-abort",
         fields=("f",),
     )
-    advice = "write {} in place of {txn}"
+    advice = "write {} in place of the transaction"
     yield Guess(Assumed.READER, "each call takes effect by itself", "assumed", advice, [other])
 
 

@@ -96,7 +96,12 @@ class Description:
     def lacking_fields(self, line: Line, clause: Clause) -> list[str]:
         """Returns the fields that a verb takes, but is not given."""
         given = self.fields_of(line, clause)
-        return [field for field in (*OF_EVERY_VERB, *clause.verb.fields) if field not in given]
+        taken = [
+            field
+            for field, column in clause.verb.fields.items()
+            if column != "transaction" or self.has_transactions
+        ]
+        return [field for field in (*OF_EVERY_VERB, *taken) if field not in given]
 
     @cached_property
     def references(self) -> list[str]:

@@ -25,11 +25,11 @@ from tracekit.trace.guesses import PASS, Alternative, Guess, guesses_among
 from tracekit.trace.trace import Trace
 
 SPELLINGS = {
-    "lamport": "lamport|logical|^(?:local_?)?clock$",
-    "vclock": "vclock|vector|^(?:local_?)?clock$",
-    "txn": "txn|transaction",
+    "lamport": r"lamport\w*|logical(?:_?time\w*|_?clock)?|local_?clock",
+    "vclock": r"vclock|vector(?:_?time\w*|_?clock)?|local_?clock",
+    "txn": "txn?|transaction",
 }
-"""By field, an expression for the names that spell it out, if the field's name is a short form."""
+"""By field, an expression for the words that spell it out, if the field's name is a short form."""
 COMPARED = ("command", "value", "digest")
 _MORE_WORDS = r"^[=(\[{]|^[:,]? *[\w(\[{\x22']"
 IF_CONSTANT = "if_constant"
@@ -51,14 +51,14 @@ def doubt_long_names(description: Description, guesses: Guesses) -> Iterator[Gue
     meanings: dict[str, dict[tuple[str, str], str]] = {}
     for line, clause, name in _find_unread(description):
         for field in description.lacking_fields(line, clause):
-            if name not in clause.settings and _spells_out(name, field):
+            if name not in clause.settings and spells_out(name, field):
                 meanings.setdefault(field, {}).setdefault((line.at, clause.name), name)
 
     for field, names in meanings.items():
         lines = tuple(_with_field(line, field, names) for line in description.lines)
         written = listed([f"{{{name}}}" for name in dict.fromkeys(names.values())], "or")
         other = Alternative(
-            "it is",
+            "that is meant",
             f"the name suggests it, and nothing else gives `{field}`",
             f"write {{{field}}}",
             partial(_read_if_possible, guesses.read, guesses.mapping, lines),
@@ -76,10 +76,11 @@ def _find_unread(description: Description) -> Iterator[tuple[Line, Clause, str]]
                 yield line, clause, name
 
 
-def _spells_out(name: str, field: str) -> bool:
+def spells_out(name: str, field: str) -> bool:
+    """Whether a name is a longer one for a field, as ``lock_id`` is and ``lock_wait`` is not."""
     words = re.sub(r"(?<=[a-z])(?=[A-Z])|-", "_", name).lower()
-    spelling = SPELLINGS.get(field, f"(?:^|_){field}(?:id|name)?(?:_|$)")
-    return re.search(spelling, words) is not None
+    ending = "(?:_?(?:id|name|no|num|number|value))?$"
+    return re.search(f"(?:^|_)(?:{SPELLINGS.get(field, field)}){ending}", words) is not None
 
 
 def _with_field(line: Line, field: str, names: Mapping[tuple[str, str], str]) -> Line:

@@ -147,7 +147,7 @@ def _longer_names(witnesses: Sequence[Witness]) -> Iterator[str]:
             if rest is None or re.fullmatch(DURATION, rest) or not name.isalpha():
                 continue
             if first.setdefault(name, rest) != rest:
-                yield f"the draft takes `{name} {first[name]}` and `{name} {rest}` for the same"
+                yield f"the draft does not tell `{name} {first[name]}` and `{name} {rest}` apart"
 
 
 def _dropped_words(witness: Witness) -> Iterator[str]:
