@@ -86,7 +86,14 @@ def test_commands_are_applied_in_order_apart_from_restarts_and_no_ops(
 def test_a_described_snapshot_explains_a_jump():
     log = "a applies 1 x / a applies 2 y / b applies 1 x / b loads 2 / b applies 3 z"
     assert "smr.install" in analyze(log, APPLY)[1]
-    assert verdict(log, APPLY, "{process} loads {index} => smr.install") == HOLDS
+    lines = (APPLY, "{process} loads {index} => smr.install")
+    assert verdict(log, *lines) == HOLDS
+    assert verdict(log.replace("loads 2", "loads 1"), *lines) == VIOLATED
+
+
+def test_starts_before_the_first_test_are_not_a_run():
+    lines = ("test => new-run", "{process} boots => restart", LEADER)
+    assert verdict("a boots / test / a leads term 1", *lines) == HOLDS
 
 
 @pytest.mark.sweep(quick=1)
@@ -236,6 +243,12 @@ def test_chatter_does_not_block_a_pass(chatter):
 def test_sharing_punctuation_with_a_template_means_nothing():
     log = "a 1: x / b 1: x / note: all is well / up since: noon"
     assert verdict(log, "{process} {index}: {command} => apply") == HOLDS
+
+
+def test_a_torn_line_shows_without_another_of_its_template_or_any_fixed_word():
+    assert verdict(f"{HEALTHY} / w3 ste", *LOCKS, "{process} steals {lock} => grant?") == UNKNOWN
+    line = "{process} {index}: {command}; => apply"
+    assert verdict("a 1: x; / b 1: x; / a 2: x; / b 2:", line) == UNKNOWN
 
 
 def test_a_damaged_line_can_be_ignored():

@@ -339,17 +339,19 @@ def prefix(machines: Machines) -> Finding:
     cases = machines.steps[steps]
     before = machines.index_before[steps]
     is_in_order = cases.index == before + 1
-    is_complete = True
+    is_known = np.full(len(cases), True)
     rests_on = machines.rests_on
     if machines.trace.run.is_described and not is_in_order.all():
-        is_complete = machines.gaps.declared_complete
         is_usual = _skips_no_command(machines, cases, before)
-        if not is_complete:
-            is_usual |= _starts_over(cases, before)
+        if not machines.gaps.declared_complete:
+            run = machines.trace.whole
+            shows_restarts = run.is_kind(Kind.RESTART).any()
+            is_known = np.where(cases.index > before, "smr.install" in run.names, shows_restarts)
+            is_usual |= _starts_over(cases, before) & ~shows_restarts
         if (is_usual & ~is_in_order).any():
             rests_on += (UNDESCRIBED_STEPS,)
         is_in_order |= is_usual
-    answers = answer(is_in_order, known=is_in_order | is_complete)
+    answers = answer(is_in_order, known=is_in_order | is_known)
 
     reasons = machines.without_index("command")
     whole_run = machines.of_run

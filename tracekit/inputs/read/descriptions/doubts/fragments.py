@@ -12,7 +12,13 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import hold_any
-from tracekit.inputs.read.descriptions.templates import NUMBER, Part, forms_of, parts_of
+from tracekit.inputs.read.descriptions.templates import (
+    NUMBER,
+    Part,
+    fixed_words,
+    forms_of,
+    parts_of,
+)
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
 
@@ -23,7 +29,7 @@ ANY_NUMBER = r"\W?\d+\W?"
 class Fragments:
     """Recognizes the starts of one template's lines, or their ends.
 
-    matched: some whole lines of the template.
+    matched: some whole lines of all templates.
     """
 
     def __init__(
@@ -31,6 +37,7 @@ class Fragments:
     ) -> None:
         self.matched = matched
         self.are_ends = are_ends
+        self.words = fixed_words(line)
         self.forms = forms_of(line, description)
         self.parts = parts_of(line)[:: -1 if are_ends else 1]
 
@@ -47,7 +54,7 @@ class Fragments:
             suspects = texts.take(rows)
             is_fragment = np.zeros(len(texts), np.bool_)
             is_fragment[rows] = hold_any(self._compile(most), suspects) | self._are_known(suspects)
-            if not any(map(_is_any_text, self.parts[:-1])):
+            if self.words and not any(map(_is_any_text, self.parts[:-1])):
                 is_fragment[rows] |= is_cut[rows]
         return is_fragment
 
@@ -66,6 +73,8 @@ class Fragments:
         whole = len(outline)
         # A word or three letters after a value tell a fragment from a heading, such as "Server 1".
         after_value = re.search("[v*][^a]*(?:aa(?!a)|a[^a]*a[^a]*a)", outline)
+        if "a" not in outline:  # Only a whole line with the same text can confirm such a fragment.
+            after_value = re.search("[v*] +[v*]", outline)
         little = after_value.end() if after_value else whole
         most = next((n for n in range(whole) if _shows_most(outline[:n], outline[n:])), whole)
         return min(little, most), most
@@ -92,9 +101,17 @@ class Fragments:
         """Returns which strings are the start or end of a whole line, apart from its numbers."""
         lines = "\n".join(["", *_without_numbers(self.matched).labels, ""])
         plain = _without_numbers(texts)
-        edges = (f"{text}\n" if self.are_ends else f"\n{text}" for text in plain.labels)
+        edges = map(self._as_edge, plain.labels)
         are_known: Bool = np.array([edge in lines for edge in edges])[plain.codes]
         return are_known
+
+    def _as_edge(self, text: str) -> str:
+        if self.are_ends:
+            return f"{text}\n"
+        # The template vouches for a word of its own, which no whole line need have.
+        start, blank, last = text.rpartition(" ")
+        is_own = bool(start and last) and any(word.startswith(last.lower()) for word in self.words)
+        return f"\n{start}{blank}" if is_own else f"\n{text}"
 
 
 def _is_any_text(part: Part) -> bool:

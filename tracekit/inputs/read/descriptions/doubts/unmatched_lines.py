@@ -228,12 +228,11 @@ class UnmatchedLines:
 
     @cached_property
     def _fragments(self) -> list[Fragments]:
-        description = self.matcher.description
+        described = [some for some in self.matches if not some.line.has(IGNORE)]
+        matched = self.log.texts_at(unique(np.concatenate([sample(one.rows) for one in described])))
         return [
-            Fragments(
-                some.line, description, self.log.texts_at(sample(some.rows)), are_ends=are_ends
-            )
-            for some in self.worded
+            Fragments(some.line, self.matcher.description, matched, are_ends=are_ends)
+            for some in described
             if some.line.height == 1
             for are_ends in (False, True)
         ]
