@@ -251,6 +251,11 @@ def test_a_torn_line_shows_without_another_of_its_template_or_any_fixed_word():
     assert verdict("a 1: x; / b 1: x; / a 2: x; / b 2:", line) == UNKNOWN
 
 
+def test_a_fragment_may_have_a_value_with_blanks():
+    log = 'a {"a": 1, "b": 0} ticks / b {"a": 0, "b": 1} ticks / a {"a": 0, "b": 0} ti'
+    assert verdict(log, "{process} {vclock} ticks => event") == UNKNOWN
+
+
 def test_a_damaged_line_can_be_ignored():
     log = f"{HEALTHY} / w3 acquired lo"
     assert verdict(log, *LOCKS) == UNKNOWN

@@ -22,7 +22,8 @@ from tracekit.inputs.read.descriptions.templates import (
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
 
-ANY_VALUE = r"""(?:\S+|\S*[\[({"][^\])}"]*\S*)"""
+ANY_VALUE = r"""(?:\S+|\S*[\[({][^\])}]*\S*|"[^"]*"?|\d[\d\W]+)"""
+"""Matches a value, even if its end is missing."""
 ANY_NUMBER = r"\W?\d+\W?"
 
 
@@ -71,8 +72,8 @@ class Fragments:
         """How many parts are a little of the template, and how many are most of it."""
         outline = "".join(map(_outline_of, self.parts))
         whole = len(outline)
-        # A word or three letters after a value tell a fragment from a heading, such as "Server 1".
-        after_value = re.search("[v*][^a]*(?:aa(?!a)|a[^a]*a[^a]*a)", outline)
+        # Two letters after a value tell a fragment from a heading, such as "Server 1".
+        after_value = re.search("[v*][^a]*a[^a]*a", outline)
         if "a" not in outline:  # Only a whole line with the same text can confirm such a fragment.
             after_value = re.search("[v*] +[v*]", outline)
         little = after_value.end() if after_value else whole
