@@ -239,7 +239,7 @@ def test_a_template_need_not_match_in_every_run(monkeypatch, capsys):
 
 @pytest.mark.slow
 def test_a_template_may_match_late_but_must_match_by_the_end():
-    first = [b"leads term 1\nvoted for 2 in 1\n", b"idle\n" * 50]
+    first = [b"leads term 1\nvoted late for 2 in 1\n", b"idle\n" * 50]
     scripts = {
         "n1.log": Script([*first, b"votes for 2 in 2\n"]),
         "n2.log": Script([b"leads term 2\n"]),

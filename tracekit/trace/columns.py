@@ -246,13 +246,14 @@ class ListColumn:
     def take(self, rows: NDArray[Any] | slice) -> ListColumn:
         """Returns the given rows, in the given order.
 
-        A slice needs both ends, and its items are not copied.
+        The items of a slice are not copied.
         """
         starts = self.bounds
         members: Int64 | slice
         if isinstance(rows, slice):
-            offsets = starts[rows.start : rows.stop + 1] - starts[rows.start]
-            members = slice(starts[rows.start], starts[rows.stop])
+            first, end, _ = rows.indices(len(self))
+            offsets = starts[first : end + 1] - starts[first]
+            members = slice(starts[first], starts[end])
         else:
             rows = np.flatnonzero(rows) if rows.dtype == np.bool_ else rows
             lengths = starts[rows + 1] - starts[rows]

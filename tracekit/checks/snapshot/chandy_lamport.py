@@ -50,16 +50,17 @@ def judge_markers(s: Snapshots) -> Finding:
     """Applies all rules to the snapshots that are taken with markers."""
     c = s.channels(s.marked)
     progress = Progress(s, c)
-    return judge(
-        s,
-        c,
+    rules = [
         *once(s, c),
         *marker_sending_rule(s, c, progress),
         *marker_receiving_rule(s, c, progress),
         *reliable_channels(s, c, progress),
         *channel_states(s, c, progress),
-        *skipped_steps(s, c, progress),
-    )
+    ]
+    # A step whose absence is a violation is not in doubt, unless a later window has the last word.
+    if s.execution.deferred is not None or not any(len(one.broken) for one in rules):
+        rules += skipped_steps(s, c, progress)
+    return judge(s, c, *rules)
 
 
 def marker_sending_rule(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Finding]:

@@ -17,9 +17,8 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.inputs.open.encodings import GARBAGE
-from tracekit.inputs.parse.regex.captures import bytes_of
-from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.read.chunk_scope import ChunkScope
+from tracekit.trace.columns import matching
 
 AreRecords = Callable[[pa.Array], Bool]
 
@@ -133,11 +132,11 @@ class Damage:
 
 def hold_any(expressions: Sequence[str], texts: pa.Array) -> Bool:
     """Returns which strings hold a match of any of the expressions, such as a second record."""
-    if not expressions or not len(texts) or np.ptp(bytes_of(texts)[1][[0, -1]]) == 0:
+    if not expressions or not len(texts) or not texts.buffers()[-1]:
         return np.zeros(len(texts), np.bool_)
     distinct = list(dict.fromkeys(expressions))
     unions = ("|".join(distinct[start : start + 8]) for start in range(0, len(distinct), 8))
-    return reduce(np.logical_or, (Expression(union, ()).found_in(texts) for union in unions))
+    return reduce(np.logical_or, (matching(texts, union) for union in unions))
 
 
 def _have_seams(texts: pa.Array, after: str, starts: str) -> Bool:
@@ -148,6 +147,8 @@ def _split(texts: pa.Array, after: str, starts: str) -> Seams:
     rows = np.flatnonzero(_have_seams(texts, after, starts))
     if not len(rows):
         return Seams(rows, texts[:0], texts[:0])
+    from tracekit.inputs.parse.regex.expressions import Expression  # It is slow to import.
+
     halves = f"^(?P<head>.*?{_OWN_START}{after})(?P<tail>(?:{starts}).*)"
     return Seams(rows, *Expression(halves, ("head", "tail")).extract(texts.take(rows)).flatten())
 
