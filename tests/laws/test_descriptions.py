@@ -231,6 +231,8 @@ LOCKS = ("{process} acquired lock {lock} => grant", "{process} released lock {lo
     "w3 failed to acquire lock db",
     "w3 acquire lock db timed out",
     "w3 ACQUIRED LOCK other",
+    "event=acquire lock=db",
+    '{"event": "acquire", "lock": "db"}',
     "connection acquired",
     "w3 acquired / w4 acquired",
     "w3 acquired a connection",

@@ -34,6 +34,8 @@ from tracekit.trace.trace import Trace
 
 QUOTED_LINES = 3
 SEPARATOR = r"[ \t\xa0[:punct:]\x{2010}-\x{2027}\x{2190}-\x{21ff}\x{3000}-\x{3011}\x{ff01}-\x{ff0f}\x{ff1a}-\x{ff20}]"
+AFTER_VALUE = r"(?:\b:|[ \t\xa0!#-/;<>?@\[-`{-~，：；。（）→])"
+"""Matches punctuation that does not make a label of the word before it, as ``op=`` or ``"op":`` do."""
 NOT_EVENTS = "lines that only nearly match a template are not events"
 LETTERS, DIGITS, PUNCTUATION, OTHER = range(4)
 
@@ -47,10 +49,11 @@ def compile_near(line: Line, description: Description) -> Expression:
     pieces = []
     for sort, group in groupby(range(len(parts)), lambda position: _sort_of(parts[position])):
         positions = list(group)
+        text = "".join(parts[position][0] for position in positions)
         if sort == LETTERS:
-            pieces.append(_with_any_ending("".join(parts[position][0] for position in positions)))
+            pieces.append(_with_any_ending(text))
         elif sort == PUNCTUATION:
-            pieces.append(_separator(parts[positions[0] - 1], parts[positions[-1] + 1], forms))
+            pieces[-1] += _separator(parts[positions[0] - 1], text, parts[positions[-1] + 1], forms)
         else:
             pieces += [translate_part(parts, position, forms) for position in positions]
     exact = with_groups(parts, forms, f"{SEPARATOR}*?".join(pieces))
@@ -91,7 +94,10 @@ def _with_any_ending(word: str) -> str:
     return f"(?:{'|'.join(starts)})[a-z]{{0,{MAX_ENDING}}}?"
 
 
-def _separator(left: Part, right: Part, forms: Mapping[str, str]) -> str:
+def _separator(left: Part, text: str, right: Part, forms: Mapping[str, str]) -> str:
     """Returns what is needed between two parts. Only a number shows by itself where it begins."""
+    is_after_word = left["slot"] is not None and forms.get(left["slot"], VALUE) == VALUE
+    if is_after_word and text.isascii() and set(text).isdisjoint('=:"'):
+        return AFTER_VALUE
     values = [forms.get(part["slot"], VALUE) for part in (left, right) if part["slot"] is not None]
     return SEPARATOR if len(values) == 2 or VALUE in values else ""
