@@ -384,7 +384,10 @@ def _result(
     )
     decided = (finding.examined or len(finding.broken)) and not len(_undecided(view, finding))
     if not decided and not reasons:
-        reasons = missing_fields(view.execution, *needs) or _describe_undecided(view, finding, unit)
+        undecided = _describe_undecided(view, finding, unit)
+        # A missing field may be excused, so it must not hide a reason that cannot be.
+        inexcusable = tuple(why for why in undecided if not why.facts.get("excusable", True))
+        reasons = inexcusable or missing_fields(view.execution, *needs) or undecided
     if finding.uncompared and (outline := view.execution.trace.outline) and outline.by_column:
         reasons = (*reasons, finding.uncompared)
     violations = (
