@@ -134,6 +134,16 @@ def test_a_leader_needs_votes_although_they_may_be_printed_late(log, plain, comp
     assert verdict(log, *lines, options="--complete") == complete
 
 
+def test_a_complete_log_without_any_vote_neither_passes_nor_accuses():
+    log = "a stands 1 / a leads term 1 / b stands 2 / b leads term 2"
+    lines = (
+        LEADER,
+        "{process} stands {term} => candidate",
+        "{process} backs {candidate} {term} => vote?",
+    )
+    assert verdict(log, *lines, options="--complete") == UNKNOWN
+
+
 # No marked value is silently unused
 
 
@@ -212,6 +222,12 @@ def test_a_near_miss_counts_in_its_own_run():
     logs = {"a.log": "start / won 1 / start / won 2"}
     assert verdict(logs | {"b.log": "start / WON 1 / start / won 3"}, *lines) == UNKNOWN
     assert verdict(logs | {"b.log": "start / WON 2 / start / won 3"}, *lines) == HOLDS
+
+
+def test_a_near_miss_is_not_lost_behind_another_or_among_starts():
+    assert verdict("a leads term 1 / c lead term 2, b lead term 1", LEADER) == UNKNOWN
+    log = "a boots / a LEADS term 1 / b LEADS term 1 / test / a leads term 1"
+    assert verdict(log, "test => new-run", "{process} boots => restart", LEADER) == UNKNOWN
 
 
 def test_a_near_miss_that_cannot_be_read_is_not_an_error():

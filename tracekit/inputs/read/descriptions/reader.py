@@ -194,9 +194,10 @@ def split_runs(
         return
     order = order_by(numbers)
     distinct = unique(counted)
+    starts_in_doubt = doubtful is not None and not runs[doubtful].all()
     is_restart = events.columns["kind"].among(("restart",))
     groups = np.split(order, np.searchsorted(numbers[order], distinct[1:]))
     for number, chosen in zip(distinct.tolist(), groups, strict=True):
-        is_start_up = number == 0 and len(chosen) and is_restart[chosen].all()
+        is_start_up = number == 0 and not starts_in_doubt and is_restart[chosen].all()
         if not is_start_up:  # Servers may start before the first test is announced.
             yield number, select(events, chosen)

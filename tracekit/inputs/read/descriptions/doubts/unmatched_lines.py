@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import cached_property
 
 import numpy as np
@@ -75,6 +76,8 @@ class UnmatchedLines:
             is_left[some.covered] = False
         is_misfit, mistyped = self._find_misfits(is_left)
         is_left &= ~is_misfit
+        for some in near_misses:  # A second reading would take only the first record of these.
+            is_misfit[some.glued] = True
 
         undecoded = np.zeros(0, np.int64)
         if may_be_undecoded(data):
@@ -98,7 +101,8 @@ class UnmatchedLines:
             rows, texts = self.matcher.search(line, Expression(f"(?is){stems}", ()), is_left)
             if not len(rows):
                 continue
-            groups = compile_near(line, self.matcher.description).extract(texts)
+            expression = compile_near(line, self.matcher.description)
+            groups = expression.extract(texts)
             is_found = numbers_of(groups.is_valid())
             if not is_found.any():
                 continue
@@ -107,7 +111,9 @@ class UnmatchedLines:
             is_damaged = self.matcher.have_seams(line, texts.filter(is_found), parts)
             is_near = ~is_damaged & ~self._add_words(some, parts)
             near = as_matches(line, rows[is_near], [part.filter(is_near) for part in parts])
-            near_misses.append(near)
+            near_misses.append(
+                replace(near, glued=near.rows[hold_any([expression.text], near.behind)])
+            )
             is_left[near.covered] = False
         return near_misses
 
