@@ -345,7 +345,7 @@ def prefix(machines: Machines) -> Finding:
         is_usual = _skips_no_command(machines, cases, before)
         if not machines.gaps.declared_complete:
             run = machines.trace.whole
-            shows_restarts = run.is_kind(Kind.RESTART).any()
+            shows_restarts = (run.is_kind(Kind.RESTART) & (run.seq > 0)).any()
             is_known = np.where(cases.index > before, "smr.install" in run.names, shows_restarts)
             is_usual |= _starts_over(cases, before) & ~shows_restarts
         if (is_usual & ~is_in_order).any():

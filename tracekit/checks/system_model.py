@@ -27,6 +27,7 @@ BYZANTINE = ("fault.byzantine",)
 LINKS = (
     "fault.loss",
     "fault.drop",
+    "fault.disconnect",
     "fault.partition",
     "fault.one-way-partition",
     "fault.flapping-partition",

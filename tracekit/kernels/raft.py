@@ -19,7 +19,7 @@ from tracekit.kernels.engine import kernel
 PARENT, JUMP, DEPTH, TERM, DIGEST, CHANGE, FIRST = range(7)
 # The columns of `changes`.
 LOG_FROM, KNOWN_FROM, FIRST_ENTRY, ENTRIES = range(4)
-SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM = range(4, 8)
+SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM, KEEPS_LATER = range(4, 9)
 # The columns of `states`.
 LOG, FLOOR, REPLACED, TAKEN_FOR, AGREES = range(5)
 # The columns of `commits` and `leaders`. They begin with `LOG` and `FLOOR` too.
@@ -167,9 +167,9 @@ def log_tree(
     groups: shape (g + 1, 2): where each group begins in `starts` and in the hash tables, and where
         the last one ends.
     starts: where each process's changes begin, followed by k. Changes are in program order.
-    changes: shape (k, 8): log_from and known_from; the offset and count in `entries`; the index and
+    changes: shape (k, 9): log_from and known_from; the offset and count in `entries`; the index and
         term of a snapshot taken or installed; the index and term (or `ANY`) of the log's last
-        entry. -1 means absent.
+        entry; and whether storing an entry again keeps the later ones. -1 means absent.
     entries: shape (m, 2): the term and the digest code, or -1 if unknown.
     nodes_out: shape (1 + m + 3 k, 7).
     table, named: hash tables filled with -1. Each group's share is a power of two larger than its
@@ -312,6 +312,22 @@ def _lowest_replaced(nodes: Int64, old: int, new: int, low: int) -> int:
 
 
 @kernel
+def lowest_replaced(nodes: Int64, old: Int64, new: Int64, lows: Int64, out: Int64) -> None:
+    """Applies `_lowest_replaced` to pairs of logs."""
+    for i in range(len(old)):
+        out[i] = _lowest_replaced(nodes, old[i], new[i], lows[i])
+
+
+@kernel
+def _holds(nodes: Int64, tip: int, index: int, term: int, digest: int) -> bool:
+    """Whether a log has this entry. An unrecorded command may be the same."""
+    node = ancestor(nodes, tip, index)
+    if nodes[node, DEPTH] != index or nodes[node, TERM] != term:
+        return False
+    return bool(nodes[node, DIGEST] == digest or min(nodes[node, DIGEST], digest) < 0)
+
+
+@kernel
 def one_change(
     k: int,
     changes: Int64,
@@ -379,6 +395,11 @@ def one_change(
         if start < 0 and (tip < 0 or nodes[tip, DEPTH] < known):
             tip = child(nodes, table, count, ROOT, known - 1, BASE, known - 1, k)
             count = max(count, tip + 1)
+
+    if changes[k, KEEPS_LATER] > 0 and tip >= 0 and start >= floor and changes[k, ENTRIES] == 1:
+        e = changes[k, FIRST_ENTRY]
+        if _holds(nodes, tip, start, entries[e, 0], entries[e, 1]):
+            start = UNKNOWN
 
     # Cut the log before `start`, and append the new entries.
     if start >= 1:

@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from tracekit.trace.schema import Field, Type
+from tracekit.trace.schema import NEMESIS, Field, Type
 from tracekit.vocabulary.domain import Vocabulary
+from tracekit.vocabulary.verbs import Verb
 
 FIELDS = (
     Field(
@@ -44,6 +45,8 @@ EVENTS = {
         "The groups briefly cannot communicate, as links go down and come back."
     ),
     "fault.heal": "All processes can communicate again.",
+    "fault.disconnect": "A process keeps running, but cannot communicate from now on.",
+    "fault.disconnect-end": "The disconnected process can communicate again.",
     "fault.loss": "Messages may be lost from now on.",
     "fault.drop": "A message is lost. The column `message` identifies it.",
     "fault.duplication": "Messages may arrive twice from now on.",
@@ -70,7 +73,16 @@ EVENTS = {
     "fault.receive-omission-end": "The messages sent to the process get through again.",
 }
 
-VERBS = {"fault.kill-end": "restart", "fault.pause-end": "resume"}
+VERBS = {
+    "fault.kill-end": "restart",
+    "fault.pause-end": "resume",
+    "fault.disconnect-end": "reconnect",
+}
+
+
+def _done_to_process(name: str) -> Verb:
+    constants = {"name": name, "kind": "fault", "process": NEMESIS}
+    return Verb(constants, {"process": "fault.process"}, ("process",))
 
 
 def describe(name: str, fields: Mapping[str, Any]) -> str:
@@ -89,4 +101,8 @@ VOCABULARY = Vocabulary(
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    verbs={
+        "disconnect": _done_to_process("fault.disconnect"),
+        "reconnect": _done_to_process("fault.disconnect-end"),
+    },
 )

@@ -18,8 +18,8 @@ from tracekit.base.words import count
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Phase, Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected
+from tracekit.vocabulary.raft_verbs import EVIDENCE, VERBS
 from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, latest
-from tracekit.vocabulary.verbs import MORE, Evidence, Verb
 
 FIELDS = (
     Field("raft.term", Type.INT, "Current term after the event."),
@@ -165,6 +165,7 @@ FIELDS = (
         Type.BOOL,
         "In a response, whether the vote or the entries were refused.",
     ),
+    Field("raft.reason", Type.TEXT, "In a refusal, the reason in the system's own words."),
 )
 
 EVENTS = {
@@ -206,6 +207,10 @@ EVENTS = {
     "raft.change_configuration": "The leader appends a configuration to its log.",
     "raft.apply_configuration": "The process starts to use a configuration.",
     "raft.propose": "The leader appends a client's command to its log.",
+    "raft.store": (
+        "The process stores one entry, at raft.log_from. "
+        "If its log already has that entry, the later ones stay."
+    ),
     "raft.commit": "The commit index advances.",
     "raft.apply": "One entry is applied to the state machine.",
     "raft.persist": (
@@ -224,7 +229,9 @@ EVENTS = {
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``leads term 4``, ``stores entry 2 of term 2 from n1``."""
     what = _WHAT.get(name)
-    if fields.get("raft.observed"):
+    if name in ("raft.state", "raft.store") and _changes_log(fields):
+        what = _OBSERVED["raft.state"]
+    elif fields.get("raft.observed"):
         what = _OBSERVED.get(name, what)
     words = [what(fields) if what else name.removeprefix("raft.").replace("_", " ")]
     if fields.get("raft.snapshot_index") is not None and name != "raft.take_snapshot":
@@ -239,9 +246,14 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
             and not fields.get("raft.entry_terms")
         )
         words.append("its log is empty" if empty else _log_change(fields))
+    words.append(fields.get("raft.reason") or "")
     if fields.get("message") is not None:
         words.append(f"message {fields['message']}")
     return ", ".join(filter(None, words)) or _state(fields)
+
+
+def _changes_log(fields: Mapping[str, Any]) -> bool:
+    return any(fields.get(name) is not None for name in ("raft.log_from", "raft.snapshot_index"))
 
 
 def _state(fields: Mapping[str, Any]) -> str:
@@ -261,6 +273,8 @@ def _log_change(fields: Mapping[str, Any], verb: str = "stores") -> str:
     terms = fields.get("raft.entry_terms") or []
     if not terms:
         return f"removes entries from {start} on"
+    if terms == [None]:
+        return f"{verb} entry {start}"
     last = start + len(terms) - 1
     spread = f"term {terms[0]}" if len(set(terms)) == 1 else f"terms {terms[0]} to {terms[-1]}"
     if len(terms) == 1:
@@ -276,7 +290,19 @@ def _configuration(fields: Mapping[str, Any]) -> str:
 
 def _sent(fields: Mapping[str, Any], what: str) -> str:
     verb, way = ("sends", "to") if fields.get("kind") == "send" else ("receives", "from")
-    return f"{verb} {what} {way} {fields.get('peer', '?')}"
+    return f"{verb} {what}{_mention(way, fields.get('peer'))}"
+
+
+def _mention(words: str, value: object) -> str:
+    """Returns `` for term 4``, or nothing if the value is not recorded."""
+    return "" if value is None else f" {words} {value}"
+
+
+def _append_request(fields: Mapping[str, Any]) -> str:
+    number = fields.get("raft.message_entries")
+    if number is None:
+        return _sent(fields, "AppendEntries")
+    return _sent(fields, _entries(number) if number else "heartbeat")
 
 
 def _saved(fields: Mapping[str, Any]) -> str:
@@ -290,7 +316,7 @@ def _entries(number: object) -> str:
 
 
 def _vote_request(fields: Mapping[str, Any]) -> str:
-    text = _sent(fields, f"vote request for term {fields.get('raft.message_term', '?')}")
+    text = _sent(fields, "vote request" + _mention("for term", fields.get("raft.message_term")))
     if (
         fields.get("kind") == "receive"
         and fields.get("raft.vote")
@@ -312,14 +338,12 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "raft.request_vote_response": lambda f: _sent(
         f, "refusal" if f.get("raft.message_reject") else "vote"
     ),
-    "raft.append_entries": lambda f: _sent(
-        f, _entries(f["raft.message_entries"]) if f.get("raft.message_entries") else "heartbeat"
-    ),
+    "raft.append_entries": _append_request,
     "raft.append_entries_response": lambda f: _sent(
         f,
         "refusal"
         if f.get("raft.message_reject")
-        else f"acknowledgment up to {f.get('raft.message_index', '?')}",
+        else "acknowledgment" + _mention("up to", f.get("raft.message_index")),
     ),
     "raft.propose": lambda f: _log_change(f, "appends") if f.get("raft.log_from") else "appends",
     "raft.commit": lambda f: f"commits up to {f.get('raft.commit', '?')}",
@@ -382,29 +406,6 @@ EXPECTED = (
         ("raft.snapshot_term", "raft.snapshot_digest"), having=("raft.snapshot_index",), like=SORT
     ),
 )
-
-_STATE = {"term": "raft.term", "group": "raft.group"}
-VERBS = {
-    "leader": Verb(
-        {"name": "raft.become_leader", "raft.role": "leader"}, _STATE, ("term",), compares=True
-    ),
-    "candidate": Verb(
-        {"name": "raft.become_candidate", "raft.role": "candidate"}, _STATE, ("term",)
-    ),
-    "follower": Verb({"name": "raft.become_follower", "raft.role": "follower"}, _STATE, ("term",)),
-    "vote": Verb(
-        {"name": "raft.state"}, _STATE | {"candidate": "raft.vote"}, ("term", "candidate")
-    ),
-    "commit": Verb({"name": "raft.commit"}, _STATE | {"index": "raft.commit"}, ("index",)),
-}
-EVIDENCE: Evidence = {
-    "raft.election-safety": ("leader|raft.become_leader",),
-    "raft.one-vote-per-term": ("vote|raft.vote",),
-    "raft.leader-quorum": ("leader", "vote", MORE),
-    "raft.term-monotonic": ("follower|raft.term",),
-    "raft.commit-index-monotonic": ("commit|raft.commit",),
-    "raft.state-machine-safety": ("raft.apply", "raft.apply_index"),
-}
 
 _ROLE = (
     Assignment("raft.role"),

@@ -20,12 +20,16 @@ class Verb:
     fields: the column that each field goes to.
     needs: the fields that a line must give. ``a|b`` is either one.
     compares: whether its main rule compares processes, so that a single process cannot break it.
+    has_entry: whether it writes one entry to a replicated log.
+    then: the further events that the same line stands for, such as the response to a request.
     """
 
     constants: Mapping[str, Any] = field(default_factory=dict)
     fields: Mapping[str, str] = field(default_factory=dict)
     needs: tuple[str, ...] = ()
     compares: bool = False
+    has_entry: bool = False
+    then: tuple[Verb, ...] = ()
 
 
 Evidence = Mapping[str, tuple[str, ...]]

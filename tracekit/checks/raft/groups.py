@@ -32,7 +32,7 @@ from tracekit.trace.trace import Trace, having
 GROUP = "raft.group"
 OF_ELECTIONS = {
     GROUP, CLUSTER, MEMBERS, "raft.term", "raft.role", "raft.vote", "raft.leader", "raft.message_term",
-    "raft.message_reject",
+    "raft.message_reject", "raft.reason",
 }  # fmt: skip
 """The fields that say nothing about logs."""
 

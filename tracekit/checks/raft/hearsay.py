@@ -10,9 +10,6 @@ import numpy as np
 from tracekit.base.arrays import isin
 from tracekit.checks.raft.state import CANDIDATE, FOLLOWER, PRE_CANDIDATE, Leaders, ServerStates
 
-NO_LEADER = ("", "0", "-1", "none", "nil", "null", "unknown")
-"""What logs write for an unknown leader. A process may still have such a name."""
-
 
 def known_leaders(raft: ServerStates) -> Leaders:
     """Each leader of each term once: at its own event, or else where a process first names it."""
@@ -27,11 +24,11 @@ def _named_leaders(raft: ServerStates) -> Leaders:
     Many servers keep the last leader's name when they enter a new term. So a name counts where it
     is new, or where the event says that it was learned.
     """
+    nobodies = raft.nobodies("raft.leader")
 
     def code(name: str) -> int:
-        if raft.sections.own_name(name).lower() in NO_LEADER and raft.trace.process_code(name) < 0:
-            return -1
-        return raft.codes[name]
+        is_null_id = raft.sections.own_name(name) == "0" and raft.trace.process_code(name) < 0
+        return -1 if name in nobodies or is_null_id else raft.codes[name]
 
     leader = raft.texts("raft.leader", code)
     term = raft.numbers("raft.term")

@@ -17,7 +17,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
-from tracekit.checks.raft.hearsay import NO_LEADER
+from tracekit.base.nobody import find_nobodies
 from tracekit.checks.raft.state import MESSAGES, ROLE_EVENTS
 from tracekit.order.real_time import axis_clock, readings_in_order
 from tracekit.trace.columns import Column, ListColumn
@@ -233,7 +233,8 @@ def lives_of(trace: Trace) -> list[Life]:
 
 
 def _is_server(trace: Trace, name: str) -> bool:
-    return name.lower() not in NO_LEADER or trace.process_code(name) >= 0
+    is_placeholder = name == "0" or bool(find_nobodies([name], ()))
+    return not is_placeholder or trace.process_code(name) >= 0
 
 
 def _knows_leader(trace: Trace) -> Bool:

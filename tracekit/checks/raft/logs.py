@@ -14,6 +14,7 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, un
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.raft.observed import PastOfSteps
+from tracekit.checks.raft.rewrites import find_step_ends
 from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, Applied, Leaders, ServerStates
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, equal, unless
 from tracekit.checks.rules.facts import Facts
@@ -34,6 +35,7 @@ from tracekit.kernels.raft import (
     PARENT,
     REPLACED,
     ROOT,
+    SNAPSHOT,
     SNAPSHOT_TERM,
     TAKEN_FOR,
     TERM,
@@ -62,11 +64,13 @@ class Changes(Facts):
     listed: how many entries the event lists.
     replaced: the lowest index at which an entry was removed or replaced; 0 if none was.
     agrees: whether the log before the change was as rebuilt: 1 for yes, -1 for no, 0 for maybe.
+    until: where the change is complete. A truncation includes the appends that directly follow it.
     """
 
     listed: Int64
     replaced: Int64
     agrees: Int64
+    until: Int64
 
 
 @immutable
@@ -149,9 +153,6 @@ class Logs:
         self.nodes, states = self._build_tree(at, self.spans, entries)
         self._indexes = np.append(self.nodes[:, DEPTH], -1).astype(raft.narrow)
         self._terms = np.append(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)
-        self.changes = Changes(
-            at, self.spans[:, ENTRIES], *(states[:, part].copy() for part in (REPLACED, AGREES))
-        )
         log = np.full(len(raft.rows), -1, raft.narrow)
         floor = np.ones(len(raft.rows), raft.narrow)
         self.changed = np.zeros(len(raft.rows), np.bool_)
@@ -161,6 +162,7 @@ class Logs:
         self.log, self.floor = (
             in_runs(raft.carry_forward(part, self.changed)) for part in (log, floor)
         )
+        self.changes = self._summarize_changes(at, states)
 
     # Entries
 
@@ -203,7 +205,8 @@ class Logs:
 
         The last is empty if the entry was removed.
         """
-        old, new = self.entries([at - 1, at], index).tolist()
+        until = self.changes.until[np.searchsorted(self.changes.at, at)]
+        old, new = self.entries([at - 1, until], index).tolist()
         return (
             old,
             self.text(old) if old >= 0 else f"entry {index}",
@@ -256,6 +259,11 @@ class Logs:
         """The last entry's index and term, where an event records them or requests votes, or -1."""
         return expanded(self._ends[0]), expanded(self._ends[1])
 
+    @property
+    def states_end(self) -> Bool:
+        """Which events say themselves how the log ends."""
+        return np.minimum(*self.ends) >= 0
+
     @cached_property
     def _ends(self) -> tuple[Int64 | Packed, Int64 | Packed]:
         raft = self.raft
@@ -263,11 +271,15 @@ class Logs:
         index, term = (_capped(raft.numbers(f"raft.last_{what}")) for what in ("index", "term"))
         says, stated_term = (raft.numbers(f"raft.message_{what}") for what in ("index", "log_term"))
         asks &= (index < 0) & (says >= 0)
+        if raft.trace.run.is_described:  # A thread may print a request after the log has changed.
+            asks[:] = False
         return in_runs(np.where(asks, says, index)), in_runs(np.where(asks, stated_term, term))
 
     @cached_property
     def _receipts_unrecorded_from(self) -> Int64:
         """Shape (names,): the position from which a process may have unrecorded entry receipts."""
+        if self.raft.trace.run.is_described:  # Entries have lines of their own.
+            return np.full(len(self.raft.names), len(self.raft.rows) + 1)
         return np.minimum(
             *(
                 self.raft.assumed_whole.receipts_unrecorded_from(name, f"{name}_response")
@@ -299,7 +311,7 @@ class Logs:
         )
         exposed = (position >= self._receipts_unrecorded_from[raft.process]) & ~campaigns
         exposed |= self._unrecorded_installs
-        whole = (np.minimum(*self.ends) >= 0) | (raft.numbers("raft.log_from") == 1)
+        whole = self.states_end | (raft.numbers("raft.log_from") == 1)
         last, known = (
             np.maximum.accumulate(np.where(which, position, -1)) for which in (exposed, whole)
         )
@@ -312,9 +324,11 @@ class Logs:
 
         Only then does a lack of them mean anything.
         """
-        return self.raft.records_in_run(lambda raft: raft.numbers("raft.log_from") >= 1)[
-            self.raft.process
-        ]
+        raft = self.raft
+        records = raft.records_in_run(lambda view: view.numbers("raft.log_from") >= 1)
+        if raft.trace.run.is_described and records.any():  # Templates apply to all servers.
+            records = raft.assumed_whole.intact
+        return records[raft.process]
 
     @cached_property
     def _next_confirmation(self) -> Int64:
@@ -390,7 +404,7 @@ class Logs:
     @cached_property
     def ends_there(self) -> Bool:
         """By position, whether `last_index` and `last_term` can be trusted."""
-        there: Bool = (np.minimum(*self.ends) >= 0) | self.changed | self.sure
+        there: Bool = self.states_end | self.changed | self.sure
         return there
 
     @packed_property
@@ -457,7 +471,10 @@ class Logs:
     def commits(self) -> Commits:
         """See `Commits`."""
         raft = self.raft
-        before = self.raft.before(self.raft.commit)
+        before = raft.before(raft.commit)
+        is_first = (before < 0) & raft.named("raft.commit") & raft.leads
+        if is_first.any():
+            before[is_first & raft.records_learned_commits] = 0
         at = np.flatnonzero(
             raft.leads & (self.last_term <= raft.term) & (before >= 0) & (raft.commit > before)
         )
@@ -687,6 +704,9 @@ class Logs:
 
         # A first start that says nothing about the log begins with an empty one.
         is_first_start = raft.named("raft.init") & ~raft.restart
+        if raft.trace.run.is_described and raft.sections.any(start == 1):
+            first_write = raft.next_event(start >= 1, np.flatnonzero(raft.first))
+            is_first_start[raft.first] |= (first_write < 0) | (start[first_write] == 1)
         is_empty = is_first_start & (start < 0) & (known < 0) & (last < 0)
         start[is_empty & self._records] = 1
 
@@ -705,6 +725,13 @@ class Logs:
         for column, length, out in zip(lists, lengths, entries, strict=True):
             _copy_lists(column, rows, np.minimum(length, counts), begin, out)
 
+        if raft.trace.run.is_described:  # A leader's new entry is of its own term.
+            proposals = np.flatnonzero(
+                (raft.named("raft.propose") & raft.leads)[at] & (counts == 1)
+            )
+            without_term = proposals[entries[0, begin[proposals]] < 0]
+            entries[0, begin[without_term]] = raft.term[at[without_term]]
+
         snapshot_term = np.maximum(raft.numbers("raft.snapshot_term"), -1)
         changes = [
             start[at],
@@ -715,10 +742,29 @@ class Logs:
             snapshot_term[at],
             last[at],
             last_term[at],
+            raft.named("raft.store")[at],
         ]
         terms_and_digests = entries[:2].T.copy()
         configurations = entries[2]
         return at, np.stack(changes, axis=1), terms_and_digests, configurations
+
+    def _summarize_changes(self, at: Int64, states: Int64) -> Changes:
+        """See `Changes`."""
+        listed = self.spans[:, ENTRIES]
+        replaced = states[:, REPLACED].copy()
+        agrees = states[:, AGREES].copy()
+        cuts = np.flatnonzero((replaced > 0) & (listed == 0) & (self.spans[:, SNAPSHOT] < 0))
+        if not len(cuts):
+            return Changes(at, listed, replaced, agrees, at)
+
+        until = at.copy()
+        until[cuts] = find_step_ends(self.raft, at, (listed > 0) & (agrees > 0))[cuts]
+        old = self.log[at[cuts] - 1].astype(np.int64)
+        new = self.log[until[cuts]].astype(np.int64)
+        lost_from = np.empty(len(cuts), np.int64)
+        self.loops.lowest_replaced(self.nodes, old, new, replaced[cuts], lost_from)
+        replaced[cuts] = lost_from
+        return Changes(at, listed, replaced, agrees, until)
 
     def _build_tree(self, at: Int64, changes: Int64, entries: Int64) -> tuple[Int64, Int64]:
         """Builds the nodes, and the state after each change.

@@ -13,6 +13,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, union, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.nobody import find_nobodies
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.answers import Answers, unless
 from tracekit.checks.rules.facts import Facts
@@ -236,11 +237,33 @@ class ServerStates(Timeline):
         ]
         return self.present("raft.commit") | np.where(self.leads, *records)
 
+    @cached_property
+    def records_learned_commits(self) -> Bool:
+        """By position, whether what the server learned to be committed as a follower is recorded.
+
+        Servers log alike, so the commit of any follower in the group shows that.
+        """
+        follows = self.shows_in_run(lambda raft: raft.named("raft.commit") & ~raft.leads)
+        in_group = self.count_by_section(np.flatnonzero(follows)) > 0
+        records: Bool = (in_group[self.section_of_name] & self.assumed_whole.intact)[self.process]
+        return records
+
     @packed_property
     def vote(self) -> Int64:
         """Whom the process voted for in its term, or `NOBODY`. A new term begins without a vote."""
-        vote = self.texts("raft.vote", lambda name: self.codes.get(name, NOBODY))
+        nobodies = self.nobodies("raft.vote")
+        vote = self.texts(
+            "raft.vote", lambda name: NOBODY if name in nobodies else self.codes[name]
+        )
         return self.carry_forward(vote, (vote != -1) | (self.term != self.before(self.term)))
+
+    def nobodies(self, column: str) -> set[str]:
+        """The strings in a column of names that mean no server, such as ``-1``."""
+        own_name = self.sections.own_name
+        names = self.distinct(column)
+        processes = set(map(own_name, (*self.trace.processes, *self.trace.whole.processes)))
+        nobodies = find_nobodies(set(map(own_name, names)), processes)
+        return {"", *(name for name in names if own_name(name) in nobodies)}
 
     @cached_property
     def _role_field(self) -> Int64:
@@ -263,13 +286,26 @@ class ServerStates(Timeline):
     def role(self) -> Int64:
         """The last recorded role.
 
-        A leader that enters another term has stepped down, even without a record of it.
+        A leader that enters another term has stepped down, even without a record of it. So has a
+        candidate that enters a later term by voting for another server.
         """
         recorded = np.where(self.crash, NO_ROLE, self._recorded_role)
         recorded = np.where(self.restart & (recorded == -1), FOLLOWER, recorded)
+        recorded[self._find_concessions(recorded)] = FOLLOWER
         role = self.carry_forward(recorded, recorded != -1)
         term = self.carry_forward(self.term, recorded != -1)
         return np.where((role == LEADER) & (term != self.term), FOLLOWER, np.maximum(role, -1))
+
+    def _find_concessions(self, recorded_role: Int64) -> Int64:
+        """Where a candidate enters a later term with a vote for another server, or for nobody."""
+        at = np.flatnonzero(self.present("raft.vote") & (recorded_role == -1) & ~self.first)
+        if not len(at):
+            return at
+        term = self.term
+        is_candidate = self.carry_forward(recorded_role, recorded_role != -1)[at] == CANDIDATE
+        enters_term = (term[at] > term[at - 1]) & (term[at - 1] >= 0)
+        concessions: Int64 = at[is_candidate & enters_term & (self.vote[at] != self.process[at])]
+        return concessions
 
     @property
     def has_learners(self) -> bool:
@@ -364,15 +400,20 @@ class ServerStates(Timeline):
 
     # Limits of the recording
 
+    @property
+    def may_follow_messages(self) -> bool:
+        """Whether quorums may be judged by messages. Templates seldom describe all of them."""
+        if not self.trace.run.is_described:
+            return True
+        return self.gaps.declared_complete and self.execution.messages.identified
+
     def may_have_restarted(self, at: Int64) -> Bool:
         """Whether the process may have restarted before each event without a record of it.
 
         It may have if it applies entries again afterward, or if it never records its starts and the
         user has not declared the run complete.
         """
-        records_starts = self.records_in_run(
-            lambda raft: raft.restart | raft.crash | raft.named("raft.init")
-        )
+        records_starts = self.records_in_run(_signs_of_restarts)
         starts = (records_starts | self.among(self.gaps.declared_all))[self.process[at]]
 
         # Find the process's nearest events on each side that apply an entry.
@@ -402,8 +443,17 @@ class ServerStates(Timeline):
             if odd.any():
                 at = int(np.argmax(odd))
                 sentence = f"{name} is {self.value(name, at)!r} at {self.event(at)}{why}"
-                reasons[name] = Statement(Why.FIELD_MISSING, sentence, excusable=False)
+                # A template cannot renumber a log that counts from 0. Its other entries are judged.
+                is_excusable = self.trace.run.is_described and self.value(name, at) == 0
+                reasons[name] = Statement(Why.FIELD_MISSING, sentence, excusable=is_excusable)
         return reasons
+
+
+def _signs_of_restarts(raft: ServerStates) -> Bool:
+    """The events which show that their process would record a restart."""
+    if raft.trace.run.is_described:  # The first start may have a template of its own.
+        return (raft.restart & (raft.before(raft.running_max(raft.commit)) >= 0)) | raft.crash
+    return raft.restart | raft.crash | raft.named("raft.init")
 
 
 @lru_cache(maxsize=1)

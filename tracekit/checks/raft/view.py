@@ -6,11 +6,13 @@ Each part is computed when a rule first needs it.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Statement
+from tracekit.checks.raft.described import DescribedLogs
 from tracekit.checks.raft.logs import Logs
 from tracekit.checks.raft.members import Members
 from tracekit.checks.raft.observed import PastOfSteps
@@ -72,6 +74,21 @@ class Raft(ServerStates):
     def past_votes(self) -> Past:
         """The order of events, for rules about votes."""
         return PastOfSteps(self, self.members, {"raft.request_vote": "raft.request_vote_response"})
+
+    @cached_property
+    def described(self) -> DescribedLogs:
+        """What the logs prove, if the user has chosen which lines to read."""
+        return DescribedLogs(self.logs)
+
+    def keep_proven(self, finding: Finding, prove: Callable[[], Bool] | None = None) -> Finding:
+        """Allows for the lines that a description leaves out. See `DescribedLogs.keep_proven`."""
+        if not self.trace.run.is_described:
+            return finding
+        if len(finding.broken):
+            return self.described.keep_proven(finding, prove)
+        if "raft.log_from" in self.trace and self.described.omitted_writes:
+            return replace(finding, reasons=(*finding.reasons, self.described.omitted_writes))
+        return finding
 
     def by_quorum(
         self,

@@ -7,7 +7,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.raft.logs import Logs
-from tracekit.checks.raft.state import Leaders, ServerStates
+from tracekit.checks.raft.state import CANDIDATE, Leaders, ServerStates
 from tracekit.checks.rules.facts import Facts
 from tracekit.trace.schema import Kind
 
@@ -103,7 +103,8 @@ def votes_in_responses(raft: ServerStates, kind: Kind) -> Votes:
 
 
 def _casts(raft: ServerStates, at: Int64) -> Bool:
-    casts: Bool = ~raft.first[at] & ~raft.restart[at] & (raft.before(raft.term)[at] >= 0)
+    had_state = (raft.before(raft.term)[at] >= 0) | raft.trace.run.is_described
+    casts: Bool = ~raft.first[at] & ~raft.restart[at] & had_state
     return casts
 
 
@@ -197,6 +198,20 @@ def _all_votes_recorded(raft: ServerStates, won: Leaders) -> Bool:
     return counted
 
 
+def requested_votes(raft: ServerStates) -> Candidacy:
+    """The vote requests that say how their candidate's log ends, as sent and as received."""
+    at = np.flatnonzero(raft.named(REQUEST))
+    is_sent = raft.kind(Kind.SEND)[at]
+    candidate = np.where(is_sent, raft.process[at], raft.peer[at])
+    term, last_term, last_index = (
+        raft.numbers(f"raft.message_{what}")[at] for what in ("term", "log_term", "index")
+    )
+    if raft.trace.run.is_described:
+        term = np.where((term < 0) & is_sent & (raft.role[at] == CANDIDATE), raft.term[at], term)
+    requests = Candidacy(at, candidate, term, last_term, last_index, at >= 0)
+    return requests[np.minimum.reduce([term, last_term, last_index]) >= 0]
+
+
 def candidacies(logs: Logs, votes: Votes) -> Candidacy:
     """How the log of each vote's candidate ended.
 
@@ -205,19 +220,15 @@ def candidacies(logs: Logs, votes: Votes) -> Candidacy:
     it began to campaign.
     """
     raft = logs.raft
-    fields = [raft.numbers(f"raft.message_{what}") for what in ("term", "log_term", "index")]
-    asks = np.flatnonzero(raft.named(REQUEST) & (np.minimum.reduce(fields) >= 0))
-    candidate = np.where(raft.kind(Kind.SEND), raft.process, raft.peer)[asks]
     at = np.flatnonzero(
         raft.campaigns & (raft.term >= 0) & (raft.before(raft.term) != raft.term) & logs.ends_there
     )
-    term, last_term, last_index = (what[asks] for what in fields)
     unknown = np.full(1, -1)
     sources = Candidacy(unknown, unknown, unknown, unknown, unknown, unknown > 0)
     sources += Candidacy(
         at, raft.process[at], raft.term[at], logs.last_term[at], logs.last_index[at], at < 0
     )
-    sources += Candidacy(asks, candidate, term, last_term, last_index, asks >= 0)
+    sources += requested_votes(raft)
     vote, source_row = votes.join(sources, "candidate", "term")
     rank = sources.asked[source_row] * (1 + (sources.at[source_row] == votes.at[vote]))
     order = order_by(rank, sources.last_term[source_row], sources.last_index[source_row])

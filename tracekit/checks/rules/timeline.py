@@ -359,6 +359,12 @@ class Timeline:
             maxima[start:end] = np.maximum.accumulate(values[start:end])
         return maxima
 
+    def next_event(self, events: Bool, at: Int64) -> Int64:
+        """The first of `events` in the same process from each position on; -1 if there is none."""
+        positions = np.flatnonzero(events)
+        following = np.append(positions, -1)[np.searchsorted(positions, at)]
+        return np.where(self.process[following] == self.process[at], following, -1)
+
     def since(self, values: Int64, at: int) -> int:
         """The position since which the process has had the value that it has at `at`."""
         other = np.flatnonzero(values[self.begin[at] : at] != values[at])

@@ -67,7 +67,17 @@ def snapshot_safety(raft: Raft) -> Finding:
     certain = _disputed(snapshots, claims[claims.stated], "term") | states_differ
     any_installed = raft.sections.any(snapshots.at[~snapshots.taken])
     rests_on = raft.logs.past.rests_on if any_installed else ()
-    return every(snapshots, answers, describe, why, certain=certain, rests_on=rests_on)
+
+    def prove() -> Bool:
+        # A commit before the snapshot may lack a template, but then no lower one could follow.
+        following = raft.next_event(raft.present(COMMIT) | raft.restart | raft.crash, snapshots.at)
+        later_commit = np.where(following >= 0, raft.numbers(COMMIT)[following], -1)
+        commits_less = (later_commit >= 0) & (later_commit < snapshots.index) & snapshots.taken
+        proven: Bool = certain | (commits_less & ~raft.may_have_restarted(snapshots.at))
+        return proven
+
+    finding = every(snapshots, answers, describe, why, certain=certain, rests_on=rests_on)
+    return raft.keep_proven(finding, prove)
 
 
 def _disputed(snapshots: Snapshots, facts: Facts, column: str) -> Bool:

@@ -172,13 +172,13 @@ def leader_quorum(raft: Raft) -> Finding:
         return Finding(0, reasons=(why,))
 
     # Shape (winners, names): who had voted for each winner.
-    by_messages = records_vote_messages(raft)
+    by_messages = records_vote_messages(raft) and raft.may_follow_messages
     if by_messages:
         votes = raft.votes + votes_in_responses(raft, Kind.RECEIVE)
         voted = raft.past_votes.who_did(winners, votes, "voter", "term", process="candidate")
         voted = unless(may_have_voted(raft, winners), voted)
     else:
-        voted = voted_by_states(raft, winners, raft.votes)
+        voted = voted_by_states(raft, winners, raft.votes + raft.received_votes)
 
     # A candidate with no recorded vote in its term voted for itself.
     has_no_vote = ~winners.among(raft.votes, "term", process="voter")

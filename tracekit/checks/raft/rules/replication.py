@@ -7,9 +7,10 @@ from functools import partial
 
 import numpy as np
 
+from tracekit.base.arrays import Bool, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, count, listed
-from tracekit.checks.raft.logs import SHORT, Commits, Entries
+from tracekit.checks.raft.logs import SHORT, Changes, Commits, Entries
 from tracekit.checks.raft.observed import (
     ENTRIES_ACKNOWLEDGED,
     OBSERVED,
@@ -29,7 +30,7 @@ from tracekit.checks.raft.rules.common import (
     without_commands,
 )
 from tracekit.checks.raft.view import Raft
-from tracekit.checks.rules.answers import MAYBE, YES, Answers, answer, unless
+from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, unless
 from tracekit.checks.rules.facts import Facts, first_difference
 from tracekit.checks.rules.past import Past
 from tracekit.checks.rules.rule import Finding, every, one
@@ -47,7 +48,7 @@ from tracekit.results import Violation
 def leader_append_only(raft: Raft) -> Finding:
     """5.3: a leader never overwrites or deletes entries in its log; it only appends new entries."""
     logs = raft.logs
-    changes = logs.changes[logs.still_leads[logs.changes.at]]
+    changes = logs.changes[_are_by_leader(raft)]
     rewrites = changes[changes.replaced > 0]
 
     # Only the leader itself can have written, and removed, entries of its own term.
@@ -66,7 +67,10 @@ def leader_append_only(raft: Raft) -> Finding:
     def describe(case: int) -> Violation:
         return _describe_rewrite(raft, int(rewrites.at[case]), int(rewrites.replaced[case]))
 
-    return every(
+    def prove() -> Bool:
+        return raft.described.survives(rewrites.replaced, removed_term, raft.term[rewrites.at])
+
+    finding = every(
         rewrites,
         answer(False, known=of_own_term | logs.kept(rewrites.at)),
         describe,
@@ -75,6 +79,16 @@ def leader_append_only(raft: Raft) -> Finding:
         examined=int(changes.listed.sum()),
         reasons=reasons,
     )
+    return raft.keep_proven(finding, prove)
+
+
+def _are_by_leader(raft: Raft) -> Bool:
+    """Which log changes a server made while it was known to lead."""
+    at = raft.logs.changes.at
+    are_by_leader = raft.logs.still_leads[at]
+    if raft.trace.run.is_described and len(at):
+        are_by_leader &= raft.described.is_in_term(at) | raft.named("raft.propose")[at]
+    return are_by_leader
 
 
 def _describe_rewrite(raft: Raft, at: int, index: int) -> Violation:
@@ -114,20 +128,44 @@ def truncate_on_conflict(raft: Raft) -> Finding:
     at = logs.changes.at
     by_snapshot = raft.numbers("raft.snapshot_index")[at] >= 1  # Figure 13
     by_rollback = raft.flags("raft.rollback")[at]
-    changes = logs.changes[~logs.still_leads[at] & ~raft.restart[at] & ~by_snapshot & ~by_rollback]
-    removals = changes[changes.replaced > 0]
-    has_conflict = logs.entries(removals.at, removals.replaced) != SHORT
+    changes = logs.changes[~_are_by_leader(raft) & ~raft.restart[at] & ~by_snapshot & ~by_rollback]
+    removals = changes[(changes.replaced > 0) & ~raft.named("raft.store")[changes.at]]
+    has_conflict = logs.entries(removals.until, removals.replaced) != SHORT
 
     # If the entries before the first removed one are not recorded, the conflict may be among them.
     old_prefix = logs.entries(removals.at - 1, removals.replaced - 1)
-    new_prefix = logs.entries(removals.at, removals.replaced - 1)
+    new_prefix = logs.entries(removals.until, removals.replaced - 1)
     same_prefix = (removals.replaced == 1) | ((old_prefix == new_prefix) & (old_prefix >= 0))
 
     def describe(case: int) -> Violation:
         return _describe_removal(raft, int(removals.at[case]), int(removals.replaced[case]))
 
     answers = answer(has_conflict, known=has_conflict | (same_prefix & logs.kept(removals.at)))
-    return every(removals, answers, describe, OTHER_CHANGES, examined=len(changes))
+    if raft.trace.run.is_described and len(removals):
+        answers = np.where(answers == NO, _conflicts_with_leader(raft, removals), answers)
+
+    def prove() -> Bool:
+        described = raft.described
+        term = logs.term_of(logs.entries(removals.at - 1, removals.replaced))
+        survives = described.survives(removals.replaced, term, described.acting_leader(removals.at))
+        return survives & described.shows_copies
+
+    finding = every(removals, answers, describe, OTHER_CHANGES, examined=len(changes))
+    return raft.keep_proven(finding, prove)
+
+
+def _conflicts_with_leader(raft: Raft, removals: Changes) -> Answers:
+    """Whether the leader had another entry in place of the first removed one.
+
+    Many servers remove the entry that fails the consistency check, and get the right one later.
+    """
+    logs = raft.logs
+    index = removals.replaced
+    term = logs.term_of(logs.entries(removals.at - 1, index))
+    agrees = raft.described.leader_has(index, term, raft.described.acting_leader(removals.at))
+    by_index = logs.all.per("index")
+    is_contested = isin(index, by_index.where(by_index.differ("term")).facts.index)
+    return answer(~agrees, known=agrees | is_contested)
 
 
 def _describe_removal(raft: Raft, at: int, index: int) -> Violation:
@@ -182,7 +220,7 @@ def log_matching(raft: Raft) -> Finding:
     logs_per_group = raft.sections.count_distinct(raft.process[changed], changed)
     has_several_logs = raft.sections.agree(logs_per_group > 1)
     examined = finding.examined if has_several_logs or len(finding.broken) else 0
-    return replace(finding, certain=certain_mismatches, examined=examined)
+    return raft.keep_proven(replace(finding, certain=certain_mismatches, examined=examined))
 
 
 def _describe_mismatch(raft: Raft, entries: Entries) -> Violation:
@@ -284,12 +322,22 @@ def commit_stability(raft: Raft) -> Finding:
     losses = changes[loses_committed]
     commit = commit_before[loses_committed]
     # A log that ends before the commit index is wrong whatever it held before.
-    too_short = (logs.index_of(logs.log[losses.at]) < commit) & (not logs.lag)
+    too_short = (logs.index_of(logs.log[losses.until]) < commit) & (not logs.lag)
 
     def describe(case: int) -> Violation:
         return _describe_loss(raft, int(losses.at[case]), int(losses.replaced[case]), commit[case])
 
-    return every(
+    def prove() -> Bool:
+        is_cut = too_short & ~raft.named("raft.store")[losses.at] & raft.described.shows_copies
+        old_term = logs.term_of(logs.entries(losses.at - 1, losses.replaced))
+        is_overwritten = logs.entries(losses.until, losses.replaced) > 0
+        committed_at = raft.carry_forward(np.arange(len(raft.rows)), raft.present(COMMIT))
+        leader = raft.described.acting_leader(committed_at[losses.at - 1])
+        was_committed = raft.described.survives(losses.replaced, old_term, leader)
+        proven: Bool = is_cut | (is_overwritten & was_committed)
+        return proven
+
+    finding = every(
         losses,
         answer(False, known=too_short | logs.kept(losses.at)),
         describe,
@@ -298,6 +346,7 @@ def commit_stability(raft: Raft) -> Finding:
         examined=int(changes.listed[commit_before >= 0].sum()),
         rests_on=logs.rests_on,
     )
+    return raft.keep_proven(finding, prove)
 
 
 def _describe_loss(raft: Raft, at: int, index: int, commit: int) -> Violation:
@@ -324,6 +373,8 @@ def commit_quorum(raft: Raft) -> Finding:
     of the servers.
     """
     commits = raft.logs.commits
+    if not raft.may_follow_messages and len(commits) and not raft.voters.reason:
+        return _judge_described_commits(raft)
     is_unordered = bool(raft.logs.past.why_no_order)
     by_states = is_unordered and not raft.voters.reason and are_logs_observed(raft)
     past = PastByValue(raft, raft.term) if by_states else raft.logs.past
@@ -348,6 +399,28 @@ def commit_quorum(raft: Raft) -> Finding:
     )
     method = "entries stored before each commit"
     return raft.by_quorum(commits, stored, past, describe, why, method=method)
+
+
+def _judge_described_commits(raft: Raft) -> Finding:
+    """Compares each commit with the entries that servers have printed by then."""
+    commits = raft.logs.commits
+    described = raft.described
+    if described.clock is None:
+        why = Statement(Why.ORDER_UNKNOWN, "the logs have no times that order their lines")
+        return Finding(0, reasons=(why,))
+    past = PastByValue(raft, described.clock)
+    stored = _find_replicas(raft, past)
+    answers = unless(not described.is_one_log, raft.voters.quorum(commits.at, stored))
+
+    def describe(case: int) -> Violation:
+        return _describe_too_few_replicas(raft, past, commits[[case]], stored[case])
+
+    why = Statement(Why.EVENTS_MISSING, "too few servers show the entry before its commit")
+    rests_on = (*raft.voters.rests_on, ENTRIES_ACKNOWLEDGED)
+    method = "entries that the servers' lines show"
+    return raft.keep_proven(
+        every(commits, answers, describe, why, rests_on=rests_on, method=method)
+    )
 
 
 def _describe_too_few_replicas(

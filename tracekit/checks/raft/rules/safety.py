@@ -6,6 +6,7 @@ from functools import partial
 
 import numpy as np
 
+from tracekit.base.arrays import Bool
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
 from tracekit.checks.raft.damage import damage_of
@@ -48,7 +49,7 @@ def vote_up_to_date(raft: Raft) -> Finding:
     # Find the event that shows the voter's log as it was at the vote. Granting a request does not
     # change the log. Any other event changes it only after the vote.
     grants_request = candidacy.asked & (candidacy.at == votes.at)
-    shows_log_end = np.minimum(*logs.ends)[votes.at] >= 0
+    shows_log_end = logs.states_end[votes.at]
     shows_log_at_vote = grants_request & ~raft.present(LOG)[votes.at] & shows_log_end
     log_at = np.where(shows_log_at_vote, votes.at, votes.at - 1)
     last_term = logs.last_term[log_at]
@@ -75,7 +76,18 @@ def vote_up_to_date(raft: Raft) -> Finding:
         "the last log entry of the voter or the candidate is not recorded (raft.last_index, "
         "raft.last_term)",
     )
-    return every(votes, answers, describe, why)
+
+    def prove() -> Bool:
+        described = raft.described
+        latest_leader = described.latest_leader(votes.at)
+        kept_all = shows_log_end | described.survives(last_index, last_term, latest_leader)
+        committed_to = described.last_committed(last_term)
+        kept_enough = committed_to > np.where(has_older_term, 0, candidacy.last_index)
+        candidate_had_no_more = candidacy.asked | described.ends_as_rebuilt(candidacy.at)
+        proven: Bool = (kept_all | kept_enough) & candidate_had_no_more
+        return proven
+
+    return raft.keep_proven(every(votes, answers, describe, why), prove)
 
 
 def _describe_stale_vote(raft: Raft, vote: Votes, candidacy: Candidacy, log_at: int) -> Violation:
@@ -128,7 +140,10 @@ def _ends_with(term: int, index: int) -> str:
 )
 def commit_current_term(raft: Raft) -> Finding:
     """5.4.2: only log entries from the leader's current term are committed by counting replicas."""
-    commits = raft.logs.commits.by("term")
+    commits = raft.logs.commits
+    if raft.trace.run.is_described:
+        commits = commits[~_are_steps_of_one_commit(raft, commits)]
+    commits = commits.by("term")
     entry_term = raft.logs.term_of(commits.entry)
     is_current = entry_term == commits.term
     term_is_certain = (entry_term >= 0) & raft.logs.sure[commits.at]
@@ -138,7 +153,26 @@ def commit_current_term(raft: Raft) -> Finding:
 
     answers = answer(is_current, known=is_current | term_is_certain)
     why = Statement(Why.FIELD_MISSING, "the term of the entry is not recorded (raft.entry_terms)")
-    return every(commits, answers, describe, why)
+
+    def prove() -> Bool:
+        described = raft.described
+        was_older = described.survives(commits.index, entry_term, commits.term)
+        was_older |= not described.omission
+        proven: Bool = was_older & described.is_in_term(commits.at)
+        return proven
+
+    return raft.keep_proven(every(commits, answers, describe, why), prove)
+
+
+def _are_steps_of_one_commit(raft: Raft, commits: Commits) -> Bool:
+    """Finds where a leader prints each old entry on the way to one of its own term."""
+    logs = raft.logs
+    is_followed = (np.diff(commits.index) == 1) & (np.diff(commits.term) == 0)
+    is_old = logs.term_of(commits.entry) < commits.term
+    # The entry of its own term cannot be one that it appended in between.
+    is_same_log = np.diff(logs.log[commits.at]) == 0
+    are_steps: Bool = is_old & np.append(is_followed & is_same_log, False)
+    return are_steps
 
 
 def _describe_old_term_commit(raft: Raft, commit: Commits, entry_term: int) -> Violation:
@@ -218,7 +252,18 @@ def leader_completeness(raft: Raft) -> Finding:
     )
     too_diverse = Statement(Why.UNSUPPORTED, "committed logs diverge too much to follow them all")
     reasons = (too_diverse,) if gave_up else raft.unreadable(ROLE)
-    return every(leaders, answers, describe, why, reasons=reasons, rests_on=logs.rests_on)
+
+    def prove() -> Bool:
+        described = raft.described
+        index, log, _ = logs.first_missing(leaders, described.committed)
+        # The committer's earlier entries may have been overwritten unseen, and the leader's too.
+        term = logs.term_of(logs.entries(logs.writer(log), index))
+        is_committed = (index > 0) & (index <= described.last_committed(term))
+        is_lacking = (logs.last_index[leaders.at] < index) | (not described.omission)
+        return is_committed & is_lacking & described.ends_as_rebuilt(leaders.at)
+
+    finding = every(leaders, answers, describe, why, reasons=reasons, rests_on=logs.rests_on)
+    return raft.keep_proven(finding, prove)
 
 
 def _describe_missing_entry(
@@ -282,7 +327,7 @@ def state_machine_safety(raft: Raft) -> Finding:
         reasons = without_commands(entries.command, *digest_fields)
     else:
         reasons = raft.merely_counts("raft.apply_digest", "raft.apply_index")
-    return one(
+    finding = one(
         "term",
         "command",
         per=["group", "index"],
@@ -296,6 +341,7 @@ def state_machine_safety(raft: Raft) -> Finding:
         unit=unit,
         method=method,
     )
+    return finding if by_applied else raft.keep_proven(finding)
 
 
 def _compares_applied_entries(raft: Raft) -> bool:

@@ -40,11 +40,14 @@ from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import KINDS, Type
+from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
 
 ORIGIN = "@origin"
 """The column that says where each event's template was written, for errors."""
 WHOLE = "@whole"
 """The column that marks the lines with a whole call."""
+HAS_ENTRY = "@entry"
+"""The column that marks the lines which write one entry."""
 INSTANT = "instant"
 DATA = ("value", "old", "answer")
 NIL = r"^[<(]?(?:nil|null|NULL|None|undefined)[>)]?$"
@@ -114,6 +117,8 @@ class Translator:
             columns["smr.command"] = columns["entry_term"].map(
                 lambda term: f"an entry of term {term}"
             )
+        if batch.clause.verb.has_entry:
+            columns[HAS_ENTRY] = Values.constant(1, size)
         if {"commit.vote", "commit.decision"} & columns.keys():
             columns.setdefault("commit.txn", Values.constant("1", size))
         events = Events(batch.rows, columns)
@@ -129,7 +134,7 @@ class Translator:
                 self.description.column_of(batch.line, one, field) for one in batch.line.clauses
             )
             return {} if is_of_other_verb else {own_column(field): values}
-        if column not in (*DATA, "smr.command"):
+        if column not in (*DATA, "smr.command", ENTRY_COMMAND, "raft.vote"):
             values = values.only(~values.among((NULL,)))
         if TIME_FIELD.fullmatch(field):
             return {column: self._read_times(batch, field, column, _without_brackets(values))}
@@ -182,8 +187,8 @@ class Translator:
         """A column may be missing from a line, and a line may come before its header."""
         verb = batch.clause.verb
         targets = {
-            **verb.fields,
             "process": "process",
+            **verb.fields,
             "lamport": "lamport",
             "vclock": AS_WRITTEN["vclock"],
         }
@@ -232,6 +237,10 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
     if column in AS_WRITTEN:
         is_vector = np.append(are_vectors(values.distinct), False)[values.codes]
         return values.only(is_vector), "a vector clock"
+    if column == "raft.vote":
+        return _without_brackets(values), "a name"
+    if column == ENTRY_TERM:
+        return _convert("raft.term", values, verb)
     if column in ("process", *NAMES):
         names = _without_brackets(values)
         return names.only(~names.among(("",))), "a name"

@@ -6,11 +6,17 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.times.columns import Times
+from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.calls import complete_calls, take_process_from_call
-from tracekit.inputs.read.descriptions.events import ORIGIN, WHOLE, Translator
+from tracekit.inputs.read.descriptions.columns import as_strings
+from tracekit.inputs.read.descriptions.events import HAS_ENTRY, ORIGIN, WHOLE, Translator
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
 from tracekit.inputs.read.descriptions.linking.single_process import FILE, PLACEHOLDER
 from tracekit.inputs.read.descriptions.linking.snapshots import BY_CHANNEL, BY_PROCESS
@@ -33,6 +39,7 @@ from tracekit.trace.guesses import Guess
 from tracekit.trace.join import without_line_order
 from tracekit.trace.run import DESCRIBED, UNLINKED, Run
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
 
 RECENT_NS = 10**18
 """A larger number counts from 1970. A smaller one may be an uptime, which can start again."""
@@ -70,6 +77,7 @@ def build_run(
         for name in AS_WRITTEN.values()
         if name in columns
     }
+    entries = _pop_entries(columns) if HAS_ENTRY in columns else {}
     if "commit.vote" in columns and "commit.participants" not in columns:
         columns["commit.participants"] = (
             columns["process"].only(columns["commit.vote"].present).map(lambda name: [name])
@@ -85,13 +93,40 @@ def build_run(
     guesses.mapping = replace(guesses.mapping, run=run, processes=())
     reader = ColumnReader(LogTable(log.numbers, log.texts, {}), Rejects(log.name), guesses)
     trace = build_trace(path, guesses, reader, replace(events, columns=columns))
-    trace = replace(trace, columns={**trace.columns, **clocks})
+    trace = _with_lists(replace(trace, columns={**trace.columns, **clocks}), entries)
     if description.names_files:  # A process may have no line that matches.
         idle = log.writers.labels if len(log.writers.labels) > 1 or not len(trace) else ()
         trace = with_processes(trace, list(dict.fromkeys([*trace.processes, *idle])))
     if not len(trace):
         return without_line_order(trace)
     return trace if guesses.mapping.drafted else break_ties(trace)
+
+
+def _pop_entries(columns: dict[str, Values]) -> dict[str, pa.Array]:
+    """Takes the lines' single entries out of the columns, and returns them as lists."""
+    has_entry = columns.pop(HAS_ENTRY).present
+    absent = Values.absent(len(has_entry))
+    terms = as_strings(columns.pop(ENTRY_TERM, absent))
+    is_proposed = columns["name"].among(("raft.propose",))
+    terms = terms.or_else(as_strings(columns.get("raft.term", absent)).only(is_proposed))
+    items = {
+        "raft.entry_terms": terms.texts().cast(pa.int64()),
+        "raft.entry_digests": columns.pop(ENTRY_COMMAND, absent).texts(),
+    }
+    bounds = np.append(0, np.cumsum(has_entry))
+    return {
+        name: pa.ListArray.from_arrays(bounds, values.filter(has_entry), mask=pa.array(~has_entry))
+        for name, values in items.items()
+    }
+
+
+def _with_lists(trace: Trace, lists: Mapping[str, pa.Array]) -> Trace:
+    """Adds lists to those that other lines have put in the same columns."""
+    columns = dict(trace.columns)
+    for name, own in lists.items():
+        others = [columns[name].to_arrow().cast(own.type)] if name in columns else []
+        columns[name] = from_arrow(pc.coalesce(*others, own))
+    return replace(trace, columns=columns)
 
 
 def _declare(events: Events, description: Description, guesses: Guesses, number: int) -> Run:

@@ -16,6 +16,7 @@ from tracekit.inputs.read.language.line import Clause, Line, invalid_line
 from tracekit.inputs.read.language.verbs import HEADER
 from tracekit.trace.schema import FIELD
 from tracekit.vocabulary import find_field, find_vocabulary
+from tracekit.vocabulary.raft_verbs import ENTRY_TERM
 from tracekit.vocabulary.verbs import TRANSACTION_VERBS
 
 OF_EVERY_VERB = ("process", "lamport", "vclock")
@@ -122,7 +123,9 @@ class Description:
         column = clause.verb.fields.get(field)
         is_set = field in ONLY_IF_SET and field in clause.settings and column is None
         if field in OF_EVERY_VERB or "." in field or is_set:
-            return field
+            return column or field
+        if (field, column) == ("term", ENTRY_TERM) and self._gives_current_term(line, clause):
+            return "raft.term"
         if column == "carried.lamport" and self._carries_vectors(line, clause):
             return "carried.vclock"
         if column == "transaction" and not self.has_transactions:
@@ -136,6 +139,11 @@ class Description:
         ):
             return None
         return column
+
+    def _gives_current_term(self, line: Line, clause: Clause) -> bool:
+        """Whether `term` is the server's, as it is shared with other lines or is a second term."""
+        is_own = "term" in (*line.placeholders, *clause.settings)
+        return not is_own or "entry_term" in self.fields_of(line, clause)
 
     @cached_property
     def _pairs_by_request(self) -> bool:

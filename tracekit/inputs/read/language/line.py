@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 
 from tracekit.base import shell
 from tracekit.base.immutable import immutable_value
@@ -116,7 +117,12 @@ def parse_line(text: str, at: str = "") -> Line:
         )
     clauses = _split_clauses(meaning, at)
     is_optional = any(words[0].endswith("?") and "=" not in words[0] for words in clauses)
-    parsed = tuple(_parse_clause(words, template.strip(), at) for words in clauses)
+    written = [_parse_clause(words, template.strip(), at) for words in clauses]
+    parsed = tuple(
+        replace(clause, verb=verb)
+        for clause in written
+        for verb in (clause.verb, *clause.verb.then)
+    )
     line = Line(
         template.strip(), meaning.strip(), parsed, is_optional or parsed[0].name in ("", IGNORE), at
     )

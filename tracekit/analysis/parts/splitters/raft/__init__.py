@@ -77,7 +77,12 @@ def _is_one_group(sample: Execution) -> bool:
 
 
 def _fits_windows(sample: Execution) -> bool:
-    """Messages that are matched by their position on a channel cannot be left out."""
+    """Messages that are matched by their position on a channel cannot be left out.
+
+    What described lines prove about a log depends on all earlier leaders.
+    """
+    if sample.trace.run.is_described and "raft.log_from" in sample.trace:
+        return False
     channels = sample.trace.run.channels
     by_position = (
         "message" not in sample.trace and channels.get("fifo") and channels.get("reliable")

@@ -6,8 +6,11 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Collection
 
+from tracekit.base.nobody import find_nobodies
+
 NAMES = (
     "peer",
+    "fault.process",
     "raft.vote",
     "raft.leader",
     "lock.holder",
@@ -42,7 +45,7 @@ def resolve_names(names: Collection[str], processes: Collection[str]) -> dict[st
     for process, number in _identifying_numbers(processes, set(map(number_of, names))).items():
         by_number[number].append(process)
     resolved = {}
-    for name in set(names).difference(processes):
+    for name in set(names).difference(processes, find_nobodies(names, processes)):
         fitting = [process for process in by_number[number_of(name)] if _may_mean(name, process)]
         if len(fitting) == 1:
             resolved[name] = fitting[0]
@@ -95,8 +98,6 @@ def _may_mean(name: str, process: str) -> bool:
         is_one_of_the_parts = len(name_parts) == 1 and name_parts[0] in process_parts
         return is_suffix or is_one_of_the_parts
 
-    if re.fullmatch(r"-\d+", name):
-        return False
     if name.isdecimal() or process.isdecimal():
         return True
     if len(shorter) != 2:

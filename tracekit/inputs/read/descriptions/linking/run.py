@@ -9,6 +9,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import unique
+from tracekit.base.nobody import find_nobodies
 from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.base.words import clean, listed, shorten
 from tracekit.errors import TracekitError
@@ -28,7 +29,7 @@ from tracekit.trace.columns import Column, from_arrow
 from tracekit.trace.guesses import PASS, Alternative, Guess, in_every_reading
 from tracekit.trace.join import as_log, first_seqs, has_line_order, without_line_order
 from tracekit.trace.run import UNLINKED
-from tracekit.trace.schema import KINDS, Kind
+from tracekit.trace.schema import KINDS, NEMESIS, Kind
 from tracekit.trace.trace import Trace
 
 
@@ -52,7 +53,7 @@ def _link(trace: Trace) -> Trace:
     trace = replace(
         trace, run=replace(trace.run, other=other, coverage=coverage), inferred=inferred
     )
-    known = {*trace.processes, *facts["processes"]}
+    known = {*trace.processes, *facts["processes"]} - {NEMESIS}
     trace = _resolve_names(trace, known)
     _refuse_strange_candidates(trace, known)
     trace = with_processes(trace, [name for name in trace.processes if name in active])
@@ -95,9 +96,11 @@ def _refuse_strange_candidates(trace: Trace, processes: Collection[str]) -> None
     Every vote would be for the same candidate, and no double vote would show.
     """
     votes = _strings(trace, "raft.vote")
-    words = [name for name in votes.labels if name not in processes and number_of(name) is None]
+    nobodies = find_nobodies(votes.labels, processes)
+    candidates = [name for name in votes.labels if name not in nobodies]
+    words = [name for name in candidates if name not in processes and number_of(name) is None]
     have_numbers = all(number_of(name) is not None for name in processes)
-    if not words or not (len(votes.labels) == 1 or have_numbers):
+    if not words or not (len(candidates) == 1 or have_numbers):
         return
     raise TracekitError(
         "TK213",

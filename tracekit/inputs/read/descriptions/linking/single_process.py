@@ -17,6 +17,7 @@ from tracekit.base.words import shorten
 from tracekit.inputs.read.descriptions.linking.names import pattern_of
 from tracekit.trace.guesses import PASS, Alternative, Guess
 from tracekit.trace.join import first_seqs
+from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 
 FILE = "file"
@@ -33,7 +34,7 @@ def doubt_single_process(trace: Trace, origins: Collection[str], idle: Collectio
     origins: where the process of such rules' events comes from. idle: the names of the files
         without events.
     """
-    active = list(first_seqs(trace))
+    active = [name for name in first_seqs(trace) if name != NEMESIS]
     if len(active) != 1 or "lock.holder" in trace or "snapshot.process" in trace:
         return trace
     if FILE in origins and not _has_siblings(trace, active[0], idle):
