@@ -21,6 +21,9 @@ from tracekit.vocabulary.expected import SORT, Expected
 from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, latest
 from tracekit.vocabulary.verbs import MORE, Evidence, Verb
 
+BY_POSITION = "member-at-index-"
+"""Begins a `raft.vote` that gives only the candidate's position in the configuration."""
+
 FIELDS = (
     Field("raft.term", Type.INT, "Current term after the event."),
     Field(

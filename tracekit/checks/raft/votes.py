@@ -10,6 +10,7 @@ from tracekit.checks.raft.logs import Logs
 from tracekit.checks.raft.state import Leaders, ServerStates
 from tracekit.checks.rules.facts import Facts
 from tracekit.trace.schema import Kind
+from tracekit.vocabulary.raft import BY_POSITION
 
 REQUEST = "raft.request_vote"
 RESPONSE = "raft.request_vote_response"
@@ -100,6 +101,19 @@ def votes_in_responses(raft: ServerStates, kind: Kind) -> Votes:
     ends = raft.process[at], raft.peer[at]
     voter, candidate = ends if kind == Kind.SEND else ends[::-1]
     return Votes(at, voter, term[at], candidate, _casts(raft, at), at >= 0)
+
+
+def without_aliases(raft: ServerStates, votes: Votes, received: Votes) -> Votes:
+    """Drops a voter's only vote in a term if it is by position and a candidate records it.
+
+    They may be one vote, with two names for the candidate.
+    """
+    is_position = np.array([BY_POSITION in name for name in raft.names], np.bool_)
+    first = votes[is_position[votes.candidate]].first("voter", "term")
+    repeated = first[first.among(received, "voter", "term")]
+    others = votes[~votes.among(repeated, "voter", "term", "candidate")]
+    # A voter that records two votes has broken the rule by any name.
+    return others + repeated[repeated.among(others, "voter", "term")]
 
 
 def _casts(raft: ServerStates, at: Int64) -> Bool:

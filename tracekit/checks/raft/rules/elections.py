@@ -19,7 +19,7 @@ from tracekit.checks.raft.rules.common import (
 from tracekit.checks.raft.shown_votes import VOTES_ARRIVED, records_vote_messages, voted_by_states
 from tracekit.checks.raft.state import Leaders
 from tracekit.checks.raft.view import Raft
-from tracekit.checks.raft.votes import Votes, may_have_voted, votes_in_responses
+from tracekit.checks.raft.votes import Votes, may_have_voted, votes_in_responses, without_aliases
 from tracekit.checks.rules.answers import NO, YES, Answers, unless
 from tracekit.checks.rules.rule import Finding, every, one
 from tracekit.results import Violation
@@ -106,7 +106,7 @@ def one_vote_per_term(raft: Raft) -> Finding:
     """
     own_votes, unclear_candidacies = raft.own_votes
     received_votes = raft.received_votes
-    votes = raft.votes + own_votes + received_votes
+    votes = without_aliases(raft, raft.votes, received_votes) + own_votes + received_votes
     why = Statement(
         Why.AMBIGUOUS,
         "it is a candidate in a term in which it votes for another server, "
