@@ -215,7 +215,8 @@ def how_to_give(field: str) -> str:
     return (
         f"mark it as {{{field}}} in the template, or add {field}=VALUE or {field}={{COLUMN}} after "
         f"the verb{counted}\n"
-        f"if an earlier line has it, describe that line too: '... {{{field}}} ... => header'"
+        f"if an earlier line has it, describe that line too: '... {{{field}}} ... => header'\n"
+        "a header with {process} applies only to the lines of that process"
     )
 
 
