@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.inputs.read.mappings.library.line_meanings import SYSTEMS, mongodb
+from tests.inputs.read.mappings.library.line_meanings import SYSTEMS, ballot, mongodb, response
 from tests.inputs.read.mappings.library.system_logs import (
     GLOG,
     JAVA,
@@ -296,3 +296,54 @@ def test_a_jraft_server_that_refuses_a_second_leader_names_both(
     messages: tuple[str, ...], expected: int | set[str], tmp_path: Path
 ) -> None:
     assert outcome(tmp_path, lines(JAVA, *messages)) == expected
+
+
+def member(host: str, *messages: str) -> str:
+    found = mongodb("Found self in config", hostAndPort=host)
+    return lines(SYSTEMS["mongodb"][0], *(f"1 {message}" for message in (found, *messages)))
+
+
+def test_a_mongodb_vote_counts_once_if_both_ends_log_it(tmp_path: Path) -> None:
+    stands = mongodb("Storing last vote document in local storage for my election", term=2)
+    winner = member("elm:1", stands, response(2), mongodb("Election succeeded", term=2))
+    voter = member("box:1", ballot(False, True))
+    result = analyzed(tmp_path, winner, voter)
+    assert result.exit_code == 0
+    assert not any(check.violations for check in result.checks)
+
+    rival = member("yew:1", stands, response(2))
+    fickle = voter + voter.replace("candidateIndex: 1", "candidateIndex: 2")
+    for others in ([voter, rival], [member("box:1", stands)], [fickle]):
+        (violation,) = analyzed(tmp_path, winner, *others).violations
+        assert violation.summary.startswith("box:1 voted for")
+
+
+def hclog(logger: str, *messages: str) -> str:
+    return lines(f"2024-03-04TTIME.000Z [DEBUG] {logger}TEXT", *messages)
+
+
+def enters(node: str) -> str:
+    return f'1 entering candidate state: node="Node at {node}:1 [Candidate]" term=7'
+
+
+GRANTED = "2 vote granted: from=box term=7 tally=2"
+WON = "3 election won: term=7 tally=2"
+
+
+@pytest.mark.parametrize("logger", ["", "store: ", "app.cluster-1: ", "my store: "])
+def test_hashicorp_votes_are_read_under_any_logger(logger: str, tmp_path: Path) -> None:
+    winner = hclog(logger, enters("elm"), GRANTED, WON)
+    (violation,) = analyzed(tmp_path, winner, hclog(logger, enters("yew"), GRANTED)).violations
+    assert violation.anomaly == TWO_VOTES
+    harmless = hclog(logger, enters("yew"), GRANTED.replace("vote", "pre-vote"))
+    harmless += hclog("poll: ", "3 vote granted: from=box poll=7", "4 initial configuration read")
+    assert analyzed(tmp_path, winner, harmless).exit_code == 0
+
+
+def test_two_hashicorp_instances_in_one_log_are_not_mixed(tmp_path: Path) -> None:
+    log = hclog("a: ", enters("elm")) + hclog("b: ", enters("yew")) + hclog("a: ", GRANTED, WON)
+    log += hclog("a: ", '3 entering leader state: leader="Node at elm:1 [Leader]"')
+    assert analyzed(tmp_path, log).exit_code == 0
+    result = analyzed(tmp_path, log + hclog("b: ", WON))
+    assert result.exit_code == 3
+    assert "the loggers a and b" in result["raft.election-safety"].reasons[0]

@@ -33,6 +33,8 @@ from tracekit.trace.trace import Trace
 SERVER = "@server"
 TIME = "@time"
 PAUSE = "@pause"
+LOGGER = "raft_logger"
+"""The column that tells apart the Raft instances of one program."""
 LONG_PAUSE_NS = 60 * authors.SECOND
 # The meanings that [servers] acts on. A line may only show that its server was running, or that it
 # is starting up. At `START` it stands for election afresh. `UNKNOWN` is like a line that fits no
@@ -126,7 +128,11 @@ class Servers:
         self._keep(self.table.column(MEANING).present)
         self._skip_unsaved_terms()
         if self.rules.group and not apply(self.table, self.rules.group)["name"].present.all():
-            self._doubt_group()
+            self._doubt_group(
+                f"some lines of {self.path.name} do not say which Raft group they are from"
+            )
+        elif len(loggers := sorted(self.table.column(LOGGER).without_unused().labels)) > 1:
+            self._doubt_group(f"{self.path.name} has the loggers {loggers[0]} and {loggers[1]}")
         self._mark_pauses()
         texts, unit = self.stamps.written(self.stamp)
         self.table.columns[TIME] = Values.of_texts(texts)
@@ -162,7 +168,7 @@ class Servers:
         self.piece = self.piece[rows]
 
     def _cut(self) -> None:
-        """Starts a piece at each caption, where the time goes back, and for each process id."""
+        """Starts a piece at each caption, where the time goes back, and per process id or logger."""
         steps = np.diff(self.stamps.ns)
         direction = 1
 
@@ -186,7 +192,7 @@ class Servers:
         self.piece += np.cumsum(starts_piece)
 
         # Number the pairs of a piece and a process id. The code -1, for no id, needs room too.
-        pid = self.table.column("pid").codes
+        pid = _codes(self.table.column("pid").or_else(self.table.column(LOGGER)))
         pid_count = int(pid.max()) + 2
         self.piece = factorize((self.piece - self.piece.min()) * pid_count + pid)[1]
         self._keep(order_by(self.piece))
@@ -415,9 +421,8 @@ class Servers:
             self.ledger.add(int(self.table.lines[row]), UNSAVED, self.table.texts[row].as_py())
         self._keep(~isin(np.arange(len(order)), unsaved))
 
-    def _doubt_group(self) -> None:
+    def _doubt_group(self, evidence: str) -> None:
         advice = "give each server's log from its start, in a separate file"
-        evidence = f"some lines of {self.path.name} do not say which Raft group they are from"
         other = Alternative("they are from several groups", evidence, advice, reverses=(VIOLATION,))
         chosen = "lines that name no Raft group are from one group"
         self.guesses.made.append(Guess(Assumed.READER, chosen, "assumed", advice, [other]))

@@ -121,7 +121,7 @@ KUBERNETES = {
 }
 
 
-def mongodb(message: str, **attributes: Any) -> str:
+def mongodb(message: str, /, **attributes: Any) -> str:
     return json.dumps({"msg": message, "attr": attributes})[1:-1]
 
 
@@ -134,6 +134,12 @@ def ballot(is_dry: bool, is_granted: bool) -> str:
     )
 
 
+def response(term: int, vote: str = "yes", is_dry: bool = False) -> str:
+    rest = {"from": "box:1", "message": {"term": 9}}
+    return mongodb("VoteRequester processResponse", term=term, dryRun=is_dry, vote=vote, **rest)
+
+
+RECEIVED = "request_vote_response group=rs message_term=1 message_reject=False peer=box:1"
 MONGODB = {
     mongodb("Did not find local replica set configuration document at startup"): "bootstrap group=rs",
     mongodb("New replica set config in use", config={"_id": "rs", "settings": {"replicaSetId": {"$oid": "5f"}}}):
@@ -142,6 +148,12 @@ MONGODB = {
     mongodb("Dry election run succeeded, running for election", newTerm=1): "",
     mongodb("Storing last vote document in local storage for my election", lastVote={"term": 1}):
         "become_candidate group=rs term=1 vote=elm:1",
+    response(1, is_dry=True): "",
+    response(1, vote="no"): "",
+    response(1): RECEIVED,
+    mongodb("VoteRequester(term 1) received a yes vote from box:1; response"): RECEIVED,
+    mongodb("VoteRequester(term 1 dry run) received a yes vote from box:1; response"): "",
+    mongodb("VoteRequester processResponse", term=1, dryRun=False, failReason="failed"): "",
     mongodb("Election succeeded, assuming primary role", term=1): "become_leader group=rs term=1",
     mongodb("Transition to primary complete", term=1): "state group=rs term=1 role=leader",
     mongodb("Updating term", oldTerm=1, newTerm=2): "state group=rs term=2",
