@@ -5,14 +5,16 @@ They come from its settings, the placeholders, ``*``, the headers above it, and 
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
 from tracekit.base.immutable import immutable
+from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.log import Log, count_within, deduplicate, latest, scatter
@@ -20,6 +22,10 @@ from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import COUNTER, REFERENCE, Clause, Line
 from tracekit.inputs.read.language.verbs import HEADER, NEW_RUN
+from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
+
+OWN_STATE = ("term", "lamport", "vclock")
+"""The fields that a header keeps to its process even if only ``*`` names that."""
 
 
 @immutable
@@ -32,6 +38,70 @@ class Batch:
     fields: Mapping[str, Values]
 
 
+class Headers:
+    """What the headers of a log say about one field.
+
+    values, owners: for each header's row, its value, and its process if it is about one.
+    """
+
+    def __init__(self, log: Log, values: Values, owners: Values) -> None:
+        self.log = log
+        self.values = deduplicate(values)
+        self.owners = deduplicate(owners).only(values.present)
+        self.nearest = log.carry_down(values)
+        if log.scope.is_chunked and self.owners.present.any():
+            self._keep_for_next_chunk()
+
+    def look_up(self, rows: Int64, process: Values) -> tuple[Values, Bool]:
+        """Returns each row's value for its process, and whether others have had another since."""
+        log = self.log
+        headers = np.flatnonzero(self.owners.present)
+        # A line may be a header too, so each takes two positions: as a header, then as an event.
+        names = scatter(
+            [(2 * headers, self.owners.take(headers)), (2 * rows + 1, process)], 2 * len(log)
+        )
+        positions = np.sort(np.concatenate([2 * headers, 2 * rows + 1]))
+        groups = combine_codes(
+            deduplicate(names).codes[positions] + 1, log.writers.codes[positions // 2]
+        )
+        is_header = positions % 2 == 0
+        own = np.append(positions // 2, -1)[latest(is_header, groups)[~is_header]]
+        origins = np.maximum(own, self._last_shared[rows])
+
+        has_origin = origins >= 0
+        if log.scope.is_chunked:
+            log.scope.needs.append(
+                (log.numbers[rows[has_origin]], log.numbers[origins[has_origin]])
+            )
+        values = self.values.take(origins).only(has_origin).without_unused()
+        return values, self._last_change[rows] > origins
+
+    @cached_property
+    def _last_shared(self) -> Int64:
+        return latest(self.values.present & ~self.owners.present, self.log.writers.codes)
+
+    @cached_property
+    def _last_change(self) -> Int64:
+        """For each row, the last header whose value differs from that of the one before."""
+        writers = self.log.writers.codes
+        headers = np.flatnonzero(self.values.present)
+        headers = headers[order_by(writers[headers])]
+        is_change = np.zeros(len(self.log), np.bool_)
+        is_change[headers] = np.diff(self.values.codes[headers], prepend=-1) != 0
+        return latest(is_change, writers)
+
+    def _keep_for_next_chunk(self) -> None:
+        """Keeps the last header of each process, and the last one with another value than now."""
+        log = self.log
+        newest_first = np.flatnonzero(self.values.present & (log.numbers < log.scope.own.stop))[
+            ::-1
+        ]
+        _, last_of_each = np.unique(self.owners.codes[newest_first], return_index=True)
+        codes = self.values.codes[newest_first]
+        last_other = np.flatnonzero(codes != codes[:1])[:1]
+        log.scope.keep += log.numbers[newest_first[np.append(last_of_each, last_other)]].tolist()
+
+
 class Fields:
     """The fields of all matches in one log."""
 
@@ -42,7 +112,8 @@ class Fields:
         self.description = description
         self.matches = [some for some in matches if len(some.rows)]
         self.columns = columns
-        self.inherited: dict[str, Values] = {}
+        self._doubtful: list[tuple[str, Int64, Bool]] = []
+        self.inherited: dict[str, Headers] = {}
         self.inherited = self._read_headers()
         if any(
             clause.references
@@ -77,23 +148,63 @@ class Fields:
                 if clause.is_event and len(some.rows):
                     yield Batch(some.line, clause, some.rows, self._of_clause(some, clause))
 
-    def _read_headers(self) -> dict[str, Values]:
-        parts: dict[str, list[tuple[Int64, Values]]] = {
-            name: [] for name in sorted(self.description.of_headers)
-        }
+    def doubt_headers(self, run: int) -> Iterator[Guess]:
+        """Yields a guess for the lines of a run that follow the header of another process."""
+        for name, rows, has_value in self._doubtful:
+            is_in_run = self.runs[rows] == run
+            if not is_in_run.any():
+                continue
+            chosen = f"a process keeps the `{name}` of its last header"
+            reverses: tuple[str, ...] = (VIOLATION,)
+            if not has_value[is_in_run].all():
+                chosen = f"a process has no `{name}` before its first header"
+                reverses = (PASS, VIOLATION)
+            place = self.log.place(rows[is_in_run.argmax()])
+            evidence = f"a header above {place} gives another process a different one"
+            advice = f"mark {{{name}}} in such lines, or give each process a file of its own"
+            other = Alternative("that applies to both", evidence, advice, reverses=reverses)
+            yield Guess(Assumed.READER, chosen, "assumed", advice, [other])
+
+    def _read_headers(self) -> dict[str, Headers]:
+        values = defaultdict(list)
+        owners = defaultdict(list)
         for some in self.matches:
             for clause in (clause for clause in some.line.clauses if clause.name == HEADER):
                 fields = self._of_clause(some, clause)
-                for name in {*some.values, *clause.settings}:
-                    parts[name].append((some.rows, fields[name]))
+                names = {*some.values, *clause.settings}
+                for name in names:
+                    values[name].append((some.rows, fields[name]))
+                for name in names - {"process"}:
+                    is_own_state = name in OWN_STATE and "process" in self.description.defaults
+                    if "process" in names or is_own_state:
+                        owners[name].append((some.rows, fields["process"]))
+        size = len(self.log)
         return {
-            name: self.log.carry_down(scatter(own, len(self.log))) for name, own in parts.items()
+            name: Headers(self.log, scatter(values[name], size), scatter(owners[name], size))
+            for name in sorted(self.description.of_headers)
         }
+
+    def _of_own_headers(
+        self, some: Matches, clause: Clause, settings: Mapping[str, str], process: Values
+    ) -> dict[str, Values]:
+        """Returns the fields that headers set for single processes, and notes the doubtful rows."""
+        fields = {}
+        for name, headers in self.inherited.items():
+            if name in some.values or not headers.owners.present.any():
+                continue
+            fields[name], is_doubtful = headers.look_up(some.rows, process)
+            is_field = name not in settings and self.description.column_of(some.line, clause, name)
+            if (is_field and clause.is_event) or name in _references(settings):
+                self._doubtful.append(
+                    (name, some.rows[is_doubtful], fields[name].present[is_doubtful])
+                )
+        return fields
 
     def _of_clause(self, some: Matches, clause: Clause) -> dict[str, Values]:
         """The line's own fields win over those for every line, and these over a header's."""
         inherited = {
-            name: values.take(some.rows).without_unused() for name, values in self.inherited.items()
+            name: headers.nearest.take(some.rows).without_unused()
+            for name, headers in self.inherited.items()
         }
         fields = inherited | dict(some.values)
         defaults = {
@@ -102,7 +213,7 @@ class Fields:
             if name not in some.values
         }
         settings = defaults | dict(clause.settings)
-        names = {name for value in settings.values() for name in REFERENCE.findall(value)}
+        names = _references(settings)
         known = self.columns.at(
             some.rows, sorted(names - {COUNTER, *fields, *self.description.of_headers})
         )
@@ -115,6 +226,16 @@ class Fields:
         known["process"] = known.get("process", Values.absent(len(writers))).or_else(
             fields.get("process", writers)
         )
+
+        # With `vote process={voter} candidate={process}`, the line is still the candidate's.
+        author = known["process"]
+        if "process" not in _references(settings):
+            author = fields.get("process", author).or_else(author)
+        own = self._of_own_headers(some, clause, settings, author)
+        inherited |= own
+        fields |= own
+        known |= own
+
         if COUNTER in names:
             is_of_file = clause.name == HEADER and "process" not in (*some.values, *clause.settings)
             counted = writers if is_of_file else fields.get("process", writers)
@@ -146,6 +267,10 @@ class Fields:
             summary = f"{{{name}}} is neither a placeholder of the template nor a column of the log"
             advice = "a column is a key of JSON, a heading of a table, or the key in key=value"
             raise self.log.misfit(some.rows[0], summary, some.line.at, advice)
+
+
+def _references(settings: Mapping[str, str]) -> set[str]:
+    return {name for value in settings.values() for name in REFERENCE.findall(value)}
 
 
 def _fill_in(setting: str, known: Mapping[str, Values], size: int) -> Values:

@@ -121,6 +121,7 @@ def _read(
         guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
         guesses.made += doubt_short_values(log, description, matches, guesses)
         guesses.made += doubts_of_zones
+        guesses.made += dict.fromkeys(fields.doubt_headers(number))
         if not mapping.drafted:
             guesses.made += doubt_long_names(description, guesses)
         if len(rows := near_rows[fields.runs[near_rows] == number]):
