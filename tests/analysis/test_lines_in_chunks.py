@@ -115,6 +115,13 @@ def one_run(k, a, b, bug):
         yield "all.log", f"server {node}\nleads term {k}"
 
 
+def own_headers(k, a, b, bug):
+    yield "all.log", f"n{a} enters {k}"
+    yield "all.log", f"n{b} enters {k}"
+    for node in (a, b) if bug else (a,):
+        yield "all.log", f"n{node} wins"
+
+
 IN_PIECES = {
     raft: [LEADER, VOTE],
     counted: ["{process} applied {command...} => apply index={#}"],
@@ -141,6 +148,7 @@ IN_PIECES = {
         "reply {request} is {value} => ok",
     ],
     table: ["won => leader process={node} term={epoch}"],
+    own_headers: ["{process} enters {term} => header", "{process} wins => leader"],
 }
 LINES = IN_PIECES | {
     repeated_ids: [
@@ -296,3 +304,26 @@ def test_a_log_in_a_known_format_is_not_ignored():
         "n2.jsonl": Script([f"{json.dumps(event)}\n".encode()]),
     }
     assert follow_lines(scripts, [LEADER])[0].exit_code == 1
+
+
+def test_a_header_may_be_stale_however_the_log_is_cut():
+    path = Path("all.log")
+    others = "".join(f"c enters {term}\n" for term in (1, 1, 2, 1, 1, 1))
+    path.write_text(f"a enters 1\na wins\nb enters 1\n{others}b wins\n")
+    formats = [ByLines(tuple(LINES[own_headers]), {str(path): "named"})]
+    rows = as_one_log(stack(feed(path, formats, every_line(path), resume=True)))
+    assert events([rows]) == events(read_file(path, formats))
+    script = Script(path.read_bytes().splitlines(keepends=True))
+    result, screen = follow_lines({"live.log": script}, LINES[own_headers])
+    assert result.exit_code == 3
+    assert not screen.violations
+
+
+def test_an_unused_template_hides_no_violation_in_pieces(monkeypatch, capsys):
+    lines = (*LINES[headers], "commits {index} => commit")
+    paths = write(headers, True)
+    assert follow_lines(at_random_paces(paths, random.Random(0), 4), lines)[0].exit_code == 1
+    force_parts(monkeypatch, 80, 1500)
+    assert (
+        analyze(capsys, *shell.inputs(write(headers, True)), *as_options([ByLines(lines)]))[0] == 1
+    )

@@ -17,6 +17,7 @@ from tracekit.analysis import whole
 from tracekit.analysis.parts.engines import Progress
 from tracekit.analysis.parts.estimate import analysis_bytes, file_bytes, ran_out_of_memory
 from tracekit.analysis.result import RunResult
+from tracekit.analysis.unused_templates import declares_all, require_violation, weigh_unused
 from tracekit.base.immutable import immutable_value
 from tracekit.base.usercode import names_file
 from tracekit.base.words import size
@@ -34,6 +35,7 @@ from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
     from tracekit.analysis.parts.large_input import LargeInput
+    from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate
 
 HORIZON = 5000
 """By default, a window can hand on this many recent events to the next, whether they are known to
@@ -97,6 +99,7 @@ class Analyst:
     progress: Progress = lambda what, done, total: None
     for_report: bool = False
     _files: Files = field(default_factory=Files)
+    _unused: Sequence[UnusedTemplate] = ()
     _stack: ExitStack = field(default_factory=ExitStack)
 
     def __enter__(self) -> Self:
@@ -134,9 +137,12 @@ class Analyst:
         In place of a large run, it returns a sample that only `check` can use.
         """
         self._files = files
-        return self._read(files, config, read, **more)
+        inputs = self._read(files, config, read, **more)
+        self._unused = inputs.unused
+        return inputs
 
     def _read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:
+        more["allows_unused"] = True
         is_local = self.resources.engine in (None, "local")
         estimates = [file_bytes(file, self._room) for file in files.paths.values()]
         largest_extra = max((one.extra for one in estimates), default=0)
@@ -166,7 +172,31 @@ class Analyst:
         Runs that follow each other in time come last, because they may turn out to be one.
 
         is_stopped: whether the user has pressed Ctrl-C. The remaining runs are then `unchecked`.
+
+        Raises TracekitError TK212 if a template is unused and no run has a certain violation.
         """
+        results = self._check_series(runs, config, command, progress, is_stopped)
+        if self._unused:
+            held_back = []
+            for paths, result in results:
+                if isinstance(result, RunResult) and not self.for_report:
+                    result = replace(result, execution=None)
+                held_back.append((paths, result))
+                if isinstance(result, RunResult) and result.violations:
+                    break
+            else:
+                raise self._unused[0].error
+            yield from held_back
+        yield from results
+
+    def _check_series(
+        self,
+        runs: Mapping[Trace, Sequence[str]],
+        config: Config,
+        command: str,
+        progress: whole.Progress | None,
+        is_stopped: Callable[[], bool],
+    ) -> Iterator[tuple[Sequence[str], RunResult | TracekitError]]:
         results = self._check_each(runs, config, command, progress, is_stopped)
         if len(runs) < 2:
             yield from results
@@ -222,7 +252,7 @@ class Analyst:
             own = settings[number]
             if trace in spread:
                 return spread[trace]()
-            return self.check(trace, own, own.options, progress)
+            return self._check(trace, own, own.options, progress)
 
         def check_in_worker(number: int) -> RunResult:
             result = check_whole(
@@ -253,6 +283,7 @@ class Analyst:
                         raise
                     yield paths, replace(whole.unchecked(trace), command=command)
                 else:
+                    result = weigh_unused(result, self._unused, declares_all(trace))
                     rests_on = (*result.rests_on, *config.describe(*paths))
                     yield paths, replace(result, command=command, rests_on=rests_on)
 
@@ -275,12 +306,18 @@ class Analyst:
     ) -> RunResult:
         """Checks one of the runs that `read` has returned.
 
-        Raises like `tracekit.analysis.whole.analyze`.
+        Raises like `tracekit.analysis.whole.analyze` and `require_violation`.
         """
+        result = self._check(trace, settings, options, progress)
+        return require_violation(result, self._unused, declares_all(trace))
+
+    def _check(
+        self, trace: Trace, settings: Settings, options: Options, progress: whole.Progress | None
+    ) -> RunResult:
         if "_large" in vars(self) and self._large.stands_for_run(trace):
             loaded = self._large.read_if_small(trace)
             if loaded:
-                return self.check(loaded, settings, options, progress)
+                return self._check(loaded, settings, options, progress)
             return _quoted(self._large.check(trace, settings, options), trace)
         if len(trace) < MIN_SPLIT or analysis_bytes(trace) <= self._room:
             result = check_whole(Execution(trace, options), settings, progress)

@@ -98,7 +98,7 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
                 # A line contradicts the meaning that only this reading gives it.
                 doubts += _possible_reversals(affected, guess, other)
 
-    weighed = _apply(doubts, results)
+    weighed = apply_doubts(doubts, results)
     if execution.excerpt is not None:
         return _as_excerpt(weighed, execution.excerpt)
     advised = _suggest_complete(list(weighed.values()), execution, judge)
@@ -166,10 +166,11 @@ def weigh_against(
         )
     else:
         doubts = _reversals(results, otherwise, guess, other)
-    return list(_apply(doubts, results).values())
+    return list(apply_doubts(doubts, results).values())
 
 
-def _apply(doubts: Iterable[Doubt], results: Sequence[CheckResult]) -> dict[str, CheckResult]:
+def apply_doubts(doubts: Iterable[Doubt], results: Sequence[CheckResult]) -> dict[str, CheckResult]:
+    """Returns the results by name, with UNKNOWN in place of each verdict that is in doubt."""
     weighed = {result.check: result for result in results}
     for doubt in doubts:
         weighed[doubt.result.check] = _withdraw(

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from tracekit.analysis.follow.inputs import Arrival
 from tracekit.analysis.follow.state import Event, LogState, Loss, Mode
@@ -24,6 +24,9 @@ from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import WEIGHT, SetAside, SetAsides, Trace
+
+if TYPE_CHECKING:
+    from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate
 
 SPREAD = 256
 """How many evenly spread rows a log's sample has."""
@@ -149,17 +152,17 @@ def while_growing(log: Log) -> Log:
     return replace(log, chunks=[rows], summary=ChunkSummary.of(rows))
 
 
-def require_templates(logs: Sequence[Log], config: Config) -> None:
-    """Raises TracekitError TK212 if all lines were read and a template has matched none."""
+def find_unused_templates(logs: Sequence[Log], config: Config) -> Iterator[UnusedTemplate]:
+    """Yields the templates without a match, if all lines were read. Raises like `find_unused`."""
     if any(log.state.is_behind or log.state.lost for log in logs):
         return
     read = [log for log in logs if log.summary]
     choices = dict.fromkeys(choice for log in read for choice in config.settings(log.name).from_)
     for choice in filter(has_lines, choices):
-        from tracekit.inputs.read.descriptions.doubts.unused_templates import require_matches
+        from tracekit.inputs.read.descriptions.doubts.unused_templates import find_unused
 
         own = [log for log in read if choice in config.settings(log.name).from_]
-        require_matches(
+        yield from find_unused(
             choice.load().lines, (account for log in own for account in log.sample.accounts)
         )
 

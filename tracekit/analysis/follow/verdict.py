@@ -17,7 +17,7 @@ from tracekit.analysis.follow.checker import (
 )
 from tracekit.analysis.follow.groups import AFTERWARDS, Group
 from tracekit.analysis.follow.keyed_windows import WindowsByKey
-from tracekit.analysis.follow.logs import Log, require_templates, whole_run
+from tracekit.analysis.follow.logs import Log, find_unused_templates, whole_run
 from tracekit.analysis.follow.state import Event
 from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.judging import Job
@@ -25,6 +25,7 @@ from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.windows import Windows
 from tracekit.analysis.request import Request
 from tracekit.analysis.result import RunResult, SplitSummary, TraceSummary
+from tracekit.analysis.unused_templates import declares_all, require_violation
 from tracekit.analysis.weighing import weigh
 from tracekit.analysis.whole import conclude, describe_unchecked
 from tracekit.base.statements import Statement, Why, has_code
@@ -42,11 +43,20 @@ def final_result(checker: Checker, is_cut_short: bool) -> RunResult:
 
     is_cut_short: whether the run goes on beyond what has been read.
     """
-    progress = checker.progress
-    logs = progress.logs
+    logs = checker.progress.logs
     for log in logs:
         log.state.handle(Event.GAP_POSSIBLE)
-    require_templates(logs, checker.config)
+    unused = list(find_unused_templates(logs, checker.config))
+    result = _judge_rest(checker, is_cut_short)
+    is_complete = checker.settings.complete or any(
+        declares_all(log.sample) for log in logs if log.summary
+    )
+    return require_violation(result, unused, is_complete)
+
+
+def _judge_rest(checker: Checker, is_cut_short: bool) -> RunResult:
+    progress = checker.progress
+    logs = progress.logs
     if not any(log.events for log in logs):
         return _without_events(logs)
 

@@ -326,7 +326,7 @@ def _read_whole(files: Files, config: Config, inferred: Sequence[str]) -> Trace:
 
     inferred: what was guessed when all files were seen together.
     """
-    inputs = read_runs(files, config, merge_spans=True)
+    inputs = read_runs(files, config, merge_spans=True, allows_unused=True)
     for error in inputs.errors.values():
         raise error
     if len(inputs.runs) != 1:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from tracekit.errors import TracekitError
 from tracekit.inputs.find.process_names import name_files, rename_by_content
-from tracekit.inputs.read.descriptions.doubts.unused_templates import require_matches
+from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate, find_unused
 from tracekit.inputs.recognize.choice import has_lines, with_file_names
 from tracekit.inputs.whole.many_files import Logs, Origins
 from tracekit.trace.trace import Trace
@@ -19,8 +19,10 @@ from tracekit.trace.trace import Trace
 Outcome = tuple[Origins, dict[str, TracekitError]]
 
 
-def read_described_logs(reader: Logs, files: Mapping[str, Path]) -> Outcome:
-    """Does what `Logs.read_all` does. Raises TracekitError TK212 or TK213."""
+def read_described_logs(
+    reader: Logs, files: Mapping[str, Path], unused: list[UnusedTemplate]
+) -> Outcome:
+    """Does what `Logs.read_all` does, and adds to `unused`. Raises TracekitError TK212 or TK213."""
     names = name_files(files.values(), join=bool(reader.join))
     logs, errors = _read_as(reader, files, names)
     renamed = rename_by_content(
@@ -37,7 +39,9 @@ def read_described_logs(reader: Logs, files: Mapping[str, Path]) -> Outcome:
     if share_names:
         logs = {_with_folder(log, files[paths[0]]): paths for log, paths in logs.items()}
     for choice in filter(has_lines, reader.choices if logs else ()):
-        require_matches(choice.load().lines, (account for log in logs for account in log.accounts))
+        unused += find_unused(
+            choice.load().lines, (account for log in logs for account in log.accounts)
+        )
     return logs, errors
 
 

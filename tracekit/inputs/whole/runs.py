@@ -13,6 +13,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from tracekit.base.statements import facts_of
 from tracekit.errors import ErrorKind, TracekitError
@@ -33,6 +34,9 @@ from tracekit.trace.output import same_file
 from tracekit.trace.run import EXCERPT, UNLINKED
 from tracekit.trace.trace import Trace
 
+if TYPE_CHECKING:
+    from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate
+
 ALWAYS_RECORDINGS = {".edn", ".jsonl", ".ndjson", ".parquet", ".pb"}
 """Such a file is never skipped: if it cannot be read, a test may have crashed while recording
 it."""
@@ -47,11 +51,13 @@ class Inputs:
     runs: one trace for each run, ready to be checked.
     errors: by path. Each one fails the command.
     skipped: by path, why a file is not a recording.
+    unused: the templates that match no line.
     """
 
     runs: Origins = field(default_factory=dict)
     errors: dict[str, TracekitError] = field(default_factory=dict)
     skipped: dict[str, str] = field(default_factory=dict)
+    unused: list[UnusedTemplate] = field(default_factory=list)
 
     @property
     def notes(self) -> list[str]:
@@ -67,6 +73,7 @@ def read_runs(
     loaded: Sequence[Trace] = (),
     merge_spans: bool = False,
     in_parallel: bool = False,
+    allows_unused: bool = False,
 ) -> Inputs:
     """The runs in some files.
 
@@ -77,6 +84,7 @@ def read_runs(
     loaded: more logs, which are already in memory.
     merge_spans: treat files of spans as one run, even if they share no request.
     in_parallel: see `Logs`.
+    allows_unused: the caller answers for `Inputs.unused`, so they are not an error yet.
 
     Raises
     ------
@@ -94,7 +102,7 @@ def read_runs(
     unread: dict[str, TracekitError] = {}
     for paths in sections.values() or [[]]:
         join = config.settings(*paths[:1]).join
-        logs, failed = _read_logs(paths, files, config, read, join, in_parallel)
+        logs, failed = _read_logs(paths, files, config, read, join, in_parallel, inputs.unused)
         data_files = _find_data_files(logs, failed, files)
         inputs.skipped |= dict.fromkeys(sorted(data_files), "the file is not text")
         logs = {log: own for log, own in logs.items() if data_files.isdisjoint(own)}
@@ -110,6 +118,9 @@ def read_runs(
             guesses = _guess_runs(runs, config)
         for run_logs, guessed in zip(runs, guesses, strict=True):
             _add_run(inputs, run_logs, config, guessed)
+
+    if inputs.unused and not (allows_unused and any(map(len, inputs.runs))):
+        raise inputs.unused[0].error
 
     for paths in files.folders:  # a folder without any recording must not pass
         if all(path in inputs.skipped for path in paths):
@@ -260,6 +271,7 @@ def _read_logs(
     read: Reader,
     join: bool | None,
     in_parallel: bool,
+    unused: list[UnusedTemplate],
 ) -> tuple[Origins, dict[str, TracekitError]]:
     by_choices: dict[Sequence[Choice], dict[str, Path]] = defaultdict(dict)
     for path in paths:
@@ -275,7 +287,7 @@ def _read_logs(
         if any(map(has_lines, choices)):
             from tracekit.inputs.whole.described_files import read_described_logs
 
-            some, errors = read_described_logs(reader, alike)
+            some, errors = read_described_logs(reader, alike, unused)
         else:
             some, errors = reader.read_all(alike)
         logs |= some

@@ -19,7 +19,7 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.inputs.read.accounts.rejects import DAMAGED, Clues
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers
-from tracekit.inputs.read.descriptions.doubts.unused_templates import STEM, closeness
+from tracekit.inputs.read.descriptions.doubts.unused_templates import STEM, closeness, resembles
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matches
@@ -32,6 +32,7 @@ from tracekit.trace.columns import numbers_of
 from tracekit.trace.trace import Trace
 
 MAX_SHAPES = 20
+MAX_COMPARED = 200
 MANY_ROWS = 20_000
 
 
@@ -78,8 +79,12 @@ class Shapes:
             )
         ]
 
-    def nearest(self, line: Line) -> TemplateUse:
-        """Returns the use of a template that matches nothing."""
+    def nearest(self, line: Line, is_free: Bool) -> TemplateUse:
+        """Returns the use of a template that matches nothing. An unmatched look-alike is nearest."""
+        rows = self.firsts[np.lexsort((self.firsts, -self.likeness(line)))]
+        for row in rows[is_free[rows]][:MAX_COMPARED]:
+            if resembles(line, self.log.text(row)):
+                return TemplateUse(str(line), 0, self.log.place(row), self.log.text(row))
         shape = max(
             self.most_like([line]), key=lambda shape: closeness(line, shape.example), default=None
         )
@@ -105,6 +110,7 @@ class Accountant:
         self.log = log
         self.ledger = ledger
         self.matches = matches
+        self.is_free = is_free
         is_other = is_free.copy()
         is_other[leftovers.misfits] = False
         is_other[leftovers.undecoded] = False
@@ -170,7 +176,7 @@ class Accountant:
         if not len(rows):
             is_needed = len(self.log) and not some.line.is_optional
             if is_needed:
-                return self._all_shapes.nearest(some.line)
+                return self._all_shapes.nearest(some.line, self.is_free)
             return TemplateUse(str(some.line), 0)
         own = [
             {"process": self.log.writers.take(rows[:1]), **batch.fields}

@@ -6,29 +6,99 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from difflib import SequenceMatcher
+from itertools import pairwise
 
 import pyarrow as pa
 
+from tracekit.base.immutable import immutable
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.descriptions.templates import compile_line, fixed_words
 from tracekit.inputs.read.language.description import Description
-from tracekit.inputs.read.language.line import Line
+from tracekit.inputs.read.language.line import PART, Line
+from tracekit.inputs.read.language.verbs import DIRECTIVES
 from tracekit.trace.accounts import Account, TemplateUse
 
 STEM = 4
 """Words are alike if they begin with the same this many letters, as "voted" and "votes" do."""
+MIN_SIMILARITY = 0.75
+"""How similar a misspelled word is to the right one, as "led" is to "leads"."""
+
+
+@immutable
+class UnusedTemplate:
+    """A template whose events may just not have happened.
+
+    Attributes
+    ----------
+    error: what to raise unless there is a violation that such events could not excuse.
+    has_twin: whether one of its verbs occurs through another template.
+    """
+
+    line: Line
+    error: TracekitError
+    has_twin: bool
 
 
 def require_matches(lines: Sequence[Line], accounts: Iterable[Account]) -> None:
     """Raises TracekitError TK212 if a template matches no line of any file."""
+    for unused in find_unused(lines, accounts):
+        raise unused.error
+
+
+def find_unused(lines: Sequence[Line], accounts: Iterable[Account]) -> list[UnusedTemplate]:
+    """Returns the templates that match no line of any file.
+
+    Raises TracekitError TK212 for one that seems misspelled, or that says how to read other lines.
+    """
     uses = defaultdict(list)
     for account in accounts:
         for use in account.templates:
             uses[use.line].append(use)
+    description = Description(tuple(lines))
+    used = [line for line in lines if any(use.count for use in uses[str(line)])]
+    unused = []
     for line in lines:
-        if not line.is_optional and not any(use.count for use in uses[str(line)]):
-            raise _matches_nothing(line, uses[str(line)], Description(tuple(lines)))
+        if line.is_optional or line in used:
+            continue
+        missed = [use for use in uses[str(line)] if _is_meant_for(line, use.example, description)]
+        error = _matches_nothing(line, missed or uses[str(line)], description)
+        if missed or any(map(line.has, DIRECTIVES)):
+            raise error
+        has_twin = any(other.has(clause.name) for other in used for clause in line.clauses)
+        unused.append(UnusedTemplate(line, error, has_twin))
+    return unused
+
+
+def _is_meant_for(line: Line, text: str, description: Description) -> bool:
+    if _matches(line, text, description):
+        return True
+    return resembles(line, text) and not any(
+        _matches(other, text, description) for other in description.templates
+    )
+
+
+def _matches(line: Line, text: str, description: Description) -> bool:
+    return bool(compile_line(line, description).found.found_in(pa.array([text]))[0])
+
+
+def resembles(line: Line, text: str) -> bool:
+    """Whether a text has a template's values and longer words in order, apart from typos."""
+    outline = PART.sub(lambda part: " 0 " if part["slot"] is not None else part[0], line.template)
+    wanted = [word for word in _split_words(outline) if word.isdecimal() or len(word) > 2]
+    remaining = pairwise([*_split_words(text), ""])
+    return all(any(_may_mean(word, *pair) for pair in remaining) for word in wanted)
+
+
+def _split_words(text: str) -> list[str]:
+    return re.findall(r"[^\W\d_]+|\d+", text.lower())
+
+
+def _may_mean(word: str, other: str, following: str) -> bool:
+    """A number stands for any value. A prefix makes another word, as in "restarted"."""
+    if word.isdecimal() or word == other + following:
+        return True
+    return word[0] == other[0] and SequenceMatcher(None, word, other).ratio() >= MIN_SIMILARITY
 
 
 def _matches_nothing(
@@ -43,7 +113,7 @@ def _matches_nothing(
         "copy a line from the log and mark its values; {name} takes one word, {name...} several, "
         "and ... any text"
     )
-    if nearest and compile_line(line, description).found.found_in(pa.array([nearest.example]))[0]:
+    if nearest and _matches(line, nearest.example, description):
         advice = (
             "an earlier template takes such lines; put this one first, "
             "or give that one both verbs: => VERB; VERB"
