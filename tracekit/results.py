@@ -245,6 +245,7 @@ class CheckResult:
     broken_assumptions: the protocol's assumptions that this run breaks. They never replace the
         verdict.
     remarkable: whether the remark is worth showing to somebody who did not ask for it.
+    next_lines: the sorts of log line whose templates could show the cause of its violations.
     common_cause: what the causes of its violations share:
         ``All 6 stale reads were served by replica-2.``
     position: among the violated checks of the run, the place of its first violation in causal
@@ -273,6 +274,7 @@ class CheckResult:
     implied_by: str | None = None
     seconds: float = 0.0
     remarkable: bool = field(default=True, kw_only=True, compare=False)
+    next_lines: tuple[str, ...] = field(default=(), kw_only=True, compare=False)
     common_cause: str = field(default="", kw_only=True, compare=False)
     position: int = field(default=0, kw_only=True, compare=False)
     consequence_of: str | None = field(default=None, kw_only=True, compare=False)
@@ -313,6 +315,7 @@ class CheckResult:
             "certificate": self.certificate,
             "facts": dict(self.facts),
             "remark": self.remark,
+            "next_lines": list(self.next_lines),
             "common_cause": self.common_cause,
             "position": self.position if self.violations else None,
             "consequence_of": self.consequence_of,

@@ -66,6 +66,7 @@ class Server:
     log: list = field(default_factory=lambda: [(0, "")])
     commit: int = 0
     packed: int = 0
+    votes: dict = field(default_factory=dict)
     backers: set = field(default_factory=set)
     next: dict = field(default_factory=dict)
     match: dict = field(default_factory=dict)
@@ -157,7 +158,7 @@ class Cluster:
     def stand(self, server):
         server.term += 1
         server.role = "candidate"
-        server.vote = server.name
+        server.vote = server.votes[server.term] = server.name
         server.backers = {server.name}
         self.say(server, "stands")
         last_term = server.log[-1][0]
@@ -170,7 +171,8 @@ class Cluster:
         is_free = term == server.term and server.vote in ("-1", peer.name)
         grants = is_free and (not is_outdated or self.bug == "votes-blindly")
         if grants:
-            self.bites += is_outdated
+            first_vote = server.votes.setdefault(term, peer.name)
+            self.bites += is_outdated or first_vote != peer.name
             server.vote = peer.name
             self.say(server, "backs", peer=peer.name)
             self.say(server, "saves", candidate=peer.name)

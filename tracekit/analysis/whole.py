@@ -110,6 +110,10 @@ def conclude(
         results = require_shown(results, execution)
     results = require_examined(request, sorted(results, key=lambda result: result.check), execution)
     results = assign_blame(results, execution, execution.trace.run.broken_assumptions)
+    if execution.trace.run.is_described and "raft" in execution.topics:
+        from tracekit.analysis.next_lines import advise_next_lines
+
+        results = [advise_next_lines(result, execution.trace) for result in results]
     summary = _summarize(execution.trace, digest)
     return RunResult(
         trace=amend(summary, accounts=note_unclaimed(request, execution, results)),

@@ -45,7 +45,7 @@ UNDESCRIBED_STEPS = Statement(
 MAY_HAVE_JUMPED = Statement(
     Why.EVENTS_MISSING,
     "the replica skipped or repeated a command, unless it restarted or installed a snapshot "
-    "(describe such lines with `restart`, or with `smr.install` and an `index`)",
+    "(describe such lines with `restart` or `install`)",
     excusable=False,
 )
 

@@ -344,6 +344,9 @@ def _unexplained(d: Delays, sends: Int64) -> Int64:
             both_have_side = (side[sender] >= 0) & (side[receiver] >= 0)
             apart = both_have_side & (side[sender] != side[receiver])
             explained[during] |= apart | (not episode.groups)
+        elif episode.state == "disconnect":
+            victim = trace.process_code(episode.process)
+            explained[during] |= (sender == victim) | (receiver == victim)
         elif episode.state in OUTAGES:
             explained[during] |= receiver == trace.process_code(episode.process)
     unexplained: Int64 = sends[~explained]

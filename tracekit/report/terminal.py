@@ -443,6 +443,9 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
         examined = extent([check])
         number = f"{hidden:,} more" if listed else count(hidden, "violation")
         lines += ["", f"  {number}{f' in {examined}' if examined else ''}{listed_ones}"]
+    if check.next_lines:
+        lines += ["", "  This may be only a symptom. To find its cause, describe the line in which"]
+        lines += [f"    {line}" for line in check.next_lines]
     return "\n".join(line.rstrip() for line in lines)
 
 

@@ -46,6 +46,8 @@ def _order(run: Trace, rows: Int64, log: Int64, logs: Sequence[Trace]) -> Int64:
     paths = [logs[number].path or "a trace" for number in log[[0, *cuts]]]
     time = run.get("time_ns")
     if time is None or not time.filled[rows].all():
+        if name == NEMESIS and run.run.is_described:  # Each log has the faults of its own server.
+            return np.arange(len(rows))
         raise _unordered(name, paths, "events without a time or a `seq`")
 
     # A clock that steps back must not reorder a log's lines.

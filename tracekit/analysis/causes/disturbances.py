@@ -20,6 +20,7 @@ from tracekit.order.real_time import axis_clock, physical_clock
 from tracekit.trace.schema import Kind
 
 STATES = {
+    "disconnect": "disconnected",
     "crash": "down",
     "kill": "down",
     "pause": "paused",

@@ -116,7 +116,8 @@ class DescribedLogs:
         return is_by_creator
 
     @cached_property
-    def _shows_followers(self) -> bool:
+    def shows_followers(self) -> bool:
+        """Whether any line says that a server becomes a follower."""
         raft = self.raft
         return bool((raft.states_role & (raft.role == FOLLOWER)).any())
 
@@ -181,7 +182,7 @@ class DescribedLogs:
     def leader_has(self, index: Int64, term: Int64, led: Int64) -> Bool:
         """Whether the leader of the term `led` created each entry, or had it when it won."""
         leaders = self._leaders
-        has_entry: Bool = term == led
+        has_entry: Bool = (term == led) & (term >= 0)
         known = isin(led, leaders.term) & (term >= 0)
         won_at = leaders.at[np.searchsorted(leaders.term, led[known])]
         held_term = self.logs.term_of(self.logs.entries(won_at, index[known]))

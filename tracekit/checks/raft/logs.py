@@ -733,6 +733,9 @@ class Logs:
             entries[0, begin[without_term]] = raft.term[at[without_term]]
 
         snapshot_term = np.maximum(raft.numbers("raft.snapshot_term"), -1)
+        if raft.trace.run.is_described:  # An installed snapshot may have replaced the whole log.
+            installs = (snapshot >= 0) & ~raft.named("raft.take_snapshot")
+            snapshot_term[installs & (snapshot_term < 0)] = ANY
         changes = [
             start[at],
             known[at],

@@ -43,6 +43,12 @@ def test_a_line_without_a_process_belongs_to_that_of_its_header(meaning):
     assert column(log, "raft.term", *lines) == [2, 1]
 
 
+def test_the_transaction_that_a_coordinator_begins_is_everyones():
+    log = "c begins / a commits / b commits / c begins / a commits"
+    lines = ("{process} begins => header txn=t{#}", "{process} commits => committed")
+    assert column(log, "commit.txn", *lines) == ["t1", "t1", "t2"]
+
+
 def test_a_column_may_name_the_process_of_a_header():
     log = "at=a enters 1 / at=b enters 2 / at=a wins / at=b wins"
     lines = ("* => process={at}", "enters {term} => header", "wins => leader")

@@ -162,7 +162,10 @@ def _conflicts_with_leader(raft: Raft, removals: Changes) -> Answers:
     logs = raft.logs
     index = removals.replaced
     term = logs.term_of(logs.entries(removals.at - 1, index))
-    agrees = raft.described.leader_has(index, term, raft.described.acting_leader(removals.at))
+    described = raft.described
+    agrees = described.leader_has(index, term, described.acting_leader(removals.at))
+    if described.shows_followers:
+        agrees |= described.leader_has(index, term, raft.term[removals.at])
     by_index = logs.all.per("index")
     is_contested = isin(index, by_index.where(by_index.differ("term")).facts.index)
     return answer(~agrees, known=agrees | is_contested)
@@ -277,10 +280,11 @@ def commit_index_monotonic(raft: Raft) -> Finding:
     def describe(case: int) -> Violation:
         return _describe_lower_commit(raft, at[case], old[at[case]])
 
+    advice = "record raft.init or raft.restart at every start"
+    if raft.trace.run.is_described:
+        advice = "describe such lines with `restart`"
     why = Statement(
-        Why.EVENTS_MISSING,
-        "the commit index fell, but the process may have restarted (record raft.init or "
-        "raft.restart at every start)",
+        Why.EVENTS_MISSING, f"the commit index fell, but the process may have restarted ({advice})"
     )
     return every(decreases, answers, describe, why, certain=still_leads, examined=examined)
 
@@ -328,7 +332,8 @@ def commit_stability(raft: Raft) -> Finding:
         return _describe_loss(raft, int(losses.at[case]), int(losses.replaced[case]), commit[case])
 
     def prove() -> Bool:
-        is_cut = too_short & ~raft.named("raft.store")[losses.at] & raft.described.shows_copies
+        may_keep_rest = raft.named("raft.store") | raft.present("raft.snapshot_index")
+        is_cut = too_short & ~may_keep_rest[losses.at] & raft.described.shows_copies
         old_term = logs.term_of(logs.entries(losses.at - 1, losses.replaced))
         is_overwritten = logs.entries(losses.until, losses.replaced) > 0
         committed_at = raft.carry_forward(np.arange(len(raft.rows)), raft.present(COMMIT))

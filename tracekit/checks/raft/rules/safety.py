@@ -10,7 +10,7 @@ from tracekit.base.arrays import Bool
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
 from tracekit.checks.raft.damage import damage_of
-from tracekit.checks.raft.logs import Commits, Committed
+from tracekit.checks.raft.logs import SHORT, Commits, Committed
 from tracekit.checks.raft.rules.common import (
     COMMIT,
     ENTRIES,
@@ -256,11 +256,18 @@ def leader_completeness(raft: Raft) -> Finding:
     def prove() -> Bool:
         described = raft.described
         index, log, _ = logs.first_missing(leaders, described.committed)
-        # The committer's earlier entries may have been overwritten unseen, and the leader's too.
+        # The committer's earlier entries may have been overwritten unseen.
         term = logs.term_of(logs.entries(logs.writer(log), index))
         is_committed = (index > 0) & (index <= described.last_committed(term))
-        is_lacking = (logs.last_index[leaders.at] < index) | (not described.omission)
-        return is_committed & is_lacking & described.ends_as_rebuilt(leaders.at)
+
+        # So may the leader's, except for those of the term with which its log ends.
+        last_term = logs.last_term[leaders.at]
+        own_entry = logs.entries(leaders.at, index)
+        is_lacking = (
+            (own_entry == SHORT) | (logs.term_of(own_entry) == last_term) | (last_term < term)
+        )
+        proven: Bool = is_committed & is_lacking & described.ends_as_rebuilt(leaders.at)
+        return proven
 
     finding = every(leaders, answers, describe, why, reasons=reasons, rests_on=logs.rests_on)
     return raft.keep_proven(finding, prove)

@@ -24,9 +24,6 @@ from tracekit.inputs.read.language.line import COUNTER, REFERENCE, Clause, Line
 from tracekit.inputs.read.language.verbs import HEADER, NEW_RUN
 from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
 
-OWN_STATE = ("term", "lamport", "vclock")
-"""The fields that a header keeps to its process even if only ``*`` names that."""
-
 
 @immutable
 class Batch:
@@ -174,9 +171,8 @@ class Fields:
                 names = {*some.values, *clause.settings}
                 for name in names:
                     values[name].append((some.rows, fields[name]))
-                for name in names - {"process"}:
-                    is_own_state = name in OWN_STATE and "process" in self.description.defaults
-                    if "process" in names or is_own_state:
+                if "process" in (*names, *self.description.defaults):
+                    for name in names & self.description.own_state - {"process"}:
                         owners[name].append((some.rows, fields["process"]))
         size = len(self.log)
         return {

@@ -12,7 +12,7 @@ from functools import cached_property
 from tracekit.base.immutable import immutable
 from tracekit.base.spelling import near_miss
 from tracekit.errors import nearest
-from tracekit.inputs.read.language.line import Clause, Line, invalid_line
+from tracekit.inputs.read.language.line import REFERENCE, Clause, Line, invalid_line
 from tracekit.inputs.read.language.verbs import HEADER
 from tracekit.trace.schema import FIELD
 from tracekit.vocabulary import find_field, find_vocabulary
@@ -41,6 +41,8 @@ TAKEN = (
 INSTANCES = ("raft.group", "smr.machine", "lock.name", "commit.txn", "key")
 """The columns that say which thing an event is about. Events without one would be about yet another
 thing."""
+OWN_STATE = ("term", "raft.term", "token", "lamport", "vclock")
+"""The fields that a header about one process sets for no other."""
 RESPONSES = ("ok", "fail", "info")
 
 
@@ -75,6 +77,13 @@ class Description:
             if clause.name == HEADER
         )
         return {name for line, clause in headers for name in (*line.placeholders, *clause.settings)}
+
+    @cached_property
+    def own_state(self) -> set[str]:
+        """The fields of `OWN_STATE`, and the names that settings put into them."""
+        clauses = (clause for line in self.lines for clause in line.clauses)
+        settings = (clause.settings.get(field, "") for clause in clauses for field in OWN_STATE)
+        return {*OWN_STATE, *REFERENCE.findall(" ".join(settings))}
 
     @cached_property
     def events(self) -> list[tuple[Line, Clause]]:
@@ -195,7 +204,7 @@ class Description:
         for field, column in clause.verb.fields.items():
             if column not in INSTANCES or clause.name in RESPONSES:
                 continue
-            if any(column in self.evidence_of(*event) for event in self.events):
+            if column in self.evidence:
                 yield "|".join(dict.fromkeys([field, column]))
 
     def _refuse_misspellings(self, line: Line, clause: Clause) -> None:
@@ -220,11 +229,13 @@ def own_column(name: str) -> str:
 def how_to_give(field: str) -> str:
     """Says how to supply a field."""
     counted = f"; {field}={{#}} counts the matches" if field in ("index", "txn") else ""
+    scope = ""
+    if field in OWN_STATE:
+        scope = "\na header with {process} gives it only to the lines of that process"
     return (
         f"mark it as {{{field}}} in the template, or add {field}=VALUE or {field}={{COLUMN}} after "
         f"the verb{counted}\n"
-        f"if an earlier line has it, describe that line too: '... {{{field}}} ... => header'\n"
-        "a header with {process} applies only to the lines of that process"
+        f"if an earlier line has it, describe that line too: '... {{{field}}} ... => header'{scope}"
     )
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import cached_property
 
 from tracekit.base import shell
 from tracekit.base.immutable import immutable_value
@@ -85,7 +86,7 @@ class Line:
     def __str__(self) -> str:
         return f"{self.template} {ARROW} {self.meaning}"
 
-    @property
+    @cached_property
     def placeholders(self) -> list[str]:
         """The names of the template's placeholders, in order."""
         return [part["slot"] for part in PART.finditer(self.template) if part["slot"]]
