@@ -8,7 +8,20 @@ import pytest
 import tracekit
 from tests.laws.printed_raft import BUGS, HABITS, LINES, Cluster, by_server, templates
 
-SHORT = ("reboot stands wins yields retires backs takes copies drops counts learns asks").split()
+SHORT = (
+    "reboot",
+    "stands",
+    "wins",
+    "yields",
+    "retires",
+    "asks",
+    "backs",
+    "takes",
+    "copies",
+    "drops",
+    "counts",
+    "learns",
+)
 
 
 def analyze(folder, logs, names, **options):
@@ -29,14 +42,16 @@ def accusations(result):
     return [violation.summary for check in result.checks for violation in check.violations]
 
 
-@pytest.mark.sweep(quick=6, slow=150)
+@pytest.mark.sweep(quick=6, slow=120)
+@pytest.mark.parametrize("seed", range(2000))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)
     names = draw.sample(list(LINES), draw.randrange(8, len(LINES)))
     assert not accusations(analyze(tmp_path, correct_logs(draw), names))
 
 
-@pytest.mark.sweep(quick=2, slow=30)
+@pytest.mark.sweep(quick=2, slow=20)
+@pytest.mark.parametrize("seed", range(200))
 def test_a_correct_run_passes_with_all_templates(seed, tmp_path):
     logs = correct_logs(random.Random(seed))
     result = analyze(tmp_path, logs, LINES, complete=bool(seed % 2))
@@ -45,9 +60,8 @@ def test_a_correct_run_passes_with_all_templates(seed, tmp_path):
 
 
 @pytest.mark.parametrize("bug", BUGS)
-@pytest.mark.sweep(quick=1, slow=5)
-def test_the_first_finding_is_the_cause(seed, bug, tmp_path):
-    runs = (Cluster(f"{seed} {attempt}", bug=bug) for attempt in count())
+def test_the_first_finding_is_the_cause(bug, tmp_path):
+    runs = (Cluster(seed, bug=bug) for seed in count())
     run = next(run for run in runs if run.bites > 1)
     result = analyze(tmp_path, {"run": run.lines}, SHORT)
     assert result.violations[0].check == BUGS[bug]

@@ -5,12 +5,13 @@ from __future__ import annotations
 import os
 import re
 import textwrap
+from collections import Counter
 from collections.abc import Container, Iterable, Sequence
 from itertools import groupby
 
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.result import RunResult
-from tracekit.base.statements import Assumed, code_of
+from tracekit.base.statements import Assumed, code_of, facts_of
 from tracekit.base.words import as_sentence, clean, count, wrapped
 from tracekit.report.accounts import SHOWN_INPUTS, describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
@@ -291,13 +292,26 @@ def _undecided_line(result: RunResult, width: int) -> str:
             return _labelled_block(
                 "NOT CHECKED", [one for one in result.not_checked if "(describe " in one], width
             )
-        return _labelled_block("CHECKED", [", ".join(checked)], width) if len(checked) > 1 else ""
+        blocks = (
+            [_labelled_block("CHECKED", [", ".join(checked)], width)] if len(checked) > 1 else []
+        )
+        return "\n".join([*blocks, *_undescribed_blocks(result, width)])
     names = undecided(result)
     families = ", ".join(dict.fromkeys(name.partition(".")[0] for name in names))
     number = count(len(names), "optional check")
     wordings = (f"{', '.join(names)} (not required)", f"{number} ({families})", number)
     fitting = (text for words in wordings if len(text := f"{words}; -v says why") <= width - LABEL)
     return _labelled_block("UNDECIDED", [next(fitting, number)], width) if names else ""
+
+
+def _undescribed_blocks(result: RunResult, width: int) -> list[str]:
+    """Counts the rules that a further template would decide, and names its verb."""
+    reasons = (reason for check in result.checks if not check.required for reason in check.reasons)
+    rules = Counter(reason for reason in reasons if facts_of(reason).get("undescribed"))
+    return [
+        _labelled_block("UNDECIDED", [f"{count(number, 'rule')}, because {reason}"], width)
+        for reason, number in rules.items()
+    ]
 
 
 def _measurements_block(result: RunResult, width: int) -> str:

@@ -82,7 +82,11 @@ FIELDS = (
         "The listed entries replace all entries from this index on. "
         "With empty lists, those entries are removed.",
     ),
-    Field("raft.entry_terms", Type.VECTOR, "Terms of the entries written, from raft.log_from on."),
+    Field(
+        "raft.entry_terms",
+        Type.VECTOR,
+        "Terms of the entries written, from raft.log_from on; -1 if unknown.",
+    ),
     Field(
         "raft.entry_digests",
         Type.TEXTS,
@@ -276,7 +280,7 @@ def _log_change(fields: Mapping[str, Any], verb: str = "stores") -> str:
     terms = fields.get("raft.entry_terms") or []
     if not terms:
         return f"removes entries from {start} on"
-    if terms == [None]:
+    if list(terms) == [-1]:
         return f"{verb} entry {start}"
     last = start + len(terms) - 1
     spread = f"term {terms[0]}" if len(set(terms)) == 1 else f"terms {terms[0]} to {terms[-1]}"

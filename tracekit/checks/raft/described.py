@@ -84,7 +84,7 @@ class DescribedLogs:
             return self.omitted_writes
         raft = self.raft
         steps = self.logs.changed | raft.present("raft.commit")
-        if not self._shows_followers and (steps & raft.leads & ~raft.present("raft.term")).any():
+        if not self.shows_followers and (steps & raft.leads & ~raft.present("raft.term")).any():
             return _ask_for("a leader steps down", "`follower`")
         if (self.logs.changes.agrees < 0).any() or self._requests_contradict_logs:
             return _ask_for("the logs change in other ways", "`entry`, `truncate` or `install`")
@@ -159,7 +159,7 @@ class DescribedLogs:
 
         # Separate logs may have different clocks, and the new leader's log may be missing.
         leaders = self._leaders
-        if not len(leaders) or not (self.is_one_log or self._shows_followers):
+        if not len(leaders) or not (self.is_one_log or self.shows_followers):
             return limit
         if self.clock is None:
             return np.minimum(limit, leaders.term.max())
@@ -265,4 +265,4 @@ class DescribedLogs:
 
 def _ask_for(event: str, verbs: str) -> Statement:
     sentence = f"no template says when {event} (describe such lines with {verbs})"
-    return Statement(Why.EVENTS_MISSING, sentence)
+    return Statement(Why.EVENTS_MISSING, sentence, undescribed=True)

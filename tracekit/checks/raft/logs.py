@@ -472,9 +472,10 @@ class Logs:
         """See `Commits`."""
         raft = self.raft
         before = raft.before(raft.commit)
-        is_first = (before < 0) & raft.named("raft.commit") & raft.leads
-        if is_first.any():
-            before[is_first & raft.records_learned_commits] = 0
+        firsts = np.flatnonzero((before < 0) & raft.named("raft.commit") & raft.leads)
+        if len(firsts):
+            is_own = self.term_of(self.entries(firsts, raft.commit[firsts])) == raft.term[firsts]
+            before[firsts[is_own | raft.records_learned_commits[firsts]]] = 0
         at = np.flatnonzero(
             raft.leads & (self.last_term <= raft.term) & (before >= 0) & (raft.commit > before)
         )

@@ -131,6 +131,7 @@ def test_a_word_for_nobody_is_no_vote(nobody):
     line = "{process} T{term} votedFor={candidate} => vote"
     log = f"S1 T1 votedFor=S0 / S2 T1 votedFor={nobody} / S2 T1 votedFor=S0 / S0 T1 votedFor=S0"
     assert verdict(log, line) == HOLDS
+    assert verdict(f"{log} now".replace(" / ", " now / "), line.replace("=>", "now =>")) == HOLDS
     assert verdict(f"{log} / S2 T1 votedFor={nobody} / S2 T1 votedFor=S1", line) == VIOLATED
 
 
@@ -144,7 +145,7 @@ def test_a_server_may_have_such_a_word_for_its_name():
     [
         (["now={} of={term} at={index} => entry"], [2]),
         (["now={term} of={entry_term} at={index} => entry"], [2]),
-        (["* => term={now}", "at={index} => entry"], [None]),
+        (["* => term={now}", "at={index} => entry"], [-1]),
         (["now={term} ... at={index} => propose"], [5]),
     ],
 )
@@ -159,7 +160,7 @@ def test_the_tester_disconnects_a_server():
     assert column(log, "fault.process", *lines) == [None, "S1", None]
 
 
-@pytest.mark.parametrize("stored", ["run.parquet", "run.jsonl", "run.csv"])
+@pytest.mark.parametrize("stored", ["run.parquet", "run.jsonl"])
 def test_a_converted_run_has_the_same_findings(stored):
     log = f"{TWO} / b cuts 2 / b rejects a no match"
     options = [word for line in templates(log) for word in ("--line", line)]

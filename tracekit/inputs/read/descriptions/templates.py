@@ -24,6 +24,7 @@ from tracekit.inputs.read.language.verbs import HEADER
 from tracekit.trace.schema import Type
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import find_field
+from tracekit.vocabulary.raft_verbs import ENTRY_TERM
 
 Part = re.Match[str]
 BEFORE = "before"
@@ -46,6 +47,7 @@ BRACKETED = "|".join(
 QUOTED = r""""[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\n]*'"""
 FULL_WIDTH_BRACKETED = r"（[^）\n]*）|［[^］\n]*］|｛[^｝\n]*｝|＜[^＞\n]*＞|＂[^＂\n]*＂"
 VALUE = f"{DURATION}|{WORD}|{QUOTED}|{BRACKETED}|{FULL_WIDTH_BRACKETED}"
+VALUE_OR_NOTHING = f"{VALUE}|$"
 NUMBER = r"""-?\d+(?:\.\d+)?|["'\[(<]-?\d+["'\])>]"""
 MEASURE = r"-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?(?: ?(?:ns|us|µs|μs|ms|s)\b)?"
 VECTOR = (
@@ -133,6 +135,10 @@ def _form_of(name: str, line: Line, description: Description) -> str:
             continue
         column = description.column_of(other, clause, name)
         field = find_field(column) if column else None
+        if column == "raft.vote" and f"={{{name}}}" in line.template:
+            return VALUE_OR_NOTHING
+        if column == ENTRY_TERM:
+            return NUMBER
         if column in VECTORS:
             return VECTOR
         if field and field.unit == "ns":
@@ -198,6 +204,8 @@ def _placeholder(part: Part, forms: Mapping[str, str], *, is_first: bool, is_las
         form = f"(?:{VALUE}){MORE_WORDS}"
     elif form == VALUE and not is_first and not is_last:
         form = f"{VALUE}|{PHRASE}"
+    elif form == VALUE_OR_NOTHING and not is_last:
+        form = f"{VALUE}|{PHRASE}|"
     return f"(?P<_{list(forms).index(part['slot'])}>{form})" if part["slot"] else f"(?:{form})"
 
 

@@ -109,14 +109,17 @@ def _pop_entries(columns: dict[str, Values]) -> dict[str, pa.Array]:
     terms = as_strings(columns.pop(ENTRY_TERM, absent))
     is_proposed = columns["name"].among(("raft.propose",))
     terms = terms.or_else(as_strings(columns.get("raft.term", absent)).only(is_proposed))
-    items = {
-        "raft.entry_terms": terms.texts().cast(pa.int64()),
-        "raft.entry_digests": columns.pop(ENTRY_COMMAND, absent).texts(),
-    }
-    bounds = np.append(0, np.cumsum(has_entry))
+    terms = terms.or_else(Values.constant("-1", len(has_entry))).only(has_entry)
+    commands = columns.pop(ENTRY_COMMAND, absent)
+
+    def as_lists(values: Values, item_type: pa.DataType) -> pa.Array:
+        bounds = np.append(0, np.cumsum(values.present))
+        items = values.texts().drop_null().cast(item_type)
+        return pa.ListArray.from_arrays(bounds, items, mask=pa.array(~has_entry))
+
     return {
-        name: pa.ListArray.from_arrays(bounds, values.filter(has_entry), mask=pa.array(~has_entry))
-        for name, values in items.items()
+        "raft.entry_terms": as_lists(terms, pa.int64()),
+        "raft.entry_digests": as_lists(commands, pa.string()),
     }
 
 
