@@ -336,13 +336,9 @@ class Execution:
         receive = self.carrier(int(start), int(end))
         message = None
         if receive is not None and (reason is None or code_of(reason) == Link.MESSAGE):
-            reason = reason or self.happens_before.reason(
-                int(self.messages.send_of[receive]), receive
-            )
-            message = (
-                self.trace.event(int(self.messages.send_of[receive])),
-                self.trace.event(receive),
-            )
+            send = int(self.happens_before.messages.send_of[receive])
+            reason = reason or self.happens_before.reason(send, receive)
+            message = (self.trace.event(send), self.trace.event(receive))
         reason = reason or self.happens_before.reason(int(start), int(end))
         return Edge(self.trace.event(int(start)), self.trace.event(int(end)), reason, message)
 
@@ -358,7 +354,7 @@ class Execution:
         if process[start] == process[end] or last < 0 or order.recovered is not None:
             return None
         receives = order.receives[order.starts[process[end]] : last + 1]
-        sends = self.messages.send_of[receives]
+        sends = order.messages.send_of[receives]
         index = self.program_order.index
         from_start = (process[sends] == process[start]) & (index[sends] >= index[start])
         return int(receives[from_start][-1]) if from_start.any() else None

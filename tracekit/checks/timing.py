@@ -15,7 +15,7 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clock_reading, count, duration
-from tracekit.checks.channel.rules import Channels, Receipts, is_content, messages_recorded
+from tracekit.checks.channel.rules import Channels, Receipts, messages_recorded
 from tracekit.checks.rules.gaps import earlier_receipts
 from tracekit.checks.rules.rows import Codes
 from tracekit.checks.rules.rule import Finding, rule, together
@@ -25,6 +25,7 @@ from tracekit.order.real_time import physical_clock
 from tracekit.order.skew import UNDECLARED, Skew
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
+from tracekit.vocabulary import is_content
 
 NO_READING = -(2**62)
 """The reading of a process that has none. It is earlier than any real one."""

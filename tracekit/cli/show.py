@@ -24,6 +24,7 @@ from tracekit.inputs.recognize.choice import Choice, as_options, with_lines
 if TYPE_CHECKING:
     from tracekit.execution import Execution
     from tracekit.order.predicates import Detection
+    from tracekit.results import Violation
 
 SHOWN_PROCESSES = 40
 """The most processes whose state is printed."""
@@ -198,9 +199,11 @@ def command(
 def _explain(sources: Sequence[str], event: str, options: dict[str, Any]) -> int:
     """Prints why the response at an event is allowed, and returns the exit code."""
     from tracekit.analysis.analyst import check_whole
+    from tracekit.base.words import wrapped
     from tracekit.execution import Execution
     from tracekit.explain.why import explain
     from tracekit.report.explanation import explanation_text
+    from tracekit.report.lanes import describe_links
 
     trace, settings = read_with_settings(sources, options)
     execution = Execution(trace, settings.options)
@@ -212,7 +215,23 @@ def _explain(sources: Sequence[str], event: str, options: dict[str, Any]) -> int
         say("looking for an order")
         explanation = explain(execution, result, [row], thorough=True)[row]
     emit(explanation_text(explanation, width(), style))
+    if links := describe_links(execution, _list_involved(execution, row, explanation.violation)):
+        emit("".join(f"\n  {line}" for link in links for line in wrapped(link, width() - 2)))
     return 0 if explanation.check else 3
+
+
+def _list_involved(execution: Execution, row: int, violation: Violation | None) -> list[int]:
+    """Lists an event, the events of its violation, and what its client did during its call."""
+    steps = violation.events if violation else ()
+    rows = [row, *(execution.trace.find(step.event) for step in steps)]
+    calls = execution.operations
+    program = execution.program_order
+    is_asked = (calls.invoke == row) | (calls.completion == row)
+    for invoke, completion in zip(calls.invoke[is_asked], calls.completion[is_asked], strict=True):
+        if invoke >= 0 and completion >= 0:
+            own = program.of_process(execution.trace.process[row])
+            rows += own[program.index[invoke] : program.index[completion]].tolist()
+    return [row for row in rows if row is not None]
 
 
 def _overview(execution: Execution, paths: Sequence[str], choices: Sequence[Choice]) -> str:
@@ -260,7 +279,9 @@ def _around(execution: Execution, event: str) -> str:
         ),
     ]
     drawn = lanes(execution, neighbourhood(execution, row), row, style, width())
-    rests = clean(execution.happens_before.words)
+    rests = clean(order.words)
+    if len(order.guesses):
+        rests += '\n"probably" marks a guess, which the counts and the checks do not use'
     return "\n".join(
         [
             *head,

@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
+from tracekit.base.arrays import Int64, combine_codes, factorize
+from tracekit.order.fitting import ABSENT, STRANGER, Fits, read_ends
+from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.trace.vectors import as_matrix
 
-# The codes of a peer that is not recorded, and of one that is not in the trace.
-NOBODY = -1
-UNKNOWN = -2
 MOST = 0.9
 """The share of receives that some send must fit. If fewer do, logs are missing or sends record
 another timestamp than they carry. An equal timestamp may then be a coincidence."""
@@ -22,17 +21,25 @@ def find_sends(trace: Trace) -> Int64 | None:
 
     None if timestamps identify no send. O(m log m).
     """
-    stamped = _vector_codes(trace) or _lamport_codes(trace)
-    if stamped is None:
+    stamp = read_stamps(trace)
+    if stamp is None:
         return None
-    sends, receives, stamp = stamped
-    column = trace.get("peer")
-    if column is None:
-        peer = np.full(len(trace), NOBODY)
-    else:
-        peer = trace.process_codes(column).astype(np.int64)
-    receives = receives[peer[receives] != UNKNOWN]
-    fitting, row_sum = _fitting_sends(trace.process.astype(np.int64), peer, stamp, sends, receives)
+    sender, receiver = read_ends(trace)
+    sends = np.flatnonzero(trace.is_kind(Kind.SEND) & (stamp != ABSENT))
+    receives = np.flatnonzero(
+        trace.is_kind(Kind.RECEIVE) & (stamp != ABSENT) & (sender != STRANGER)
+    )
+    fits = Fits.of([stamp, sender, receiver], sends, receives)
+    fitting = fits.counts.copy()
+    row_sum = fits.sum_rows()
+
+    # A process sends to itself only if an end says so.
+    from_anyone = sender[receives] == ABSENT
+    to_anyone = sends[receiver[sends] == ABSENT]
+    own = Fits.of([stamp, trace.process.astype(np.int64)], to_anyone, receives[from_anyone])
+    fitting[from_anyone] -= own.counts
+    row_sum[from_anyone] -= own.sum_rows()
+
     is_unique = fitting == 1
     if not is_unique.any() or np.count_nonzero(fitting) < MOST * len(receives):
         return None
@@ -41,64 +48,27 @@ def find_sends(trace: Trace) -> Int64 | None:
     return send_of
 
 
-def _lamport_codes(trace: Trace) -> tuple[Int64, Int64, Int64] | None:
-    """The rows of the sends and of the receives that have a message's timestamp.
+def read_stamps(trace: Trace) -> Int64 | None:
+    """Shape (n,): a code for the timestamp of each row's message, or `ABSENT`.
 
-    It also returns that timestamp by row.
+    None if no carried timestamps are recorded.
     """
-    own = trace.get("lamport")
-    carried = trace.get("carried.lamport")
-    if own is None or carried is None or carried.texts is not None:
-        return None
-    sends, receives = _ends(trace, own.filled, carried.filled)
-    stamp = own.array.astype(np.int64)
-    stamp[receives] = carried.array[receives]
-    return sends, receives, stamp
-
-
-def _vector_codes(trace: Trace) -> tuple[Int64, Int64, Int64] | None:
-    """Like `_lamport_codes`, with one number for each distinct vector."""
-    own = trace.lists("vclock")
-    carried = trace.lists("carried.vclock")
-    if own is None or carried is None or not trace.components:
-        return None
-    sends, receives = _ends(trace, own.filled, carried.filled)
-    vectors = np.concatenate(
-        [as_matrix(own, sends, trace.components), as_matrix(carried, receives, trace.components)]
-    )
-    stamp = np.zeros(len(trace), np.int64)
-    stamp[np.append(sends, receives)] = combine_codes(*vectors.T)
-    return sends, receives, stamp
-
-
-def _ends(trace: Trace, has_own: Bool, has_carried: Bool) -> tuple[Int64, Int64]:
-    return np.flatnonzero(trace.is_kind(Kind.SEND) & has_own), np.flatnonzero(
-        trace.is_kind(Kind.RECEIVE) & has_carried
-    )
-
-
-def _fitting_sends(
-    process: Int64, peer: Int64, stamp: Int64, sends: Int64, receives: Int64
-) -> Int64:
-    """Shape (2, receives): how many sends fit each receive, and the sum of their rows.
-
-    A send fits if it has the timestamp, and the recorded ends agree. A process sends to itself only
-    if an end says so.
-    """
-
-    def tally(addressee: Int64, sender: Int64 | None = None) -> Int64:
-        keys = [np.append(stamp[sends], stamp[receives]), np.append(peer[sends], addressee)]
-        if sender is not None:
-            keys.append(np.append(process[sends], sender))
-        distinct, code = factorize(combine_codes(*keys))
-        of_sends = code[: len(sends)]
-        of_receives = code[len(sends) :]
-        totals = [np.bincount(of_sends, weights, len(distinct)) for weights in (None, sends)]
-        return np.array(totals, np.int64)[:, of_receives]
-
-    receiver = process[receives]
-    sender = peer[receives]
-    anyone = np.full(len(receives), NOBODY)
-    from_named = tally(receiver, sender) + tally(anyone, sender)
-    from_any = tally(receiver) + tally(anyone) - tally(anyone, receiver)
-    return np.where(sender == NOBODY, from_any, from_named)
+    for name in ("vclock", "lamport") if trace.components else ("lamport",):
+        own = trace.columns.get(name)
+        carried = trace.columns.get(f"carried.{name}")
+        if own is None or carried is None:
+            continue
+        sends = np.flatnonzero(trace.is_kind(Kind.SEND) & own.filled)
+        receives = np.flatnonzero(trace.is_kind(Kind.RECEIVE) & carried.filled)
+        if isinstance(own, ListColumn) and isinstance(carried, ListColumn):
+            sent = as_matrix(own, sends, trace.components)
+            received = as_matrix(carried, receives, trace.components)
+            values = combine_codes(*np.concatenate([sent, received]).T)
+        elif isinstance(own, Column) and isinstance(carried, Column) and carried.texts is None:
+            values = np.append(own.array[sends], carried.array[receives])
+        else:
+            continue
+        stamp = np.full(len(trace), ABSENT, np.int64)
+        stamp[np.append(sends, receives)] = factorize(values)[1]
+        return stamp
+    return None

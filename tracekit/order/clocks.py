@@ -46,7 +46,7 @@ class Readings:
     @classmethod
     def of(cls, trace: Trace, order: HappensBefore) -> Readings:
         """Collects the readings; there are none if `time_ns` is not recorded. O(edges)."""
-        edges = order.edges()
+        edges = order.recorded.edges()
         time = trace.get("time_ns")
         if time is None or time.array.dtype != np.int64:
             none = np.empty(0, np.int64)

@@ -381,7 +381,8 @@ def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:
         )
 
     is_unreceived = (trace.kind == Kind.SEND) & outside
-    is_unreceived[messages.send_of[is_matched]] = False
+    if order.undeduced is None:  # A deduced send may also fit the receives that are left.
+        is_unreceived[messages.send_of[is_matched]] = False
     sends = np.flatnonzero(is_unreceived)
     if len(receives) and len(sends):
         return Statement(

@@ -16,6 +16,7 @@ receive is then any event that learned of other processes' events, and it may ha
 
 from __future__ import annotations
 
+from dataclasses import field, replace
 from functools import cached_property
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
@@ -28,7 +29,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Link, Statement
 from tracekit.base.words import count
 from tracekit.kernels.engine import kernels
-from tracekit.order.matching import Messages, Origin
+from tracekit.order.matching import Messages, Origin, deduce
 from tracekit.order.program import ProgramOrder
 from tracekit.order.recovered import Recovered, recover
 from tracekit.trace.memory import installed
@@ -85,6 +86,7 @@ class HappensBefore:
     last_receive: int32, shape (n,): for each event, the index of its process's last receive at or
         before it, or -1.
     recovered: what the recorded vector clocks say, if the order comes from them.
+    undeduced: the order without deduced links, if it has any.
     """
 
     trace: Trace
@@ -94,6 +96,7 @@ class HappensBefore:
     starts: Rows
     last_receive: NDArray[np.int32]
     recovered: Recovered | None = None
+    undeduced: HappensBefore | None = field(default=None, kw_only=True)
 
     def __repr__(self) -> str:
         return f"<HappensBefore of {len(self.trace):,} events, {self.words}>"
@@ -118,13 +121,56 @@ class HappensBefore:
                 recovered.last_join,
                 recovered,
             )
-        return cls.of_messages(trace, program, messages)
+        recorded = cls.of_messages(trace, program, messages)
+        deduced = deduce(messages, program)
+        if deduced is None:
+            return recorded
+        order = replace(cls.of_messages(trace, program, deduced), undeduced=recorded)
+        # A cycle shows that sends are missing after all.
+        return recorded if order.cycles else order
 
     @classmethod
     def of_messages(cls, trace: Trace, program: ProgramOrder, messages: Messages) -> HappensBefore:
         """Builds the order that the matched messages give, whatever vector clocks say. O(n)."""
         starts, receives, last_receive = program.last_of(trace.process, messages.send_of >= 0)
         return cls(trace, program, messages, receives, starts, last_receive)
+
+    @property
+    def recorded(self) -> HappensBefore:
+        """The order without deduced links, by which clocks are judged and compared.
+
+        A part of a run can deduce none, and must treat the clocks as the whole run does.
+        """
+        return self.undeduced or self
+
+    @cached_property
+    def guesses(self) -> Edges:
+        """The likeliest sends of the receives that have no edge. They are not part of the order."""
+        sends = receives = np.empty(0, np.int64)
+        if self._has_open_receives() and not self.cycles:
+            from tracekit.order.guessed_links import guess_sends
+
+            send_of = guess_sends(self)
+            receives = np.flatnonzero(send_of >= 0)
+            sends = send_of[receives]
+        return Edges(sends, receives, np.full(len(sends), Origin.GUESSED, np.int8))
+
+    def _has_open_receives(self) -> bool:
+        if not any(map(len, self.messages.nameless)):
+            return False
+        is_open = self.trace.kind == Kind.RECEIVE
+        is_open[self.receives] = False
+        return bool(is_open.any() and self.trace.is_kind(Kind.SEND).any())
+
+    def with_guesses(self) -> HappensBefore:
+        """Returns the order that would hold if the `guesses` were right, to lay out a diagram."""
+        # Vector clocks already imply every guess.
+        if self.recovered is not None or not len(self.guesses):
+            return self
+        send_of = self.messages.send_of.copy()
+        send_of[self.guesses.targets] = self.guesses.sources
+        messages = replace(self.messages, send_of=send_of, origin=Origin.GUESSED)
+        return self.of_messages(self.trace, self.program, messages)
 
     @cached_property
     def clocks(self) -> NDArray[np.int32]:
@@ -243,6 +289,8 @@ class HappensBefore:
         doubtful = self.messages.doubtful
         if not len(self.receives):
             why = "no message has both a recorded send and a recorded receipt"
+            if all(map(len, self.messages.nameless)):
+                why = "without message ids, no receive's send is certain"
             if doubtful:
                 why = (
                     f"{count(doubtful, 'message event')} could not be matched, "
@@ -253,8 +301,10 @@ class HappensBefore:
         unknown = int(
             np.count_nonzero((self.trace.kind == Kind.RECEIVE) & (self.messages.send_of < 0))
         )
+        unmatched = f" ({count(unknown, 'receive')} without a unique send)" if unknown else ""
+        if self.messages.origin is Origin.DEDUCED:
+            return f"the peers, types and fields of messages{unmatched}"
         if self.messages.origin is Origin.STAMPED:
-            unmatched = f" ({count(unknown, 'receive')} without a unique send)" if unknown else ""
             return f"the timestamps that messages carried{unmatched}"
         if self.messages.identified:
             return "message ids" + (
@@ -525,6 +575,8 @@ class HappensBefore:
             return Statement(Link.MESSAGE, "message matched by its position on the channel")
         if self.origin is Origin.STAMPED:
             return Statement(Link.MESSAGE, "message (matched by its timestamp)")
+        if self.origin is Origin.DEDUCED:
+            return Statement(Link.MESSAGE, "message (the only send that fits)")
         return CAUSAL
 
     @property
@@ -556,10 +608,13 @@ class HappensBefore:
                 cycles.append(np.array(chain[seen[p] :], np.int64))
         return tuple(cycles)
 
-    def to_networkx(self) -> nx.DiGraph[str]:
+    def to_networkx(self, *, guesses: bool = False) -> nx.DiGraph[str]:
         """A graph of named events whose edges have a reason, such as ``message 207``.
 
         Use it for small traces.
+
+        guesses: also link receives without a known send to their likeliest one. Those edges have
+            ``guessed=True``.
         """
         import networkx as nx
 
@@ -575,4 +630,9 @@ class HappensBefore:
         edges = self.edges()
         for send, receive in zip(edges.sources.tolist(), edges.targets.tolist(), strict=True):
             graph.add_edge(names[send], names[receive], reason=str(self._edge_reason(receive)))
+        if guesses:
+            for send, receive in zip(self.guesses.sources, self.guesses.targets, strict=True):
+                ends = names[send], names[receive]
+                if not graph.has_edge(*ends):
+                    graph.add_edge(*ends, reason="message (guessed)", guessed=True)
         return graph

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from enum import IntEnum
 from functools import cached_property
 
@@ -34,6 +35,10 @@ class Origin(IntEnum):
     """The edge is inferred from recorded vector clocks."""
     STAMPED = 3
     """The receive records the timestamp that its message carried, and only this send has it."""
+    DEDUCED = 4
+    """Only this send fits the receive, and all sends of its process are recorded."""
+    GUESSED = 5
+    """This send is the likeliest. Such an edge is only shown, and is not part of the order."""
 
 
 @immutable
@@ -213,6 +218,25 @@ def match(trace: Trace, program: ProgramOrder) -> Messages:
         resent = receives[sent == loops.RESENT]
         _prefer_addressed(trace, program, identity, resent, send_of)
     return Messages(trace, send_of, identity, ambiguous, resent)
+
+
+def deduce(messages: Messages, program: ProgramOrder) -> Messages | None:
+    """Links receives by peer, type and shared fields, if `match` had nothing to go by.
+
+    Returns None if no link is certain. These links order events, but the checks of messages and
+    clocks do not judge them: their ends agree only because they were chosen to.
+    """
+    trace = messages.trace
+    if messages.identified or not any(ends.get("end") for ends in trace.run.coverage.values()):
+        return None
+    if not all(map(len, messages.nameless)) or (messages.send_of >= 0).any():
+        return None
+    from tracekit.order.certain_links import find_certain_sends
+
+    send_of = find_certain_sends(trace, program)
+    if (send_of < 0).all():
+        return None
+    return replace(messages, send_of=send_of, origin=Origin.DEDUCED)
 
 
 def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:

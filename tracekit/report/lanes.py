@@ -9,15 +9,18 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from tracekit.base.arrays import Rows
+from tracekit.base.arrays import Rows, isin
 from tracekit.base.words import clean
 from tracekit.execution import Execution
+from tracekit.order.matching import Origin
 from tracekit.report.finding import Style, plain
 from tracekit.trace.schema import Kind
 
 MARKS = {Kind.SEND: "▶", Kind.RECEIVE: "◀", Kind.CRASH: "×", Kind.RESTART: "↻", Kind.FAULT: "!"}
 MAX_LANES = 12
 """Maximum number of lanes. Further processes share the last one."""
+MAX_LINKS = 6
+"""Maximum number of certain links that are described, and of guessed ones."""
 MAX_NAME_LENGTH = 8
 """Maximum length of a process name above its lane."""
 MIN_TEXT_WIDTH = 24
@@ -31,7 +34,7 @@ def neighbourhood(execution: Execution, row: int, before: int = 12, after: int =
 
     Events are ranked by Lamport timestamp. O(events in the past and the future).
     """
-    order = execution.happens_before
+    order = execution.happens_before.with_guesses()
     past = order.linearized(_first_of_each(execution, order.past(row)[::-1], before))
     future = order.linearized(_first_of_each(execution, order.future(row), after))
     return np.concatenate([past[max(len(past) - before, 0) :], [row], future[:after]]).astype(
@@ -127,5 +130,32 @@ def _describe(execution: Execution, row: int, shown: Sequence[int], room: int) -
     if senders:
         text += "   from " + ", ".join(map(execution.trace.event, senders[:3]))
 
+    # A guess is always named, and never cut off.
+    guess = ""
+    for send in order.guesses.sources[order.guesses.targets == row]:
+        guess = clean(f"   probably from {execution.trace.event(send)}")
+    room = max(room - len(guess), MIN_TEXT_WIDTH)
+
     text = clean(text)
-    return text if len(text) <= room else text[: room - 4] + " ..."
+    if len(text) > room:
+        text = text[: room - 4] + " ..."
+    return text + guess
+
+
+def describe_links(execution: Execution, rows: Sequence[int]) -> list[str]:
+    """Returns a sentence for each of the first messages without an id that these events have."""
+    order = execution.happens_before
+    trace = execution.trace
+
+    def cite(row: int) -> str:
+        source = trace.source(row)
+        return f"{trace.event(row)} ({source})" if source else trace.event(row)
+
+    links = []
+    verb = "received the message sent at"
+    known = "learned of" if order.origin is Origin.CAUSAL else verb
+    for edges, words in ((order.edges(), known), (order.guesses, f"probably {verb}")):
+        is_asked = isin(edges.sources, rows) | isin(edges.targets, rows)
+        shown = np.flatnonzero(is_asked & (edges.origin != Origin.DECLARED))[:MAX_LINKS]
+        links += [f"{cite(edges.targets[at])} {words} {cite(edges.sources[at])}." for at in shown]
+    return list(map(clean, links))

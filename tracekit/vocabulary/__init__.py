@@ -38,6 +38,17 @@ def find_field(name: str) -> Field | None:
     return _fields_of(domain).get(name) if domain in _modules() else None
 
 
+def is_content(name: str) -> bool:
+    """Whether a column holds part of a message's contents."""
+    return name.partition(".")[2].startswith("message_")
+
+
+def is_shared(name: str) -> bool:
+    """Whether a column has the same value at both ends of a message, if both record it."""
+    vocabulary = find_vocabulary(name.partition(".")[0])
+    return is_content(name) or (vocabulary is not None and name in vocabulary.shared)
+
+
 @cache
 def _modules() -> tuple[str, ...]:
     return tuple(info.name for info in pkgutil.iter_modules(__path__))

@@ -65,4 +65,5 @@ VOCABULARY = Vocabulary(
     evidence=EVIDENCE,
     expected=EXPECTED,
     state=STATE,
+    shared=("broadcast.message",),
 )

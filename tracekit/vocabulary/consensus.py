@@ -104,4 +104,5 @@ VOCABULARY = Vocabulary(
     evidence=EVIDENCE,
     expected=EXPECTED,
     state=STATE,
+    shared=("consensus.instance",),
 )

@@ -50,6 +50,7 @@ class Vocabulary:
     verbs: its words in ``--line``.
     evidence: the checks that such lines make required.
     state: what is shown as a process's state. By default, that is the latest value of each field.
+    shared: the fields, besides ``message_*``, that are equal at a send and at its receives.
     """
 
     domain: str
@@ -64,6 +65,7 @@ class Vocabulary:
     verbs: Mapping[str, Verb] = field(default_factory=dict, kw_only=True)
     evidence: Evidence = field(default_factory=dict, kw_only=True)
     state: State | None = field(default=None, kw_only=True)
+    shared: tuple[str, ...] = field(default=(), kw_only=True)
 
     def expectations(self) -> tuple[Expected, ...]:
         """Returns `expected`, or else the default expectations.

@@ -84,4 +84,5 @@ VOCABULARY = Vocabulary(
     describe=describe,
     expected=EXPECTED,
     state=STATE,
+    shared=("generals.battle", "generals.order"),
 )

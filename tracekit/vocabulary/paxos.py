@@ -236,4 +236,5 @@ VOCABULARY = Vocabulary(
     evidence=EVIDENCE,
     expected=EXPECTED,
     state=STATE,
+    shared=("paxos.instance", "paxos.ballot", "paxos.value"),
 )

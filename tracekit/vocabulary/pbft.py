@@ -194,4 +194,5 @@ VOCABULARY = Vocabulary(
     evidence=EVIDENCE,
     expected=EXPECTED,
     state=STATE,
+    shared=("pbft.view", "pbft.sequence", "pbft.digest"),
 )

@@ -440,4 +440,5 @@ VOCABULARY = Vocabulary(
     expected=EXPECTED,
     empty_means_none=("raft.vote", "raft.leader"),
     state=STATE,
+    shared=("raft.group",),
 )

@@ -194,4 +194,5 @@ VOCABULARY = Vocabulary(
     evidence=EVIDENCE,
     expected=EXPECTED,
     state=STATE,
+    shared=("snapshot.id", "snapshot.item", "snapshot.value", "snapshot.color"),
 )

@@ -74,7 +74,7 @@ def _servers(execution: Execution, invokes: Int64, completions: Int64) -> tuple[
     receives = order.receives[last]
     is_response = (last >= 0) & (index[receives] > index[invokes])
     return list(trace.processes), np.where(
-        is_response, trace.process[execution.messages.send_of[receives]], -1
+        is_response, trace.process[order.messages.send_of[receives]], -1
     )
 
 

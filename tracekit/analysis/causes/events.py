@@ -61,7 +61,7 @@ class Events:
         named = np.concatenate(
             [self._with_request_id(write), self._with_value(write), self._deliveries(write)]
         )
-        send_of = self.execution.messages.send_of
+        send_of = self.execution.happens_before.messages.send_of
         sent = named[self.trace.kind[named] == Kind.SEND]
         rows = np.unique(np.append(named, np.flatnonzero(isin(send_of, sent))))
         return [self._sighting(row, self._stage(row)) for row in rows[:MAX_SIGHTINGS].tolist()]
@@ -91,7 +91,9 @@ class Events:
         since = self._rows_between(receive, arrival.row or 0)[1:]
         if (self.trace.kind[since] != Kind.INTERNAL).any():
             return None
-        return self._sighting(int(self.execution.messages.send_of[receive]), Stage.SENT)
+        return self._sighting(
+            int(self.execution.happens_before.messages.send_of[receive]), Stage.SENT
+        )
 
     def participants(self, call: Call) -> list[str]:
         """The servers that messages show were busy between a call's invocation and response."""
@@ -121,7 +123,7 @@ class Events:
         if receive < 0 or index[receive] < index[call.invoke]:
             return []
         while receive >= 0 and len(steps) < MAX_HOPS:
-            send = int(self.execution.messages.send_of[receive])
+            send = int(self.execution.happens_before.messages.send_of[receive])
             if process[send] == process[call.invoke]:
                 if index[send] > index[call.invoke]:
                     return steps

@@ -26,6 +26,7 @@ from tracekit.order.matching import Origin
 from tracekit.results import Violation
 from tracekit.trace.columns import AnyColumn, ListColumn
 from tracekit.trace.schema import Kind
+from tracekit.vocabulary import is_content
 
 Fact = Callable[[int, int], Any]
 """Computes a fact from the rows of a message's receive and send."""
@@ -236,11 +237,6 @@ def same_contents(c: Channels, receives: Int64) -> Iterator[Finding]:
         if is_content(name):
             differ = receives[column.differs(receives, c.messages.send_of[receives])]
             yield _forbid_change(c, differ[~_another_copy(c, differ, column)], name, column)
-
-
-def is_content(name: str) -> bool:
-    """Whether a column holds part of a message's contents."""
-    return name.partition(".")[2].startswith("message_")
 
 
 def _forbid_change(c: Channels, rows: Int64, name: str, column: AnyColumn) -> Finding:

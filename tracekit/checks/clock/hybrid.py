@@ -91,7 +91,7 @@ class HybridClocks(LogicalClocks):
 
     def _find_causes(self) -> None:
         has_stamp = self.timed.present
-        order = self.execution.happens_before
+        order = self.execution.happens_before.recorded
         self.cause = largest_causes(order, self.physical, self.logical, has_stamp)
 
         send_of = self.messages.send_of

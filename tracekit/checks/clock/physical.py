@@ -149,7 +149,7 @@ def _too_early(times: Times) -> tuple[int, Int64, Int64]:
     Returns how many receives could be compared, the rows of the early ones, and the event that each
     contradicts most.
     """
-    order = times.execution.happens_before
+    order = times.execution.happens_before.recorded
     starts = times.execution.program_order.starts
     latest_time, latest_row = times.latest()
     receives = order.receives

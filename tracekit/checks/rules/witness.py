@@ -111,6 +111,6 @@ def _message_chain(execution: Execution, first: int, second: int) -> Statement |
         for send, row in pairwise(path)
         if order.messages.send_of[row] == send
     ]
-    if 1 < len(messages) <= 3:
+    if order.messages.identified and 1 < len(messages) <= 3:
         return Statement(Link.MESSAGE, f"messages {', '.join(messages)}")
     return None

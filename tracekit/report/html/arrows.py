@@ -68,7 +68,7 @@ def _classify_messages(execution: Execution) -> tuple[list[str], Int64]:
     """
     timeline = Timeline(execution)
     is_message = timeline.kind(Kind.SEND, Kind.RECEIVE)
-    send_of = execution.messages.send_of[timeline.rows]
+    send_of = execution.happens_before.with_guesses().messages.send_of[timeline.rows]
     receives = np.flatnonzero(send_of >= 0)
     sends = timeline.positions[send_of[receives]]
 

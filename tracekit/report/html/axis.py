@@ -45,7 +45,7 @@ def in_order(execution: Execution, times: Times) -> Rows:
     cycle of messages are sorted by time.
     """
     program = execution.program_order
-    order = execution.happens_before
+    order = execution.happens_before.with_guesses()
     position = inverse_permutation(program.rows)
     edges = order.edges()
     sources = position[edges.sources]

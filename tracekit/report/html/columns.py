@@ -15,8 +15,9 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Rows, order_by
+from tracekit.base.arrays import Rows, difference, order_by
 from tracekit.execution import Execution
+from tracekit.order.happens_before import Edges
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.lists import lists_as_json
 from tracekit.report.html.packing import LEVEL_FOR_LISTS, floats, numbers, size, texts
@@ -114,26 +115,34 @@ class Columns:
         return packed
 
     def _messages(self) -> dict[str, Any]:
-        """The messages in arrival order: each receive's number, and its distance from the send."""
-        edges = self.execution.happens_before.edges()
+        """The known and the guessed messages, and the events that lack their other end."""
+        order = self.execution.happens_before
         messages = self.execution.messages
+        received, distance = self._arrows(order.edges())
+        guessed, guessed_distance = self._arrows(order.guesses)
+        marks = {
+            "lost": difference(messages.undelivered, order.guesses.sources),
+            "unsent": difference(messages.orphans, order.guesses.targets),
+            "ambiguous": messages.ambiguous,
+        }
+        return {
+            "received": received,
+            "distance": distance,
+            "guessed": guessed,
+            "guessed_distance": guessed_distance,
+            "unordered": self._among(order.unordered),
+            **{mark: self._among(rows[rows < self.checked]) for mark, rows in marks.items()},
+        }
+
+    def _arrows(self, edges: Edges) -> tuple[dict[str, Any], dict[str, Any]]:
+        """Some messages in arrival order: each receive's number, and its distance from the send."""
         sent = self.number[edges.sources]
         received = self.number[edges.targets]
 
         # A cycle of messages also has backward edges.
         forward = np.flatnonzero((sent >= 0) & (sent < received))
         forward = forward[order_by(received[forward])]
-        marks = {
-            "lost": messages.undelivered,
-            "unsent": messages.orphans,
-            "ambiguous": messages.ambiguous,
-        }
-        return {
-            "received": numbers(received[forward]),
-            "distance": numbers((received - sent)[forward]),
-            "unordered": self._among(self.execution.happens_before.unordered),
-            **{mark: self._among(rows[rows < self.checked]) for mark, rows in marks.items()},
-        }
+        return numbers(received[forward]), numbers((received - sent)[forward])
 
     def _among(self, rows: Rows) -> dict[str, Any]:
         """The sorted event numbers of those rows that are on the page."""

@@ -110,8 +110,13 @@ def _other_ends(execution: Execution, included: NDArray[np.bool_]) -> list[Rows]
     """The rows at both ends of the messages and operations that cross the boundary of a stretch."""
     edges = execution.happens_before.edges()
     operations = execution.operations
+    guesses = execution.happens_before.guesses
     ends = []
-    for first, last in ((edges.sources, edges.targets), (operations.invoke, operations.completion)):
+    for first, last in (
+        (edges.sources, edges.targets),
+        (guesses.sources, guesses.targets),
+        (operations.invoke, operations.completion),
+    ):
         crosses = (first >= 0) & (last >= 0) & (included[first] != included[last])
         ends += [first[crosses], last[crosses]]
     return ends

@@ -95,7 +95,7 @@ export function timeAxis(events) {
  * @param {Events} events @param {number[]} [steps]
  */
 export function orderAxis(events, steps = []) {
-  const { count, process, kind, time, sent, arrival, received } = events;
+  const { count, process, kind, time, sent, arrival, received, guesses } = events;
   const x = new Float64Array(count);
   const last = new Float64Array(events.processes.length).fill(-1);
   const pause = count > 1 ? (12 * (time[count - 1] - time[0])) / count : Infinity;
@@ -107,6 +107,7 @@ export function orderAxis(events, steps = []) {
   for (let i = 0; i < count; i++) {
     let least = last[process[i]] + 1;
     for (let k = arrival[i]; k >= 0 && received[k] === i; k++) least = Math.max(least, x[sent[k]] + 1);
+    if (guesses.sendOf(i) >= 0) least = Math.max(least, x[guesses.sendOf(i)] + 1);
     if (place) column = place[i]; // one column per event, including those that the page lacks
     else if (i && time[i] - time[i - 1] > pause) column += 1.5;
     else if (i && nearStep[i] && time[i] > time[i - 1]) column += 1; // otherwise it would appear under another event's time

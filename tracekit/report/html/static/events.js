@@ -37,6 +37,35 @@ class Partners {
   }
 }
 
+/** The messages whose send is only a guess. They are drawn, but order nothing. */
+class Guesses {
+  /** @param {number} events @param {ArrayLike<number>} received @param {ArrayLike<number>} distance */
+  constructor(events, received, distance) {
+    this.send = new Int32Array(received.length ? events : 0).fill(-1);
+    /** Leads from a send through each of its receives. */
+    this.next = this.send.slice();
+    for (let k = received.length - 1; k >= 0; k--) {
+      const send = received[k] - distance[k];
+      this.send[received[k]] = send;
+      this.next[received[k]] = this.next[send];
+      this.next[send] = received[k];
+    }
+  }
+
+  /** Returns the guessed send of a receive, or -1. @param {number} event */
+  sendOf(event) {
+    return this.send[event] ?? -1;
+  }
+
+  /** Lists the receives of the guessed messages that start or end at an event. @param {number} event */
+  receivesAt(event) {
+    if (this.sendOf(event) >= 0) return [event];
+    const receives = [];
+    for (let next = this.next[event]; next >= 0; next = this.next[next]) receives.push(next);
+    return receives;
+  }
+}
+
 export class Events {
   /** Each process's offset in program order, each process's events, and each event's index within its process. */
   start = new Uint32Array(0);
@@ -68,7 +97,7 @@ export class Events {
 
   /** @param {any} packed see `columns.py` @param {string[]} processes @returns {Promise<Events>} */
   static async open(packed, processes) {
-    const names = ["process", "kind", "received", "distance", "invoked", "lasts", "lost", "unsent", "ambiguous", "unordered", "untimed"];
+    const names = ["process", "kind", "received", "distance", "guessed", "guessed_distance", "invoked", "lasts", "lost", "unsent", "ambiguous", "unordered", "untimed"];
     const [time, seq, ...rest] = await Promise.all([offsets(packed.time), packed.seq && integers(packed.seq), ...names.map((name) => integers(packed[name]))]);
     await pause();
     const columns = Object.fromEntries(names.map((name, k) => [name, rest[k]]));
@@ -92,6 +121,7 @@ export class Events {
     this.received = columns.received;
     this.sent = new Uint32Array(this.received.length);
     for (let k = 0; k < this.sent.length; k++) this.sent[k] = this.received[k] - columns.distance[k];
+    this.guesses = new Guesses(this.count, columns.guessed, columns.guessed_distance);
     this.marks = { lost: new Set(columns.lost), unsent: new Set(columns.unsent), ambiguous: new Set(columns.ambiguous),
       unordered: new Set(columns.unordered), untimed: new Set(columns.untimed) };
     this.#lanes();

@@ -32,6 +32,8 @@ const SYMBOLS = {
   read: ["is read by", () => line("M1 7H8M12 7H20L16 5V9L20 7", "ink", "stroke-width: 2")],
   response: ["response", () => line(ARROW, "muted")],
   inferred: ["message, inferred without an id", () => line(ARROW, "muted", "stroke-dasharray: 4 2")],
+  guessed: ["message whose send is a guess", () => svg("g", {},
+    line("M0 7H5M14 7H21M18 4L21 7L18 10", "muted"), line("M7 4C7 0 14 2 11 5.5L9.5 7V9M9.5 10.5V12", "muted"))],
   lost: ["never received", () => line("M5 1L14 10M11 13L17 7M11 7L17 13", "muted")],
   density: ["number of events", () => line("M4 13V8M8 13V2M12 13V6M16 13V10", "muted", "stroke-width: 3")],
   leader: ["leader", () => box("fill: var(--sky); opacity: .5")],

@@ -10,6 +10,7 @@ import { storyMessages } from "./story.js";
 const CROWDED = 260; // with more events than this, arrows are paler and only markers have heads
 const INFERRED_DASHES = [5, 3];
 const READ_DASHES = [10, 4];
+const GAP_AT = 0.4; // the exact middle of an arrow often lies on another lane
 const OVERHANG = 200;
 
 /** @param {Scene} s @param {number} shown how many events are in view @param {boolean} inferred */
@@ -25,13 +26,16 @@ export function drawMessages(s, shown, inferred) {
 
 /** Lists both ends of the messages to and from the drawn events. @param {Scene} s */
 function listMessages(s) {
-  const { received, sent, arrival, departure, sibling } = s.events;
+  const { received, sent, arrival, departure, sibling, guesses } = s.events;
+  const guessed = new Set();
   const messages = new Set();
   for (const event of s.lanes.flatMap(s.drawn)) {
     for (let k = arrival[event]; k >= 0 && received[k] === event; k++) messages.add(k);
     for (let k = departure[event]; k >= 0; k = sibling[k]) messages.add(k);
+    for (const receive of guesses.receivesAt(event)) guessed.add(receive);
   }
-  return [...messages].map((k) => [sent[k], received[k]]);
+  const known = [...messages].map((k) => [sent[k], received[k]]);
+  return known.concat([...guessed].map((receive) => [guesses.sendOf(receive), receive]));
 }
 
 /** @param {Scene} s @param {number[]} ends @param {number} shown @param {boolean} inferred */
@@ -40,14 +44,32 @@ function drawMessage(s, ends, shown, inferred) {
   const type = s.types.typeOf(ends);
   const line = placeLine(s, ends);
   if (!line || s.types.hidden.has(type)) return;
-  const style = chooseStyle(s, ends, inferred);
+  const isGuess = s.events.guesses.sendOf(ends[1]) >= 0;
+  const style = chooseStyle(s, ends, inferred && !isGuess);
   if (shown >= CROWDED && style.head !== "diamond") style.head = "none";
   if (style.head === "open") s.legend.add("response");
   s.typesInView.add(type);
   pen.strokeStyle = pen.fillStyle = s.colours[type.color];
   pen.lineWidth = type.width;
   pen.globalAlpha = chooseOpacity(s, ends, shown);
-  drawArrow(pen, line, style, 5);
+  if (isGuess) drawGuess(s, line, style, shown);
+  else drawArrow(pen, line, style, 5);
+}
+
+/**
+ * Dashes already tell the types apart, so a guess has a gap, with a question mark if there is room.
+ * @param {Scene} s @param {number[]} line @param {ReturnType<typeof chooseStyle>} style @param {number} shown
+ */
+function drawGuess({ pen, legend, colours }, [x1, y1, x2, y2], style, shown) {
+  const along = (/** @type {number} */ share) => [x1 + share * (x2 - x1), y1 + share * (y2 - y1)];
+  const halfGap = Math.min(0.2, 7 / Math.hypot(x2 - x1, y2 - y1));
+  legend.add("guessed");
+  drawArrow(pen, [x1, y1, ...along(GAP_AT - halfGap)], { ...style, head: "none" }, 0);
+  drawArrow(pen, [...along(GAP_AT + halfGap), x2, y2], style, 5);
+  if (shown >= CROWDED) return;
+  const [x, y] = along(GAP_AT);
+  pen.font = `11px ${colours.sans}`;
+  pen.fillText("?", x - pen.measureText("?").width / 2, y + 4);
 }
 
 /** @param {Scene} s @param {number[]} ends @param {boolean} inferred */

@@ -10,12 +10,14 @@ export function record(run, event, { cone: chosen, second }) {
   const { events, time, omitted } = run;
   const [least, most] = events.part || events.marks.unordered.size || run.partial.length ? ["at least ", "at most "] : ["", ""];
   const rows = [...events.fields.values()].map((field) => [field.name, field.at(event)]).filter(([, value]) => value !== null);
+  const guess = events.guesses.sendOf(event);
   const around = chosen && chosen.event === event ? chosen : null;
   return el("div", {},
     el("h3", {}, traced(events.name(event), "id"), el("span", { class: "kind" }, KINDS[events.kind[event]])),
     el("p", { class: "what" }, traced(events.words(event))),
     el("p", { class: "muted" }, events.marks.untimed.has(event) ? "no time recorded" : time.unit && `${timeText(events.time[event], time.unit)} from the start`),
     marks(events, event),
+    guess >= 0 && el("p", { class: "muted" }, "Probably sent at ", traced(events.name(guess), "id"), ". This guess orders no events."),
     around && el("p", { class: "relations" }, el("b", { class: "past" }, `◀ ${least}${number(around.past)} before`), " · ",
       el("b", { class: "future" }, `${least}${number(around.future)} after ▶`), ` · ${most}${number(around.concurrent)} ${events.sent.length && !run.partial.length ? "concurrent" : "in other processes, not ordered by any message"}`),
     chosen && second >= 0 && second !== chosen.event && between(run, chosen, second),
