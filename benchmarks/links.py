@@ -65,11 +65,11 @@ def score(trace: Trace, clock: str) -> Counter[str]:
     )
 
 
-def heartbeats(count: int) -> Trace:
-    """One process sends equal messages to another, and one in ten is lost."""
+def heartbeats(count: int, loss: float = 0.1) -> Trace:
+    """One process sends equal messages to another, and a share of them is lost."""
     random = np.random.default_rng(0)
     sent = 1000 * np.arange(count)
-    received = (sent + random.integers(100, 300, count))[random.random(count) > 0.1]
+    received = (sent + random.integers(100, 300, count))[random.random(count) >= loss]
     process = np.repeat(np.arange(2, dtype=np.int32), [count, len(received)])
     seq = np.append(np.arange(count), np.arange(len(received)))
     kind = np.where(process == 0, Kind.SEND, Kind.RECEIVE).astype(np.int8)

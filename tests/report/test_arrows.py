@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 
 import tracekit
+from benchmarks.links import heartbeats
 from tests.report.browser import Tab
 from tests.report.runs import Script, quiet
 from tests.samples import result_of
@@ -161,3 +162,11 @@ def test_density_bars_stay_clear_of_term_labels(tab: Tab, tmp_path: Path) -> Non
         assert len(baselines) == (1 if height == 17 else 3)
         assert len({bottom for _, bottom in bars}) == 3
         assert not [y for y in baselines for top, bottom in bars if top < y + 1 and bottom > y - 8]
+
+
+def test_guessed_messages_are_drawn_with_a_question_mark(tab: Tab, tmp_path: Path) -> None:
+    result = tracekit.analyze(heartbeats(2, loss=0))
+    write_report(result, result.require_execution(), tmp_path / "report.html")
+    tab.open(tmp_path / "report.html", "run")
+    tab.says(".legend", "message whose send is a guess")
+    assert [shape.text for shape in tab.picture()].count("?") == 2

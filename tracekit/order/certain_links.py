@@ -12,7 +12,6 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin
 from tracekit.order.fitting import ABSENT, STRANGER, Envelopes
 from tracekit.order.program import ProgramOrder
-from tracekit.trace.run import EXCERPT
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import WEIGHT, Trace
 
@@ -48,7 +47,7 @@ def find_certain_sends(trace: Trace, program: ProgramOrder) -> Int64:
 
 def _may_hide_sends(trace: Trace) -> bool:
     """Whether any process may have sends that the trace lacks, whatever the run declares."""
-    if trace.outline is not None or WEIGHT in trace or EXCERPT in trace.run.other:
+    if trace.outline is not None or WEIGHT in trace:
         return True
     if not trace.complete or trace.byzantine:
         return True

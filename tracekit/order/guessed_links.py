@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from tracekit.order.happens_before import HappensBefore
 
 PATIENCE = 2
-"""A message seems lost once it is this many typical delays later than its channel's fastest."""
+"""A message seems lost once it is this many typical delays later than its channel's fast ones."""
 
 
 def guess_sends(order: HappensBefore) -> Int64:
@@ -149,20 +149,40 @@ def _estimate_send_times(time: Int64, envelopes: Envelopes, fits: Fits, receives
     """Shape (r, 2): between which times, by its sender's clock, each message was probably sent."""
     ends = combine_codes(envelopes.sender[receives], envelopes.receiver[receives])
     channels, channel = factorize(ends)
-
-    # The first receive of a group most likely has the first send, so these pairs sample the delays.
-    at = np.flatnonzero(fits.counts)
-    starts = fits.group_starts[at]
-    first_sent = np.minimum.reduceat(time[fits.sends[fits.send_starts[fits.groups]]], starts)
-    _, firsts = np.unique(combine_codes(fits.groups[starts], channel[at]), return_index=True)
-    delays = time[receives[at[firsts]]] - first_sent[firsts]
-    sampled = channel[at[firsts]]
+    sampled, delays = _sample_delays(fits, time[fits.sends], time[receives], channel)
     typical = int(np.median(np.abs(delays)))
 
-    # A channel's shortest delay includes the offset of its clocks. One in 20 may be a wrong pair.
+    # A channel's short delays show the offset of its clocks. The very shortest may be wrong pairs.
     sizes = np.bincount(sampled, minlength=len(channels))
     ranked = np.append(delays[order_by(sampled, delays)], 0)
-    shortest = ranked[np.cumsum(sizes) - sizes + sizes // 20][channel]
+    shortest = ranked[np.cumsum(sizes) - sizes + sizes // 4][channel]
     earliest = time[receives] - shortest - PATIENCE * typical
     latest = time[receives] + np.where(shortest < 0, typical - shortest, 0)
     return np.column_stack([earliest, latest])
+
+
+def _sample_delays(fits: Fits, sent: Int64, received: Int64, channel: Int64) -> tuple[Int64, Int64]:
+    """Returns the channel and the likely delay of the first receive of each group.
+
+    sent, received: the times of `fits.sends` and of the receives.
+    """
+    at = np.flatnonzero(fits.counts)
+    starts = fits.group_starts[at]
+    first_sent = np.minimum.reduceat(sent[fits.send_starts[fits.groups]], starts)
+    queue = combine_codes(fits.groups[starts], channel[at])
+    _, firsts, counts = np.unique(queue, return_index=True, return_counts=True)
+    arrival = received[at[firsts]]
+    delays = arrival - first_sent[firsts]
+
+    # If pairing in order makes the delays grow, messages are lost. The first may be one of them.
+    group = fits.groups[starts[firsts]]
+    lasts = order_by(queue)[np.cumsum(counts) - 1]
+    partner = np.minimum(fits.send_starts[group] + counts, fits.send_starts[group + 1]) - 1
+    is_lossy = received[at[lasts]] - sent[partner] > (1 + PATIENCE) * delays
+
+    # The latest send before the receive is then the better estimate.
+    group_of_send = np.repeat(np.arange(len(fits.send_starts) - 1), np.diff(fits.send_starts))
+    keys = combine_codes(np.append(group_of_send, group), np.append(sent, arrival))
+    latest = np.searchsorted(keys[: len(sent)], keys[len(sent) :], side="right") - 1
+    is_lossy &= latest >= fits.send_starts[group]
+    return channel[at[firsts]], np.where(is_lossy, arrival - sent[latest], delays)

@@ -137,10 +137,7 @@ class HappensBefore:
 
     @property
     def recorded(self) -> HappensBefore:
-        """The order without deduced links, by which clocks are judged and compared.
-
-        A part of a run can deduce none, and must treat the clocks as the whole run does.
-        """
+        """The order without deduced links, for the checks of clocks."""
         return self.undeduced or self
 
     @cached_property

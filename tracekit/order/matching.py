@@ -227,9 +227,7 @@ def deduce(messages: Messages, program: ProgramOrder) -> Messages | None:
     clocks do not judge them: their ends agree only because they were chosen to.
     """
     trace = messages.trace
-    if messages.identified or not any(ends.get("end") for ends in trace.run.coverage.values()):
-        return None
-    if not all(map(len, messages.nameless)) or (messages.send_of >= 0).any():
+    if messages.identified or not may_deduce(trace) or (messages.send_of >= 0).any():
         return None
     from tracekit.order.certain_links import find_certain_sends
 
@@ -237,6 +235,13 @@ def deduce(messages: Messages, program: ProgramOrder) -> Messages | None:
     if (send_of < 0).all():
         return None
     return replace(messages, send_of=send_of, origin=Origin.DEDUCED)
+
+
+def may_deduce(trace: Trace) -> bool:
+    """Whether `deduce` may find links in a run without ids, judging by a sample of it."""
+    if not any(ends.get("start") and ends.get("end") for ends in trace.run.coverage.values()):
+        return False
+    return bool(trace.is_kind(Kind.SEND).any() and trace.is_kind(Kind.RECEIVE).any())
 
 
 def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:

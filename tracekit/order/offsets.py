@@ -66,7 +66,7 @@ def offsets_of(order: HappensBefore) -> Offsets | None:
     O(messages + processes^3).
     """
     trace = order.trace
-    edges = order.recorded.edges()
+    edges = order.edges()
     time = order.trace.get("time_ns")
     if time is None or time.array.dtype != np.int64:
         return None

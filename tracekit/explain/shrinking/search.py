@@ -10,6 +10,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.execution import STEPS_PER_SECOND, Budget, Execution
 from tracekit.explain.shrinking.target import Target, cost, select
+from tracekit.order.matching import Messages, Origin, may_deduce
 from tracekit.trace.trace import Trace
 
 Progress = Callable[[str, int, int], None]
@@ -33,6 +34,7 @@ class Search:
     unit: shape (n,): the same, except that a send also shares it with its receives.
     pinned: shape (n,): the events that must stay.
     rows: shape (n,): the row of each event in the original.
+    original: the messages that order the original.
     """
 
     target: Target
@@ -43,6 +45,7 @@ class Search:
     unit: Int64
     pinned: Bool
     rows: Int64
+    original: Messages
 
     @classmethod
     def of(
@@ -60,7 +63,7 @@ class Search:
         """
         call = np.arange(len(trace))
         operations = execution.operations
-        send_of = execution.messages.send_of
+        send_of = execution.happens_before.messages.send_of
         paired = (operations.invoke >= 0) & (operations.completion >= 0)
         call[operations.completion[paired]] = operations.invoke[paired]
         unit = np.where(send_of >= 0, send_of, call)
@@ -73,6 +76,7 @@ class Search:
             unit,
             isin(call, call[pinned]),
             np.arange(len(trace)),
+            execution.happens_before.messages,
         )
 
     def guess(self, masks: Iterable[Bool]) -> bool:
@@ -114,12 +118,22 @@ class Search:
         fewer = select(self.trace, kept)
         if not self.target.is_in(fewer, self.budget):
             return False
+        if self._invents_links(fewer, self.rows[kept]):
+            return False
         self.trace = fewer
         self.rows = self.rows[kept]
         self.call = self.call[kept]
         self.unit = self.unit[kept]
         self.pinned = self.pinned[kept]
         return True
+
+    def _invents_links(self, events: Trace, rows: Int64) -> bool:
+        """Whether a send is the only one to fit a receive just because the others were removed."""
+        if self.original.identified or not may_deduce(self.original.trace):
+            return False
+        edges = Execution(self.target.marked(events)).happens_before.edges()
+        is_new = self.original.send_of[rows[edges.targets]] != rows[edges.sources]
+        return bool((is_new & (edges.origin == Origin.DEDUCED)).any())
 
     def _announce(self, share: float) -> None:
         """Reports progress before a share of the events is tested.

@@ -45,7 +45,7 @@ function drawMessage(s, ends, shown, inferred) {
   const line = placeLine(s, ends);
   if (!line || s.types.hidden.has(type)) return;
   const isGuess = s.events.guesses.sendOf(ends[1]) >= 0;
-  const style = chooseStyle(s, ends, inferred && !isGuess);
+  const style = chooseStyle(s, ends, inferred);
   if (shown >= CROWDED && style.head !== "diamond") style.head = "none";
   if (style.head === "open") s.legend.add("response");
   s.typesInView.add(type);
@@ -107,7 +107,7 @@ function drawStoryArrow(s, ends, inferred) {
  */
 function chooseStyle(s, ends, inferred) {
   const { dashes, head } = s.types.typeOf(ends);
-  if (inferred) s.legend.add("inferred");
+  if (inferred && s.events.guesses.sendOf(ends[1]) < 0) s.legend.add("inferred");
   return { dashes: chooseDashes(dashes, inferred), head: s.types.isResponse(ends[0]) ? "open" : head };
 }
 
