@@ -20,6 +20,9 @@ END = 1
 SPARE = 2
 """How many more sends than receives are left. Only so many can have been lost."""
 
+LOOKAHEAD = 256
+"""Among this many later sends, a stale one must find its replacement."""
+
 
 @kernel
 def follow_channels(
@@ -101,7 +104,11 @@ def _skip_lost(
         )
         is_stale = is_overtaken or events[send, TIME] < window[0]
         most = min(queue_out[SPARE], queue_out[END] - at - 1)
-        is_lost = is_stale and most > 0 and _can_precede(events, sends[at + 1], row, window[1])
+        is_lost = is_stale and most > 0
+        if is_lost:
+            later = sends[at + 1 : min(at + LOOKAHEAD, queue_out[END])]
+            other = _find_untaken(later, taken_by, receiver)
+            is_lost = other >= 0 and _can_precede(events, other, row, window[1])
         if not is_lost and not _is_own(events, send, row):
             return
 
@@ -111,6 +118,14 @@ def _skip_lost(
             stride *= 2
         queue_out[NEXT] += stride
         queue_out[SPARE] -= stride
+
+
+@kernel
+def _find_untaken(sends: Int64, taken_by: Int64, receiver: int) -> int:
+    for send in sends:
+        if taken_by[send] != receiver:
+            return int(send)
+    return -1
 
 
 @kernel

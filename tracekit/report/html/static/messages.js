@@ -10,7 +10,6 @@ import { storyMessages } from "./story.js";
 const CROWDED = 260; // with more events than this, arrows are paler and only markers have heads
 const INFERRED_DASHES = [5, 3];
 const READ_DASHES = [10, 4];
-const GAP_AT = 0.4; // the exact middle of an arrow often lies on another lane
 const OVERHANG = 200;
 
 /** @param {Scene} s @param {number} shown how many events are in view @param {boolean} inferred */
@@ -60,14 +59,17 @@ function drawMessage(s, ends, shown, inferred) {
  * Dashes already tell the types apart, so a guess has a gap, with a question mark if there is room.
  * @param {Scene} s @param {number[]} line @param {ReturnType<typeof chooseStyle>} style @param {number} shown
  */
-function drawGuess({ pen, legend, colours }, [x1, y1, x2, y2], style, shown) {
+function drawGuess({ pen, legend, colours, lanes }, [x1, y1, x2, y2], style, shown) {
   const along = (/** @type {number} */ share) => [x1 + share * (x2 - x1), y1 + share * (y2 - y1)];
-  const halfGap = Math.min(0.2, 7 / Math.hypot(x2 - x1, y2 - y1));
+  // Labels would hide the gap, except between two lanes.
+  const crossed = lanes.filter(({ wire }) => (wire - y1) * (wire - y2) < 0).length;
+  const gapAt = 0.5 / (crossed + 1);
+  const halfGap = Math.min(gapAt / 2, 7 / Math.hypot(x2 - x1, y2 - y1));
   legend.add("guessed");
-  drawArrow(pen, [x1, y1, ...along(GAP_AT - halfGap)], { ...style, head: "none" }, 0);
-  drawArrow(pen, [...along(GAP_AT + halfGap), x2, y2], style, 5);
+  drawArrow(pen, [x1, y1, ...along(gapAt - halfGap)], { ...style, head: "none" }, 0);
+  drawArrow(pen, [...along(gapAt + halfGap), x2, y2], style, 5);
   if (shown >= CROWDED) return;
-  const [x, y] = along(GAP_AT);
+  const [x, y] = along(gapAt);
   pen.font = `11px ${colours.sans}`;
   pen.fillText("?", x - pen.measureText("?").width / 2, y + 4);
 }
