@@ -315,4 +315,5 @@ VOCABULARY = Vocabulary(
     evidence=EVIDENCE,
     expected=EXPECTED,
     state=STATE,
+    shared=("lock.name",),
 )
