@@ -83,10 +83,11 @@ def test_commands_are_applied_in_order_apart_from_restarts_and_no_ops(
     assert verdict(log, APPLY, options="--complete") == complete
 
 
-def test_a_described_snapshot_explains_a_jump():
+@pytest.mark.parametrize("verb", ["install", "smr.install"])
+def test_a_described_snapshot_explains_a_jump(verb):
     log = "a applies 1 x / a applies 2 y / b applies 1 x / b loads 2 / b applies 3 z"
-    assert "smr.install" in analyze(log, APPLY)[1]
-    lines = (APPLY, "{process} loads {index} => smr.install")
+    assert "`install`" in analyze(log, APPLY)[1]
+    lines = (APPLY, "{process} loads {index} => " + verb)
     assert verdict(log, *lines) == HOLDS
     assert verdict(log.replace("loads 2", "loads 1"), *lines) == VIOLATED
 
@@ -232,7 +233,7 @@ def test_a_near_miss_is_not_lost_behind_another_or_among_starts():
 
 def test_a_near_miss_that_cannot_be_read_is_not_an_error():
     lines = ("{process} voted for {candidate} in {term} => vote",)
-    assert verdict("n1 voted for n1 in 1 / n2 votes for nobody in 1", *lines) == UNKNOWN
+    assert verdict("n1 voted for n1 in 1 / n2 votes for someone in 1", *lines) == UNKNOWN
 
 
 # Chatter does not block a pass

@@ -236,11 +236,11 @@ EVENTS = {
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``leads term 4``, ``stores entry 2 of term 2 from n1``."""
     what = _WHAT.get(name)
-    if name in ("raft.state", "raft.store") and _changes_log(fields):
-        what = _OBSERVED["raft.state"]
-    elif fields.get("raft.observed"):
+    if fields.get("raft.observed"):
         what = _OBSERVED.get(name, what)
     words = [what(fields) if what else name.removeprefix("raft.").replace("_", " ")]
+    if name in ("raft.state", "raft.store"):  # Their fields say more than their names.
+        words = []
     if fields.get("raft.snapshot_index") is not None and name != "raft.take_snapshot":
         words.append(f"its log is the snapshot up to {fields['raft.snapshot_index']}")
     if fields.get("raft.log_from") is not None and name not in (
@@ -253,14 +253,12 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
             and not fields.get("raft.entry_terms")
         )
         words.append("its log is empty" if empty else _log_change(fields))
+    if not words and fields.get("raft.entry_terms") == [] and "raft.last_index" in fields:
+        words.append(f"keeps only the entries up to {fields['raft.last_index']}")
     words.append(fields.get("raft.reason") or "")
     if fields.get("message") is not None:
         words.append(f"message {fields['message']}")
     return ", ".join(filter(None, words)) or _state(fields)
-
-
-def _changes_log(fields: Mapping[str, Any]) -> bool:
-    return any(fields.get(name) is not None for name in ("raft.log_from", "raft.snapshot_index"))
 
 
 def _state(fields: Mapping[str, Any]) -> str:
@@ -391,7 +389,6 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
 
 _OBSERVED: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "raft.init": lambda f: f"starts in term {f.get('raft.term', '?')}",
-    "raft.state": lambda f: "",
 }
 
 EXPECTED = (

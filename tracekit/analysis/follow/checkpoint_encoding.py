@@ -37,7 +37,7 @@ ROW_FIELDS = ("process", "seq", "kind", "kept", "columns", "fragment", "outline"
 """The fields of a trace that go into its Arrow stream, or are not stored."""
 ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     SentIds: ("ranges", "remembered"),
-    CheckResult: ("later_than",),
+    CheckResult: ("later_than", "next_lines"),
     Account: ("templates",),
     Shape: ("likeness",),
     Run: ("spelling_matters",),
