@@ -238,7 +238,7 @@ def deduce(messages: Messages, program: ProgramOrder) -> Messages | None:
 
 
 def may_deduce(trace: Trace) -> bool:
-    """Whether `deduce` may find links in a run without ids."""
+    """Whether `deduce` may find links in a run without ids, judging by a sample of it."""
     if not any(ends.get("start") and ends.get("end") for ends in trace.run.coverage.values()):
         return False
     return bool(trace.is_kind(Kind.SEND).any() and trace.is_kind(Kind.RECEIVE).any())

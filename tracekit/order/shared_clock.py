@@ -107,7 +107,7 @@ def compare_clocks(
     if (
         len(processes) > 1
         and _has_messages(trace)
-        and _messages_refute_one_clock(order().recorded, processes)
+        and _messages_refute_one_clock(order(), processes)
     ):
         return Clocks(Basis.REFUTED, skew, None, None)
     return Clocks(Basis.ASSUMED, Skew.uniform(trace, 0), 0, None)

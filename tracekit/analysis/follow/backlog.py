@@ -37,7 +37,7 @@ from tracekit.history.operations import client_rows
 from tracekit.inputs.chunked.adapter import doubt
 from tracekit.inputs.config import Config
 from tracekit.inputs.recognize.catalog import formats
-from tracekit.order.matching import Messages
+from tracekit.order.matching import Messages, may_deduce
 from tracekit.order.shared_clock import compare_clocks
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.join import in_folder
@@ -183,7 +183,7 @@ class Backlog:
         """As in `tracekit.analysis.parts.clocks`."""
         time = self._traffic.get("time_ns")
         if "message" not in sample or time is None:
-            if "vclock" in sample:
+            if "vclock" in sample or may_deduce(sample):
                 return True
             return bool(sample.run.channels and sample.is_kind(Kind.RECEIVE).any())
         return arrives_early(self._messages, time)

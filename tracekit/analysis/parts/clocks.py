@@ -16,7 +16,7 @@ from tracekit.analysis.parts.scratch import StoredChunk
 from tracekit.analysis.parts.shuffling import load_part
 from tracekit.analysis.parts.splitter import Labels, Partitioner, labels_of
 from tracekit.execution import Execution
-from tracekit.order.matching import Messages
+from tracekit.order.matching import Messages, may_deduce
 from tracekit.order.real_time import ordering_clock
 from tracekit.order.shared_clock import Basis, compare_clocks
 from tracekit.trace.columns import Column
@@ -44,9 +44,9 @@ def clocks_may_differ(schedule: Schedule, sample: Execution) -> bool:
     clocks = compare_clocks(trace, processes, sample.options.skew_ns, lambda: sample.happens_before)
     if clocks.basis is Basis.DECLARED or sample.options.skew_ns or len(processes) < 2:
         return False
-    # Only all events together show which ones vector clocks or channels link.
+    # Only all events together show which ones vector clocks, channels or fields link.
     if "message" not in trace:
-        return "vclock" in trace or bool(trace.run.channels)
+        return "vclock" in trace or bool(trace.run.channels) or may_deduce(trace)
     shuffle, parts = schedule.shuffle(BY_MESSAGE)
     tasks = [(chunks, schedule.job) for chunks in parts]
     early = any(list(schedule.place.tasks("comparing clocks", _arrives_early_in, tasks)))

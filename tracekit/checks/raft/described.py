@@ -171,7 +171,8 @@ class DescribedLogs:
 
     def acting_leader(self, at: Int64) -> Int64:
         """Like `latest_leader`, for events that a leader causes: log changes and commits."""
-        return np.maximum(self.latest_leader(at), self.raft.term[at])
+        term: Int64 = np.maximum(self.latest_leader(at), self.raft.term[at])
+        return term
 
     def is_in_term(self, at: Int64) -> Bool:
         """Whether the server was still in its last recorded term at each log change or commit."""

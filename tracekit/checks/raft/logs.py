@@ -706,8 +706,9 @@ class Logs:
         # A first start that says nothing about the log begins with an empty one.
         is_first_start = raft.named("raft.init") & ~raft.restart
         if raft.trace.run.is_described and raft.sections.any(start == 1):
-            first_write = raft.next_event(start >= 1, np.flatnonzero(raft.first))
-            is_first_start[raft.first] |= (first_write < 0) | (start[first_write] == 1)
+            firsts = np.flatnonzero(raft.first & isin(raft.process, raft.members))
+            first_write = raft.next_event(start >= 1, firsts)
+            is_first_start[firsts] |= (first_write < 0) | (start[first_write] == 1)
         is_empty = is_first_start & (start < 0) & (known < 0) & (last < 0)
         start[is_empty & self._records] = 1
 
