@@ -21,6 +21,7 @@ LINES = {
 OF_LOST_ENTRIES = ("leader", "propose", "entry", "vote", "truncate", "commit", "request-vote")
 DEEPER_VERBS = {
     "raft.election-safety": ("vote", "candidate"),
+    "raft.leader-append-only": ("truncate",),
     "raft.log-matching": ("leader", "vote", "candidate"),
     "raft.leader-completeness": OF_LOST_ENTRIES,
     "raft.commit-stability": OF_LOST_ENTRIES,

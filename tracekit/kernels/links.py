@@ -20,6 +20,8 @@ END = 1
 SPARE = 2
 """How many more sends than receives are left. Only so many can have been lost."""
 
+LOOKBACK = 4
+"""Among this many earlier sends, one that seemed lost may still arrive."""
 LOOKAHEAD = 256
 """Among this many later sends, a stale one must find its replacement."""
 
@@ -61,7 +63,7 @@ def follow_channels(
                 for group in fitting:
                     _skip_lost(events, row, windows[r], sends, taken_by, last_from, queues[group])
                 send_of_out[row] = _choose(
-                    events, row, windows[r], fitting, sends, send_starts, queues
+                    events, row, windows[r], fitting, sends, send_starts, taken_by, queues
                 )
             send = send_of_out[row]
             if send >= 0 and events[send, SENDER] >= 0:
@@ -136,9 +138,10 @@ def _choose(
     groups: Int64,
     sends: Int64,
     send_starts: Int64,
+    taken_by: Int64,
     queues_out: Int64,
 ) -> int:
-    """Returns the best send at the head of a queue, or else one that arrives again, or -1."""
+    """Returns the best send at the head of a queue, or one that arrives late or again, or -1."""
     best = -1
     repeated = -1
     for group in groups:
@@ -154,6 +157,9 @@ def _choose(
         queues_out[group, SPARE] += 1
         if at > send_starts[group] and _can_precede(events, sends[at - 1], row, window[1]):
             repeated = sends[at - 1]
+            for send in sends[max(at - LOOKBACK, send_starts[group]) : at]:
+                if taken_by[send] != events[row, RECEIVER] and not _is_own(events, send, row):
+                    repeated = send
     return best if best >= 0 else repeated
 
 

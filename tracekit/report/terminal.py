@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import textwrap
-from collections import Counter
+from collections import defaultdict
 from collections.abc import Container, Iterable, Sequence
 from itertools import groupby
 
@@ -305,12 +305,15 @@ def _undecided_line(result: RunResult, width: int) -> str:
 
 
 def _undescribed_blocks(result: RunResult, width: int) -> list[str]:
-    """Counts the rules that a further template would decide, and names its verb."""
-    reasons = (reason for check in result.checks if not check.required for reason in check.reasons)
-    rules = Counter(reason for reason in reasons if facts_of(reason).get("undescribed"))
+    """Names the rules that the templates are not enough for, and says why."""
+    rules = defaultdict(list)
+    for check in result.checks:
+        for reason in check.reasons:
+            if not check.required and facts_of(reason).get("undescribed"):
+                rules[reason].append(check.check)
     return [
-        _labelled_block("UNDECIDED", [f"{count(number, 'rule')}, because {reason}"], width)
-        for reason, number in rules.items()
+        _labelled_block("UNDECIDED", [f"{', '.join(names)}, because {reason}"], width)
+        for reason, names in rules.items()
     ]
 
 

@@ -67,7 +67,10 @@ class DescribedLogs:
 
         assert finding.describe is not None, "a finding with broken cases describes them"
         suspected = finding.describe(finding.broken[0])
-        why = self.omission or UNLESS_COMPLETE.after_finding(suspected.summary)
+        caveat = UNLESS_COMPLETE
+        if self.clock is None:
+            caveat = caveat.reworded(f"{caveat} Times in the logs may also settle it.")
+        why = self.omission or caveat.after_finding(suspected.summary)
         return replace(
             finding,
             broken=(),
@@ -84,7 +87,8 @@ class DescribedLogs:
             return self.omitted_writes
         raft = self.raft
         steps = self.logs.changed | raft.present("raft.commit")
-        if not self.shows_followers and (steps & raft.leads & ~raft.present("raft.term")).any():
+        by_leaders = np.flatnonzero(steps & raft.leads)
+        if not self.shows_followers and not self.is_in_term(by_leaders).all():
             return _ask_for("a leader steps down", "`follower`")
         if (self.logs.changes.agrees < 0).any() or self._requests_contradict_logs:
             return _ask_for("the logs change in other ways", "`entry`, `truncate` or `install`")
@@ -93,7 +97,7 @@ class DescribedLogs:
     @cached_property
     def omitted_writes(self) -> Statement | None:
         """Says so if only the leaders' entries are described, or only the followers'."""
-        if "raft.log_from" not in self.raft.trace:
+        if not (self.raft.numbers("raft.log_from") >= 1).any():
             return None
         if not self._is_by_creator.any():
             return _ask_for("a leader appends a command", "`propose`")

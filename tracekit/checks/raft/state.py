@@ -443,9 +443,10 @@ class ServerStates(Timeline):
             if odd.any():
                 at = int(np.argmax(odd))
                 sentence = f"{name} is {self.value(name, at)!r} at {self.event(at)}{why}"
-                # A template cannot renumber a log that counts from 0. Its other entries are judged.
-                is_excusable = self.trace.run.is_described and self.value(name, at) == 0
-                reasons[name] = Statement(Why.FIELD_MISSING, sentence, excusable=is_excusable)
+                reasons[name] = Statement(Why.FIELD_MISSING, sentence, excusable=False)
+        if self.trace.run.is_described and (start == 0).any() and start.min() >= -1:
+            sentence = "the log counts from 0, and only the entries from 1 on are compared"
+            reasons["raft.log_from"] = Statement(Why.FIELD_MISSING, sentence, undescribed=True)
         return reasons
 
 

@@ -87,10 +87,22 @@ def unrecorded_own_votes(raft: ServerStates, votes: Votes) -> tuple[Votes, Int64
     entered &= raft.states_role[at]  # Otherwise it may have stepped down when it entered the term.
     stated = raft.present("raft.term")[at]
     own = Votes(at, process, raft.term[at], process, np.zeros(len(at), np.bool_), stated)
+    if raft.trace.run.is_described:
+        entered &= ~_may_be_unsaved(raft, at) | own.among(votes, "term", "candidate")
     conflicts = own.among(votes, "voter", "term") & ~own.among(votes, "voter", "term", "candidate")
     certain = own[conflicts & (entered | raft.leads[at])].first("voter", "term")
     unclear = own[conflicts & ~own.among(certain, "voter", "term")].first("voter", "term")
     return certain, unclear.at
+
+
+def _may_be_unsaved(raft: ServerStates, at: Int64) -> Bool:
+    """Whether a server stopped right after each line, and does not come back in that term."""
+    following = np.minimum(at + 1, len(raft.rows) - 1)
+    stops = (raft.crash | raft.restart)[following] & ~raft.first[following]
+    restart = raft.next_event(raft.restart, at)
+    kept_term = (restart >= 0) & (raft.numbers("raft.term")[restart] == raft.term[at])
+    may_be_unsaved: Bool = stops & ~kept_term
+    return may_be_unsaved
 
 
 def votes_in_responses(raft: ServerStates, kind: Kind) -> Votes:

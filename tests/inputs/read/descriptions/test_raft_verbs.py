@@ -53,6 +53,7 @@ def judge(log, **options):
         f"{TWO} / b commits 2 / b stores 1 1",
         f"{TWO} / b commits 2 / b cuts 1 / b stores 1 1 / b stores 2 1",
         f"{OLD} / b proposes 3 / a follows 2 / a stores 3 2 / b commits 2 / b commits 3",
+        f"{ONE} / b commits 1 / a proposes 2 / b cuts 1 / b stores 2 1",
         f"{ONE} / a asks 1 0 0",
         f"{TWO} / a commits 2 / a compacts 2 / c installs 2 / c leads 2 / c proposes 3",
         "a leads 1 / a proposes 0 / b stores 0 1 / a proposes 1 / b stores 1 1 / a commits 1",
@@ -64,6 +65,7 @@ def judge(log, **options):
         "printed again",
         "rewritten",
         "commits one by one",
+        "only the last of a batch",
         "request printed late",
         "snapshot",
         "counts from 0",
@@ -98,6 +100,7 @@ def test_a_violation_that_no_other_line_could_explain_stands(log, check):
     ("log", "check"),
     [
         (f"{ONE} / a proposes 2 / a commits 2", "commit-quorum"),
+        ("a leads 1 / a proposes 1 / b stores 1 1 / a proposes 2 / a commits 2", "commit-quorum"),
         (f"{ONE} / c stands 2 / b votes c 2", "vote-up-to-date"),
         (f"{RIVAL} / c proposes 3 / a stores 3 2", "log-matching"),
         (f"{TWO} / b commits 1 / b compacts 2", "snapshot-safety"),
@@ -151,6 +154,35 @@ def test_a_server_may_have_such_a_word_for_its_name():
 )
 def test_the_servers_term_is_not_taken_for_that_of_a_stored_entry(lines, terms):
     assert list(*column("now=5 of=2 at=1", "raft.entry_terms", *lines)) == terms
+
+
+def test_zero_may_be_nobody_if_servers_count_from_one():
+    log = "n1 stands 1 / n2 votes 0 1 / n2 votes 1 1 / n3 stands 1"
+    assert judge(log).exit_code == UNKNOWN
+    assert judge(f"{log} / n2 votes 3 1").exit_code == VIOLATED
+
+
+def test_a_candidacy_just_before_a_restart_may_not_have_been_saved():
+    log = "a stands 2 / a restarts / b stands 2 / a votes b 2"
+    assert judge(log).exit_code == UNKNOWN
+    assert judge(f"{log} / c votes a 2").exit_code == VIOLATED
+
+
+@pytest.mark.parametrize(("term", "expected"), [(12, UNKNOWN), (5, VIOLATED)])
+def test_a_server_of_the_previous_test_may_still_print(term, expected):
+    log = f"test / a stands 11 / a leads 11 / test / a stands {term} / a stands 1 / b leads 1"
+    assert verdict(log, "test => new-run", *templates(log)) == expected
+
+
+def test_the_tester_may_log_crashes_in_its_own_file():
+    logs = {
+        "n1.log": "10:00:01 leads 1 / 10:00:04 leads 3",
+        "n2.log": "10:00:03 leads 2",
+        "tester.log": "10:00:02 kill n1",
+    }
+    lines = ("leads {term} => leader", "kill {process} => crash")
+    assert verdict(logs, *lines) == HOLDS
+    assert verdict(logs | {"n2.log": "10:00:03 leads 3"}, *lines) == VIOLATED
 
 
 def test_the_tester_disconnects_a_server():

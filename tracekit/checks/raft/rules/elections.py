@@ -50,12 +50,14 @@ def _describe_lower_term(raft: Raft, at: int, old: int, new: int) -> Violation:
     server = raft.name(at)
     restarted = bool(raft.restart[at])
     when = " at its restart" if restarted else ""
+    begin = raft.begin[at]
+    stated_at = begin + np.flatnonzero(raft.present(TERM)[begin:at])[-1]
     label = f"restarts in term {new}" if restarted else f"in term {new}"
     return raft.violation(
         "term-decreased",
         f"{server} went back from term {old} to term {new}{when}. "
         "A term must never decrease, even across a restart.",
-        [(at - 1, f"in term {old}"), (at, label)],
+        [(stated_at, f"in term {old}"), (at, label)],
         facts={"process": server, "from": old, "to": new, "restart": restarted},
     )
 
@@ -110,7 +112,7 @@ def one_vote_per_term(raft: Raft) -> Finding:
     why = Statement(
         Why.AMBIGUOUS,
         "it is a candidate in a term in which it votes for another server, "
-        "but it may only be asking for pre-votes, "
+        "but it may only be asking for pre-votes, have stopped before it saved its own vote, "
         "or be about to enter the next term (raft.role, raft.term)",
     )
     return one(

@@ -334,6 +334,7 @@ def commit_stability(raft: Raft) -> Finding:
     def prove() -> Bool:
         may_keep_rest = raft.named("raft.store") | raft.present("raft.snapshot_index")
         is_cut = too_short & ~may_keep_rest[losses.at] & raft.described.shows_copies
+        is_cut &= logs.sure[losses.until]
         old_term = logs.term_of(logs.entries(losses.at - 1, losses.replaced))
         is_overwritten = logs.entries(losses.until, losses.replaced) > 0
         committed_at = raft.carry_forward(np.arange(len(raft.rows)), raft.present(COMMIT))

@@ -22,6 +22,7 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.descriptions.account import Accountant
 from tracekit.inputs.read.descriptions.columns import Columns
+from tracekit.inputs.read.descriptions.doubts.late_lines import doubt_late_lines
 from tracekit.inputs.read.descriptions.doubts.near_misses import doubt_near_misses
 from tracekit.inputs.read.descriptions.doubts.placeholders import (
     describe_unread,
@@ -117,11 +118,14 @@ def _read(
     traces = []
     doubts_of_zones = list(doubt_zone_names(log, translator.line_times))
     near_rows = leftovers.near_rows
+    doubts_of_late_lines = doubt_late_lines(log, events, fields.runs)
     for number, own in split_runs(events, fields.runs, near_rows):
         guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
         guesses.made += doubt_short_values(log, description, matches, guesses)
         guesses.made += doubts_of_zones
         guesses.made += dict.fromkeys(fields.doubt_headers(number))
+        if number in doubts_of_late_lines:
+            guesses.made.append(doubts_of_late_lines[number])
         if not mapping.drafted:
             guesses.made += doubt_long_names(description, guesses)
         if len(rows := near_rows[fields.runs[near_rows] == number]):

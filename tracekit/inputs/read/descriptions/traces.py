@@ -38,9 +38,11 @@ from tracekit.trace.columns import from_arrow
 from tracekit.trace.guesses import Guess
 from tracekit.trace.join import without_line_order
 from tracekit.trace.run import DESCRIBED, UNLINKED, Run
+from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
 
+FROM_OUTSIDE = {"crash": "fault.kill", "restart": "fault.kill-end"}
 RECENT_NS = 10**18
 """A larger number counts from 1970. A smaller one may be an uptime, which can start again."""
 
@@ -58,6 +60,8 @@ def build_run(
     guesses.add_choices_of_draft()
     guesses.mapping = replace(guesses.mapping, events=(_time_sources(translator.times),))
     events = _with_processes(take_process_from_call(events, log), log)
+    if "raft.term" in description.evidence and not log.scope.is_chunked:
+        events = _as_faults_if_of_tester(events)
     events = _on_one_axis(events, translator, guesses)
     if "f" in events.columns and description.has_transactions:
         events = group_statements(events, log, has_begins=description.has("txn-begin"))
@@ -208,6 +212,22 @@ def _with_processes(events: Events, log: Log) -> Events:
         named = named.map(lambda name: aliases.get(name, name))
     process = deduplicate(named.or_else(log.writers.take(events.rows))).without_unused()
     return replace(events, columns={**events.columns, "process": process})
+
+
+def _as_faults_if_of_tester(events: Events) -> Events:
+    """A log of nothing but faults is the tester's, which cannot place them among a server's lines."""
+    columns = events.columns
+    kind = columns["kind"]
+    if not kind.among((*FROM_OUTSIDE, "fault")).all() or kind.among(("restart",)).all():
+        return events
+    absent = Values.absent(len(kind))
+    faults = {
+        "name": kind.map(FROM_OUTSIDE.get).or_else(columns.get("name", absent)),
+        "fault.process": columns.get("fault.process", absent).or_else(columns["process"]),
+        "process": Values.constant(NEMESIS, len(kind)),
+        "kind": Values.constant("fault", len(kind)),
+    }
+    return replace(events, columns={**columns, **faults})
 
 
 def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Events:

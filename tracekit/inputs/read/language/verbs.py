@@ -66,7 +66,7 @@ def describe_other_rules(claims: Collection[str], checks: Collection[str]) -> It
     evidence = all_evidence()
     families = {claim.partition(".")[0] for claim in claims} - {"clock", "consistency", "channel"}
     related = families | {"smr"} if "raft" in families else families
-    covered = {*claims, "snapshot.consistent"}
+    covered = {*claims, "snapshot.consistent", "raft.state-machine-safety"}
     for check, needs in evidence.items():
         if check.partition(".")[0] in related and check not in covered:
             verbs_needed = filter(None, (need.removesuffix("?") for need in needs))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
+from functools import partial
 
 import numpy as np
 import pyarrow as pa
@@ -60,7 +61,7 @@ def _link(trace: Trace) -> Trace:
     trace = with_vectors(trace, facts["processes"], {*known, *_strings(trace, "peer").labels})
     trace = _identify_messages(trace)
     if trace.run.is_described:
-        trace = _doubt_strange_peers(trace, known)
+        trace = _doubt_votes_for_zero(_doubt_strange_peers(trace, known), known)
     if any(name.startswith("snapshot.") for name in trace.names):
         trace = complete_snapshots(trace, facts["in_flight"])
     trace = as_log(_settle_line_order(trace, has_sections=facts["sections"]))
@@ -113,6 +114,27 @@ def _refuse_strange_candidates(trace: Trace, processes: Collection[str]) -> None
             "=> vote candidate={process}"
         ),
     )
+
+
+def _doubt_votes_for_zero(trace: Trace, processes: Collection[str]) -> Trace:
+    """Where servers count from 1, a vote for 0 may be none, or one for a server without a log."""
+    counts_from_one = set(map(number_of, processes)) == set(range(1, len(processes) + 1))
+    if len(processes) < 3 or not counts_from_one or "0" not in _strings(trace, "raft.vote").labels:
+        return trace
+    advice = "put a template for the lines with 0 first, without the verb `vote`"
+    other = Alternative(
+        "it means nobody",
+        "the servers are numbered from 1",
+        advice,
+        reread=partial(_without_votes_for_zero, trace),
+    )
+    guess = Guess(Assumed.READER, "the candidate 0 is a server", "assumed", "add its log", [other])
+    return replace(trace, inferred=(*trace.inferred, guess))
+
+
+def _without_votes_for_zero(trace: Trace) -> Trace:
+    votes = _strings(trace, "raft.vote").map(lambda name: "" if name == "0" else name)
+    return replace(trace, columns={**trace.columns, "raft.vote": from_arrow(votes.texts())})
 
 
 def _doubt_strange_peers(trace: Trace, processes: Collection[str]) -> Trace:
