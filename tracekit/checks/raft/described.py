@@ -166,7 +166,8 @@ class DescribedLogs:
         if not len(leaders) or not (self.is_one_log or self.shows_followers):
             return limit
         if self.clock is None:
-            return np.minimum(limit, leaders.term.max())
+            last_led: Int64 = np.minimum(limit, leaders.term.max())
+            return last_led
         leaders = leaders[order_by(self.clock[leaders.at])]
         elected = np.searchsorted(self.clock[leaders.at], self.clock[at], side="right")
         highest = np.append(0, np.maximum.accumulate(leaders.term))
@@ -180,7 +181,8 @@ class DescribedLogs:
 
     def is_in_term(self, at: Int64) -> Bool:
         """Whether the server was still in its last recorded term at each log change or commit."""
-        return self.latest_leader(at) <= self.raft.term[at]
+        is_in_term: Bool = self.latest_leader(at) <= self.raft.term[at]
+        return is_in_term
 
     # What its log held
 

@@ -399,6 +399,22 @@ class Logs:
         """Whether the log was as rebuilt both before and after each of these changes."""
         return self.sure[at - 1] & self.sure[at]
 
+    def may_be_unfinished(self, changes: Changes) -> Bool:
+        """Which truncations may have further appends beyond the end of their server's log."""
+        raft = self.raft
+        policy = raft.assumed_whole
+        server = raft.process[changes.at]
+        is_cut = policy.may_end_early[server] | (raft.trace.outline is not None)
+
+        # Where servers are seen to put back what they remove, a log may well end in between.
+        is_restored = (self.changes.until > self.changes.at) & (self.changes.replaced == 0)
+        is_cut |= raft.sections.having(self.changes.at[is_restored])[raft.sections.of(changes.at)]
+
+        is_part_of_step = raft.kind(Kind.INTERNAL) & ~raft.flags("raft.observed")
+        ends_log = (changes.until == policy.last[server]) & is_part_of_step[changes.until]
+        is_unfinished: Bool = (changes.listed == 0) & ends_log & is_cut
+        return is_unfinished
+
     # The end of each log
 
     @cached_property

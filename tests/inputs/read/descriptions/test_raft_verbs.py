@@ -54,6 +54,7 @@ def judge(log, **options):
         f"{TWO} / b commits 2 / b cuts 1 / b stores 1 1 / b stores 2 1",
         f"{OLD} / b proposes 3 / a follows 2 / a stores 3 2 / b commits 2 / b commits 3",
         f"{ONE} / b commits 1 / a proposes 2 / b cuts 1 / b stores 2 1",
+        f"{TWO} / b cuts 2 / b stores 2 1 / b cuts 2",
         f"{ONE} / a asks 1 0 0",
         f"{TWO} / a commits 2 / a compacts 2 / c installs 2 / c leads 2 / c proposes 3",
         "a leads 1 / a proposes 0 / b stores 0 1 / a proposes 1 / b stores 1 1 / a commits 1",
@@ -66,6 +67,7 @@ def judge(log, **options):
         "rewritten",
         "commits one by one",
         "only the last of a batch",
+        "ends in a rewrite",
         "request printed late",
         "snapshot",
         "counts from 0",
@@ -101,6 +103,7 @@ def test_a_violation_that_no_other_line_could_explain_stands(log, check):
     [
         (f"{ONE} / a proposes 2 / a commits 2", "commit-quorum"),
         ("a leads 1 / a proposes 1 / b stores 1 1 / a proposes 2 / a commits 2", "commit-quorum"),
+        (f"{OLD} / b proposes 3 / b commits 2", "commit-current-term"),
         (f"{ONE} / c stands 2 / b votes c 2", "vote-up-to-date"),
         (f"{RIVAL} / c proposes 3 / a stores 3 2", "log-matching"),
         (f"{TWO} / b commits 1 / b compacts 2", "snapshot-safety"),

@@ -141,6 +141,7 @@ def truncate_on_conflict(raft: Raft) -> Finding:
         return _describe_removal(raft, int(removals.at[case]), int(removals.replaced[case]))
 
     answers = answer(has_conflict, known=has_conflict | (same_prefix & logs.kept(removals.at)))
+    answers = unless(logs.may_be_unfinished(removals), answers)
     if raft.trace.run.is_described and len(removals):
         answers = np.where(answers == NO, _conflicts_with_leader(raft, removals), answers)
 
@@ -327,6 +328,7 @@ def commit_stability(raft: Raft) -> Finding:
     commit = commit_before[loses_committed]
     # A log that ends before the commit index is wrong whatever it held before.
     too_short = (logs.index_of(logs.log[losses.until]) < commit) & (not logs.lag)
+    may_be_restored = logs.may_be_unfinished(losses)
 
     def describe(case: int) -> Violation:
         return _describe_loss(raft, int(losses.at[case]), int(losses.replaced[case]), commit[case])
@@ -345,7 +347,7 @@ def commit_stability(raft: Raft) -> Finding:
 
     finding = every(
         losses,
-        answer(False, known=too_short | logs.kept(losses.at)),
+        answer(False, known=(too_short | logs.kept(losses.at)) & ~may_be_restored),
         describe,
         OTHER_CHANGES,
         certain=too_short,

@@ -158,7 +158,12 @@ def commit_current_term(raft: Raft) -> Finding:
         described = raft.described
         was_older = described.survives(commits.index, entry_term, commits.term)
         was_older |= not described.omission
-        proven: Bool = was_older & described.is_in_term(commits.at)
+
+        # The log may be cut where the leader prints its way to an entry of its own.
+        ends_log = commits.at == raft.assumed_whole.last[raft.process[commits.at]]
+        has_own_entry = raft.logs.last_term[commits.at] == commits.term
+        may_go_on = ends_log & (has_own_entry | bool(described.omission))
+        proven: Bool = was_older & described.is_in_term(commits.at) & ~may_go_on
         return proven
 
     return raft.keep_proven(every(commits, answers, describe, why), prove)

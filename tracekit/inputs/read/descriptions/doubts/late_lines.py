@@ -28,9 +28,11 @@ def doubt_late_lines(log: Log, events: Events, runs: Int64) -> dict[int, Guess]:
     term = terms.integers()[at]
     run = runs[events.rows[at]]
 
-    highest = np.full(runs.max() + 2, -MAX_LATE_TERMS - 1)
-    np.maximum.at(highest, run + 1, term)
-    continues_last_run = np.abs(term - highest[run]) <= MAX_LATE_TERMS
+    # A run's highest term will not do, because that may be in a late line too.
+    is_last = (np.diff(run, append=-1) != 0) | (np.diff(process[at], append=-1) != 0)
+    previous_end = np.full(runs.max() + 2, -MAX_LATE_TERMS - 1)
+    np.maximum.at(previous_end, run[is_last] + 1, term[is_last])
+    continues_last_run = np.abs(term - previous_end[run]) <= MAX_LATE_TERMS
     falls = (np.diff(term) < 0) & (np.diff(process[at]) == 0) & (np.diff(run) == 0)
     late = np.flatnonzero(falls & continues_last_run[:-1])
     numbers, firsts = np.unique(run[late], return_index=True)
