@@ -5,6 +5,8 @@ These show who led and who applied what.
 
 from __future__ import annotations
 
+import re
+from collections import defaultdict
 from collections.abc import Callable
 from functools import cached_property, lru_cache
 from typing import Any
@@ -251,11 +253,24 @@ class ServerStates(Timeline):
     @packed_property
     def vote(self) -> Int64:
         """Whom the process voted for in its term, or `NOBODY`. A new term begins without a vote."""
-        nobodies = self.nobodies("raft.vote")
-        vote = self.texts(
-            "raft.vote", lambda name: NOBODY if name in nobodies else self.codes[name]
-        )
+        nobodies = dict.fromkeys(self.nobodies("raft.vote"), NOBODY)
+        codes = self.codes | self._numbers_of_candidates() | nobodies
+        vote = self.texts("raft.vote", codes.__getitem__)
         return self.carry_forward(vote, (vote != -1) | (self.term != self.before(self.term)))
+
+    def _numbers_of_candidates(self) -> dict[str, int]:
+        """The server that a bare number means, since one log may vote for both ``S2`` and ``2``."""
+        processes = {*self.trace.processes, *self.trace.whole.processes}
+        servers = defaultdict(list)
+        for name in processes.intersection(self.distinct("raft.vote")):
+            own_name = self.sections.own_name(name)
+            if numbered := re.fullmatch(r"\D+(\d+)", own_name):
+                servers[name.removesuffix(own_name) + numbered[1]].append(name)
+        return {
+            number: self.codes[names[0]]
+            for number, names in servers.items()
+            if len(names) == 1 and number not in processes
+        }
 
     def nobodies(self, column: str) -> set[str]:
         """The strings in a column of names that mean no server, such as ``-1``."""
