@@ -62,6 +62,8 @@ class TracekitError(Exception):
         self.want = ", ".join(near) or want
         self.help = help
         self.kind = kind
+        self.note: str | None = None
+        """What else is worth knowing about the input, such as the errors in a log."""
         self.near = tuple(near)
 
     def __reduce__(self) -> tuple[object, ...]:
@@ -71,7 +73,13 @@ class TracekitError(Exception):
     def __str__(self) -> str:
         lines = [f"error[{self.code}]: {self.summary}"]
         wanted = "did you mean:" if self.near else "expected:"
-        parts = {"at:": self.at, "found:": self.found, wanted: self.want, "help:": self.help}
+        parts = {
+            "at:": self.at,
+            "found:": self.found,
+            wanted: self.want,
+            "help:": self.help,
+            "note:": self.note,
+        }
         width = max(len(label) for label, text in parts.items() if text or label == "found:")
         for label, text in parts.items():
             if text:

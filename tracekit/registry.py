@@ -22,7 +22,7 @@ from tracekit.exports.export import Export
 from tracekit.history.models.choice import MODELS, models
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.recognize.catalog import formats, plugged_formats
-from tracekit.trace.run import names_check
+from tracekit.trace.run import PROGRESS, names_check
 
 __all__ = [
     "Check", "Export", "Format", "check", "check_names", "checks", "checks_about", "exports", "find_check", "formats",
@@ -141,10 +141,12 @@ def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
     ------
     TracekitError: TK301 if nothing matches, with the nearest names.
     """
-    names = [*check_names(), *monitors]
+    if pattern == PROGRESS:
+        return [PROGRESS]
+    names = [*check_names(), *(name for name in monitors if name != PROGRESS)]
     matches = [n for n in names if names_check(pattern, n)]
     if not matches:
-        near = nearest(pattern, names)
+        near = nearest(pattern, [*names, PROGRESS])
         raise TracekitError(
             "TK301",
             f"no check matches {pattern}",

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import gc
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
@@ -17,6 +17,7 @@ from tracekit.analysis import whole
 from tracekit.analysis.parts.engines import Progress
 from tracekit.analysis.parts.estimate import analysis_bytes, file_bytes, ran_out_of_memory
 from tracekit.analysis.result import RunResult
+from tracekit.analysis.stall import Stall
 from tracekit.analysis.unused_templates import declares_all, require_violation, weigh_unused
 from tracekit.base.immutable import immutable_value
 from tracekit.base.usercode import names_file
@@ -40,6 +41,8 @@ if TYPE_CHECKING:
 HORIZON = 5000
 """By default, a window can hand on this many recent events to the next, whether they are known to
 matter or not."""
+NOT_UNDERSTOOD = ("TK201", "TK212")
+"""The errors for an unknown format, and for a template that matches no line."""
 MIN_SPLIT = 50_000
 """A run with fewer events is not worth splitting, whatever it is estimated to need."""
 
@@ -137,9 +140,28 @@ class Analyst:
         In place of a large run, it returns a sample that only `check` can use.
         """
         self._files = files
-        inputs = self._read(files, config, read, **more)
+        try:
+            inputs = self._read(files, config, read, **more)
+        except TracekitError as error:
+            self._quote_logs(error, files.paths)
+            raise
+        for error in inputs.errors.values():
+            if error.help and self._quote_logs(error, inputs.errors):
+                break
         self._unused = inputs.unused
         return inputs
+
+    def _quote_logs(
+        self, error: TracekitError, paths: Iterable[str], stall: Stall | None = None
+    ) -> bool:
+        """Adds the telling lines of some logs to an error that says that they were not understood."""
+        if error.code not in NOT_UNDERSTOOD:
+            return False
+        from tracekit.analysis.progress.unread import add_lines
+
+        files = self._files.paths
+        add_lines(error, (files[path] for path in paths if path in files), stall)
+        return True
 
     def _read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:
         more["allows_unused"] = True
@@ -185,6 +207,9 @@ class Analyst:
                 if isinstance(result, RunResult) and result.violations:
                     break
             else:
+                stalls = (one.stall for _, one in held_back if isinstance(one, RunResult))
+                stall = next(filter(None, stalls), None)
+                self._quote_logs(self._unused[0].error, self._files.paths, stall)
                 raise self._unused[0].error
             yield from held_back
         yield from results
@@ -309,7 +334,11 @@ class Analyst:
         Raises like `tracekit.analysis.whole.analyze` and `require_violation`.
         """
         result = self._check(trace, settings, options, progress)
-        return require_violation(result, self._unused, declares_all(trace))
+        try:
+            return require_violation(result, self._unused, declares_all(trace))
+        except TracekitError as error:
+            self._quote_logs(error, self._files.paths, result.stall)
+            raise
 
     def _check(
         self, trace: Trace, settings: Settings, options: Options, progress: whole.Progress | None

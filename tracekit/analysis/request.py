@@ -32,7 +32,7 @@ from tracekit.results import CheckResult, Verdict
 from tracekit.trace.accounts import Account
 from tracekit.trace.guesses import Guess
 from tracekit.trace.parquet import UNDECLARED
-from tracekit.trace.run import DEFAULTS, NAMED_ONLY, names_check
+from tracekit.trace.run import DEFAULTS, NAMED_ONLY, PROGRESS, names_check
 from tracekit.trace.trace import Trace
 
 STRICT = ("partition.contiguous", "partition.producer")
@@ -51,6 +51,7 @@ class Request:
         there is neither.
     everything: also run the other checks.
     monitors: the user's own checks.
+    progress: whether a stuck run fails. That is not one of the `patterns`.
     """
 
     patterns: Mapping[str, frozenset[str]]
@@ -58,6 +59,7 @@ class Request:
     expected: frozenset[str] | None
     everything: bool
     monitors: Mapping[str, Check]
+    progress: bool = False
 
     @classmethod
     def of(
@@ -68,6 +70,8 @@ class Request:
         Raises TracekitError TK301 for an unknown check or consistency model.
         """
         monitors = monitor_checks(execution.options)
+        progress = PROGRESS in (*patterns, *(execution.trace.run.claims or ()))
+        patterns = [pattern for pattern in patterns if pattern != PROGRESS]
         if execution.excerpt and execution.excerpt.check in (*check_names(), *monitors):
             patterns = (*patterns, execution.excerpt.check)
         selected = {pattern: frozenset(select_checks(pattern, monitors)) for pattern in patterns}
@@ -75,7 +79,7 @@ class Request:
         if execution.workload and not (patterns or expect):
             model = execution.workload.promises
         expected = ladder.expected(model, check_names()) if model else None
-        return cls(selected, expect and own_name(expect), expected, everything, monitors)
+        return cls(selected, expect and own_name(expect), expected, everything, monitors, progress)
 
     @cached_property
     def named(self) -> frozenset[str]:
@@ -318,7 +322,7 @@ def _unmet_claims(
         checks = {name for name in check_names() if names_check(claim, name)}
         left_out = NAMED_ONLY - checks  # That such a check applies does not meet the claim.
         families = {_family(name) for name in applicable - left_out}
-        if claim == DEFAULTS:
+        if claim in (DEFAULTS, PROGRESS):
             continue
         if not checks:
             why = Statement(

@@ -10,6 +10,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import asdict, field, replace
 from typing import Any
 
+from tracekit.analysis.stall import Stall
 from tracekit.analysis.strength import OperationCount, RuleCount, count_rules
 from tracekit.base.immutable import immutable_value, public_value
 from tracekit.errors import TracekitError, nearest
@@ -114,6 +115,8 @@ class RunResult:
     operation_count: OperationCount | None = field(default=None, kw_only=True)
     """How many operations there were, and how many succeeded. None if there are none, or the run
     was split into parts."""
+    stall: Stall | None = field(default=None, kw_only=True)
+    """Where the run stopped making progress, or seems to. None if nothing suggests that."""
 
     @property
     def rule_counts(self) -> tuple[RuleCount, ...]:
@@ -204,5 +207,6 @@ class RunResult:
                 "rules": [asdict(rules) for rules in self.rule_counts],
                 "operations": self.operation_count and asdict(self.operation_count),
             },
+            "stall": self.stall and self.stall.to_json(),
             "checks": [c.to_json() for c in self.checks],
         }

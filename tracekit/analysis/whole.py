@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from tracekit.analysis.blame import assign_blame
+from tracekit.analysis.progress.check import with_progress
 from tracekit.analysis.request import Request, note_unclaimed, require_examined
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.strength import count_operations
@@ -84,6 +85,7 @@ def analyze(
     )
     digest = hashing.result() if hashing else execution.trace.digest
     result = conclude(request, execution, results, not_checked, digest)
+    result = with_progress(result, execution, request.progress)
     return replace(result, seconds=time.perf_counter() - started, command=command)
 
 

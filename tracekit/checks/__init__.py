@@ -31,3 +31,13 @@ Importing all modules takes longer than checking a small trace. A family that is
 imported for the topic of its own name: ``raft`` for runs with ``raft.*`` events or fields. A module
 inside a family follows the family, unless it has an entry of its own.
 """
+
+WORK_FOR = {
+    "leaders.progress": ("raft", "zab"),
+    "raft.progress": ("raft", "smr"),
+    "rules.calls": ("f",),
+}
+"""The modules that declare work (`tracekit.checks.rules.work`), each with its topics.
+
+Work comes after the work that it needs, so the first that is overdue is the root of the waits.
+"""

@@ -45,7 +45,7 @@ def fault_periods(trace: Trace, clock: str | None) -> tuple[Int64, Int64]:
         return none
 
     times = np.arange(len(trace)) if column is None else column.array
-    lasting = _lasting(episodes(trace, rows[order_by(times[rows])].tolist()))
+    lasting = lasting_episodes(episodes(trace, rows[order_by(times[rows])].tolist()))
     if not lasting:
         return none
     starts = np.array([times[episode.start] for episode in lasting], np.int64)
@@ -57,7 +57,7 @@ def fault_periods(trace: Trace, clock: str | None) -> tuple[Int64, Int64]:
     return starts[is_first], reach[np.append(is_first[1:], True)]
 
 
-def _lasting(paired: Sequence[Episode]) -> list[Episode]:
+def lasting_episodes(paired: Sequence[Episode]) -> list[Episode]:
     """Returns the episodes that take time, in the order of their starts."""
     names = {episode.name for episode in paired}
     enders = {

@@ -43,9 +43,18 @@ def verdict_line(result: RunResult, *, with_sizes: bool = False) -> str:
     """
     if result.verdict is not Verdict.HOLDS:
         return tally(result.required)
-    return "; ".join(
-        [name_held(result, with_sizes=with_sizes), *about_operations(result.operation_count)]
-    )
+    held = name_held(result, with_sizes=with_sizes)
+    if stuck := about_stall(result):
+        held += f", but {stuck}"
+    return "; ".join([held, *about_operations(result.operation_count)])
+
+
+def about_stall(result: RunResult) -> str:
+    """``the run is stuck``, or nothing."""
+    if result.stall is None or not result.stall.is_stuck:
+        return ""
+    phrases = {"panic": "a process died", "availability": "the availability target was missed"}
+    return phrases.get(result.stall.kind, "the run is stuck")
 
 
 def name_held(result: RunResult, *, with_sizes: bool) -> str:
@@ -62,7 +71,8 @@ def caveats(result: RunResult) -> str:
     It may be empty.
     """
     partial = [_rules(rules) for rules in result.rule_counts if 0 < rules.held < rules.total]
-    return "; ".join([*partial, *about_operations(result.operation_count)])
+    phrases = [about_stall(result), *partial, *about_operations(result.operation_count)]
+    return "; ".join(filter(None, phrases))
 
 
 def _rules(rules: RuleCount) -> str:

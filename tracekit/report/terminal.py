@@ -27,6 +27,7 @@ from tracekit.report.measurements import (
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.guesses import Guess, guesses_among
+from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import SetAside, SkipKind, skip_kind
 
 WIDTH = 100
@@ -101,7 +102,9 @@ def _failed_checks(result: RunResult) -> list[CheckResult]:
 def explain(check: CheckResult, result: RunResult) -> str:
     """Renders one violated or unknown check as self-contained plain text."""
     violated = check.verdict is Verdict.VIOLATED
-    if violated:
+    if violated and check.check == PROGRESS:
+        text = _stall_block(result, plain, WIDTH)
+    elif violated:
         text = _violated_block(check, plain, WIDTH, 1)
     else:
         text = _unknown_block(check, plain, WIDTH)
@@ -149,13 +152,34 @@ def _finding_blocks(
     if len(violated) + len(unknown) != 1:  # A single check's own heading says as much.
         line = verdict_line(result, with_sizes=True)
         blocks.append(_verdict_block(result.verdict, line, style, width))
-    blocks += _violated_blocks(violated, style, width, verbose, brief)
+    unsafe = [check for check in violated if check.check != PROGRESS]
+    blocks += _violated_blocks(unsafe, style, width, verbose, brief)
     for family, checks in _by_family(unknown):
         if len(checks) == 1:
             blocks.append(_unknown_block(checks[0], style, width))
         else:
             blocks.append(_unknown_family_block(family, checks, style, width))
-    return blocks
+    return [*blocks, _stall_block(result, style, width, brief and bool(unsafe))]
+
+
+def _stall_block(result: RunResult, style: Style, width: int, brief: bool = False) -> str:
+    """Where progress stopped. It also stands for a violation of ``--check progress``."""
+    stall = result.stall
+    if stall is None:
+        return ""
+    from tracekit.report.stall import LABELS, describe_stall
+
+    is_required = PROGRESS in result
+    if brief:
+        lines = wrapped(clean(f"{stall.summary} -v shows more."), width - LABEL)
+    else:
+        lines = describe_stall(stall, width - LABEL, is_required)
+    label = LABELS[stall.state]
+    block = _labelled_block(label, lines, width, lines)
+    block = block.replace(label, style(label, Verdict.UNKNOWN), 1)
+    if is_required and result[PROGRESS].violations:
+        return f"{_verdict_block(Verdict.VIOLATED, PROGRESS, style, width)}\n{block}"
+    return block
 
 
 def _shortest_healthy(
@@ -167,7 +191,7 @@ def _shortest_healthy(
         return full
     # What became of the operations says more than the sizes do.
     without_sizes = _verdict_block(result.verdict, verdict_line(result), style, width)
-    short = _healthy(result, [blocks[0], without_sizes], closing, width)
+    short = _healthy(result, [blocks[0], without_sizes, *blocks[2:]], closing, width)
     return short if len(short.splitlines()) <= HEALTHY_LINES else full
 
 

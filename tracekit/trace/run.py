@@ -27,6 +27,9 @@ UNLINKED = "tracekit.unlinked"
 """A key of `Run.other`. It marks a log that awaits the others of its run; see
 `tracekit.inputs.read.descriptions.linking.run`."""
 
+AVAILABILITY = "availability"
+"""A key of `Run.other`. Its value is the share of calls that must succeed, from 0 to 1."""
+
 NOT_READ_BACK = "the recording did not read back"
 """How an entry of `Run.unread` starts if it comes from ``tracekit record`` and not from a
 mapping."""
@@ -38,6 +41,8 @@ has the evidence."""
 NAMED_ONLY = frozenset({"broadcast.causal-order", "channel.causal-order", "snapshot.consistent"})
 """The checks that a glob such as ``channel.*`` leaves out, so that it requires what it did in
 earlier releases."""
+PROGRESS = "progress"
+"""The check that only its own name selects, and that adds to the checks that are required anyway."""
 DECLARED = "one_recorder"
 """The fact that the user has declared line order to be real time."""
 UNORDERED = "unordered"

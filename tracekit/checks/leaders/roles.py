@@ -75,7 +75,7 @@ def other_roles(execution: Execution) -> Iterator[Roles]:
     """The roles in each cluster or lease of the run, except for those of Raft."""
     trace = execution.trace
     for event, read in (
-        ("zab.lead", _zab),
+        ("zab.lead", zab_roles),
         ("paxos.lead", _paxos),
         ("pbft.pre_prepare", _pbft),
         ("lock.lead", _locks),
@@ -110,7 +110,8 @@ def raft_roles(raft: ServerStates) -> Roles:
     )
 
 
-def _zab(view: Timeline) -> Roles:
+def zab_roles(view: Timeline) -> Roles:
+    """The roles of ZooKeeper's servers."""
     lead = view.named("zab.lead")
     look = view.named("zab.look")
     ends = view.named("zab.start", "zab.follow")

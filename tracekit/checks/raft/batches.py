@@ -84,6 +84,10 @@ class Batch:
         """One batch for each label. `labels` has one for each group."""
         return [self._select(chosen) for chosen in _positions_by_label(labels)]
 
+    def take_each(self, chosen: Int64) -> list[Batch]:
+        """One batch for each of some of its groups."""
+        return [self if len(self) == 1 else self._select(one) for one in chosen[:, np.newaxis]]
+
     def _select(self, chosen: Int64) -> Batch:
         begins = self.sections.bounds[chosen]
         ends = self.sections.bounds[chosen + 1]

@@ -27,6 +27,7 @@ from tracekit.inputs.read.formats.jepsen.beginning import (
     with_beginning,
     with_fresh_keys,
 )
+from tracekit.trace.run import AVAILABILITY
 from tracekit.trace.trace import Trace
 
 LOG = "jepsen.log"
@@ -70,6 +71,7 @@ def with_test(
     if not workloads and stored and _TIME.match(folder.name):
         name = "the name of the store's folder"
         workloads = [folder.parent.name]
+    trace = _with_availability(trace, test)
     if trace.run.claims is not None or "f" not in trace:
         return trace
 
@@ -97,6 +99,15 @@ def with_test(
         run=replace(trace.run.inferring(model), claims=claims),
         inferred=(*trace.inferred, note),
     )
+
+
+def _with_availability(trace: Trace, test: str) -> Trace:
+    """Keeps Maelstrom's target, which is ``total`` or the share of calls that must succeed."""
+    target = "".join(_option(test, "availability")).replace("total", "1")
+    if not re.fullmatch(r"[01]|[01]?\.\d+", target):
+        return trace
+    other = {**trace.run.other, AVAILABILITY: float(target)}
+    return replace(trace, run=replace(trace.run, other=other))
 
 
 def log_beside(history: Path) -> Path | None:

@@ -1,0 +1,14 @@
+"""Finds out whether a run is stuck, and where.
+
+A run is stuck if work is owed, its measure stands still, and the run goes on for many of its own
+rounds. Each protocol declares its work (`tracekit.checks.rules.work`).
+
+    lines/         the run's logs, read again around the point where progress stopped
+    faults.py      who is down at the end, and when the last fault was repaired
+    overdue.py     decides which open work has waited too long
+    chart.py       each process's measure
+    story.py       tells why the most basic of these waits goes on
+    search.py      runs these steps, and looks for panics and other trouble
+    check.py       the result of ``--check progress``
+    unread.py      quotes the logs that could not be read as a run
+"""

@@ -1,0 +1,115 @@
+"""Adds what is known about progress to a result, and the verdict if ``--check progress`` asks."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from tracekit.analysis.result import RunResult
+from tracekit.analysis.stall import Stall, State
+from tracekit.base.statements import Statement, Why
+from tracekit.checks import WORK_FOR
+from tracekit.execution import Execution
+from tracekit.order.real_time import ordering_clock
+from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
+from tracekit.trace.run import AVAILABILITY, PROGRESS
+from tracekit.trace.schema import Kind
+
+if TYPE_CHECKING:
+    from tracekit.analysis.progress.search import Progress
+
+FEW_EVENTS = 5
+
+
+def with_progress(result: RunResult, execution: Execution, is_asked: bool) -> RunResult:
+    """Searches a whole run. An excerpt lacks most of its events, so it shows nothing."""
+    if execution.excerpt is not None or not len(execution.trace):
+        why = Statement(Why.EVENTS_MISSING, "this is an excerpt, or has no events")
+        return without_progress(result, why, is_asked)
+    is_judged = result.verdict is not Verdict.UNKNOWN
+    if not is_asked and _ends_well(execution):
+        return result
+    from tracekit.analysis.progress.search import search
+
+    try:
+        progress = search(execution, is_asked=is_asked, is_judged=is_judged)
+    except MemoryError:
+        why = Statement(Why.MEMORY, "the search ran out of memory")
+        return without_progress(result, why, is_asked)
+    except KeyboardInterrupt:
+        return without_progress(result, Statement(Why.INTERRUPTED, "interrupted"), is_asked)
+    return add_progress(result, progress, is_asked)
+
+
+def add_progress(result: RunResult, progress: Progress, is_asked: bool) -> RunResult:
+    """Adds the outcome of a search to a result."""
+    result = replace(result, stall=progress.stall)
+    return _add_check(result, _judge(progress)) if is_asked else result
+
+
+def without_progress(result: RunResult, why: Statement, is_asked: bool, *steps: str) -> RunResult:
+    """Says that nobody has looked, which is no pass."""
+    if is_asked:
+        return _add_check(result, CheckResult(reasons=(why,), tried=steps))
+    return replace(result, not_checked=(*result.not_checked, f"{PROGRESS} ({why})"))
+
+
+def _ends_well(execution: Execution) -> bool:
+    """Whether a run plainly has nothing to find, so that it need not pay for the search."""
+    trace = execution.trace
+    protocols = {topic for topics in WORK_FOR.values() for topic in topics} - {"f"}
+    has_other_lines = any(
+        account.used < account.total and account.reader != "jepsen-log"
+        for account in trace.accounts
+    )
+    if has_other_lines or AVAILABILITY in trace.run.other or protocols & execution.topics:
+        return False
+    is_success = trace.is_kind(Kind.OK)
+    if not is_success.any():
+        return "f" not in trace
+    clock = trace.get(ordering_clock(trace))
+    readings = np.arange(len(trace)) if clock is None else clock.array
+    return int((readings > readings[is_success].max()).sum()) < FEW_EVENTS
+
+
+def _add_check(result: RunResult, check: CheckResult) -> RunResult:
+    check = replace(check, check=PROGRESS, required=True, position=len(result.checks))
+    return replace(result, checks=tuple(sorted((*result.checks, check), key=lambda one: one.check)))
+
+
+def _judge(progress: Progress) -> CheckResult:
+    stall = progress.stall
+    result = CheckResult(
+        examined=dict(progress.finished), method="owed work, at the run's own pace"
+    )
+    if stall and stall.is_stuck:
+        return replace(result, violations=(_as_violation(stall),), violations_total=1)
+    if progress.undescribed:
+        why = Statement(
+            Why.EVENTS_MISSING, "the lines that were read cannot show that the work was done"
+        )
+        steps = tuple(f"describe the line in which {line}" for line in progress.undescribed)
+        return replace(result, reasons=(why,), tried=steps)
+    if stall and stall.state is State.SUSPECTED:
+        why = Statement(
+            Why.EVENTS_MISSING, "the run may be stuck, but the recording does not prove it"
+        )
+        return replace(result, reasons=(why,), suspected=(_as_violation(stall),))
+    if not progress.finished:
+        why = Statement(
+            Why.NOTHING_EXAMINED, "the run shows no work that was begun and finished", asked=True
+        )
+        return replace(result, reasons=(why,), tried=("tracekit explain progress",))
+    return result
+
+
+def _as_violation(stall: Stall) -> Violation:
+    events = {
+        note.event: WitnessEvent(note.event, note.text, note.source)
+        for note in stall.notes
+        if note.event
+    }
+    facts = {"waiting": list(stall.waiting), "waits for": list(stall.waits_for)}
+    return Violation(stall.kind, stall.summary, tuple(events.values()), facts=facts)

@@ -1,0 +1,106 @@
+"""Finds a panic or a traceback that its process does not come back from."""
+
+from __future__ import annotations
+
+import re
+
+import numpy as np
+
+from tracekit.analysis.progress.lines.logs import STAMP, Text
+from tracekit.analysis.progress.lines.quotes import quote
+from tracekit.analysis.progress.lines.stretch import Stretch
+from tracekit.analysis.stall import Quote
+from tracekit.base.arrays import isin
+from tracekit.base.immutable import immutable
+from tracekit.trace.columns import matching
+
+ABORT = (
+    r"(?:^|\| |\]: |\dZ |std(?:err|out) F |\"log\": ?\")"
+    r"(?:panic: |fatal error: |terminate called |Segmentation fault|Aborted \(core)"
+    r"|Assertion [`'].*' failed"
+)
+"""Matches what a runtime prints when it ends a program."""
+EXCEPTION = (
+    r"Traceback \(most recent call last\)|Exception in thread \"|thread '.*' panicked at"
+    r"|(?:^|[\s\[])(?:FATAL|PANIC)[\s\]:]|level(?:=|\": ?\")(?:fatal|panic)|^F\d{4,6} \d\d:|\d C \| "
+)
+"""Matches a failure that a program may survive."""
+ANY_PANIC = f"{ABORT}|{EXCEPTION}"
+STOPPED_BY_USER = re.compile(r"KeyboardInterrupt|SystemExit|CancelledError")
+FRAME = re.compile(r'\.(?:go|rs|java|scala|kt|cc?|cpp):\d+|File ".*", line \d+')
+LIBRARY = re.compile(
+    r"/(?:runtime|testing|sync|time|log|rustc)/|zap|capnslog|logrus|logger|at java\."
+)
+MAX_STACK = 200
+LAST_WORDS = 20
+"""While a runtime prints a panic, other threads may still log this many lines."""
+
+
+@immutable
+class Panic:
+    """Where a process died, and the lines that say why. `process` is empty if it is not known."""
+
+    process: str
+    at: int
+    quotes: tuple[Quote, ...]
+
+
+def find_last_panic_line(text: Text, after: int) -> int:
+    """The number of the last line that looks like a panic, or 0. Earlier lines are not searched."""
+    last = 0
+    for numbers, texts in text.read():
+        first = int(np.searchsorted(numbers, after, "right"))
+        if first < len(numbers):
+            last = int(numbers[first:][matching(texts[first:], ANY_PANIC)].max(initial=last))
+    return last
+
+
+def find_panic(stretch: Stretch) -> Panic | None:
+    """The first panic after which its process logs nothing ordinary."""
+    is_panic = stretch.search(ANY_PANIC) & (stretch.rows < 0)
+    panics = np.flatnonzero(is_panic)
+    if not len(panics):
+        return None
+    is_abort = stretch.search(ABORT)
+    is_familiar = isin(stretch.shapes.codes, stretch.shapes.codes[: panics[0]])
+    is_logged = (stretch.search(STAMP) | is_familiar) & stretch.search(r"^\S") & ~is_panic
+
+    survived = set()
+    for at in panics[-MAX_STACK:].tolist():
+        named = np.flatnonzero(stretch.writers.present[: at + 1])
+        suspect = stretch.writer(int(named[-1])) if len(named) else ""
+        is_later = np.arange(len(stretch)) > at
+        if suspect:
+            is_later &= stretch.writers.among([suspect])
+        if is_abort[at]:
+            is_back = (is_later & is_logged & is_familiar).sum() > LAST_WORDS
+            is_back |= (is_later & (stretch.rows >= 0))[at + 3 :].any()
+        else:
+            is_back = (is_later & (is_logged | (stretch.rows >= 0))).any()
+
+        lines = _read_stack(stretch, at)
+        shape = stretch.shapes.codes[lines[0]]
+        is_harmless = shape in survived or STOPPED_BY_USER.search(stretch.text(lines[0]))
+        if is_back and not is_abort[at]:
+            survived.add(shape)
+        elif not is_back and not is_harmless:
+            before = [quote(stretch, "before", at - 1)] if at else []
+            quotes = (*before, *(quote(stretch, "panic", line) for line in lines))
+            return Panic(stretch.writer(at), at, quotes)
+    return None
+
+
+def _read_stack(stretch: Stretch, at: int) -> list[int]:
+    """The line with a panic's message, and the innermost frame of the program's own code."""
+    below = range(at + 1, min(at + MAX_STACK, len(stretch)))
+    frames = [line for line in below if FRAME.search(stretch.text(line))]
+    head = stretch.text(at)
+    if "Traceback" in head:  # Python prints both last.
+        is_message = re.compile(
+            r"(?:^|\| |: )[\w.]*(?:Error|Exception|Interrupt|Exit)\w*(?::|$)"
+        ).search
+        message = next((line for line in below if is_message(stretch.text(line))), at)
+        return [message, *[line for line in frames if line < message][-1:]]
+    if head.endswith(":"):  # Rust prints the message below the place.
+        return [at, *below[:1]]
+    return [at, *[line for line in frames if not LIBRARY.search(stretch.text(line))][:1]]

@@ -1,0 +1,97 @@
+"""Some lines of one log, with their shapes, writers and times. A position is a place among them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import cached_property
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by, unique
+from tracekit.base.immutable import immutable
+from tracekit.inputs.parse.values import Values
+
+SLICES = 100
+"""A wait is cut into this many slices of time. What repeats within one is a burst, not a round."""
+
+
+@immutable
+class Stretch:
+    """The lines around the point where progress stopped, and the last ones.
+
+    Attributes
+    ----------
+    numbers: each line's number in its log.
+    rows: the event that the line gave, or -1.
+    writers, subjects: who wrote the line, and the first process that it names.
+    shapes: its words, without numbers and punctuation.
+    messages: codes that are equal for lines that differ only in their timestamps.
+    times: on the clock of the run's events, or None.
+    text, place: the line at a position without its timestamp, and its ``file:line``.
+    search: finds the lines that match an RE2 expression.
+    """
+
+    numbers: Int64
+    rows: Int64
+    writers: Values
+    subjects: Values
+    shapes: Values
+    messages: Int64
+    times: Int64 | None
+    text: Callable[[int], str]
+    place: Callable[[int], str]
+    search: Callable[[str], Bool]
+
+    def __len__(self) -> int:
+        return len(self.numbers)
+
+    @cached_property
+    def groups(self) -> Int64:
+        """Codes that are equal for the lines of one shape and writer."""
+        return factorize(combine_codes(self.shapes.codes, self.writers.codes))[1]
+
+    def writer(self, at: int) -> str:
+        """The name of a line's writer, or an empty string."""
+        code = self.writers.codes[at]
+        return self.writers.labels[code] if code >= 0 else ""
+
+    def count_rounds(self, start: int, openings: Int64, pace_ns: int) -> int:
+        """How often the run has done the same thing again since a position.
+
+        openings: the events that bring new work. The lines that each of them causes are no rounds.
+        """
+        at = np.arange(start, len(self))
+        if not len(at):
+            return 0
+        return max(self._count_echoes(at, openings), self._count_slices(at, pace_ns))
+
+    def _count_echoes(self, at: Int64, openings: Int64) -> int:
+        """Counts the very same line, each time after another writer's turn and without new work."""
+        speakers = self.subjects.codes if len(self.subjects.distinct) > 1 else self.shapes.codes
+        turns = np.cumsum(np.diff(speakers[at], prepend=-1) != 0)
+        if turns[-1] == turns[0]:  # Nobody else is left to take a turn.
+            turns = np.cumsum(np.diff(self.messages[at], prepend=-1) != 0)
+        opened = np.cumsum(isin(self.rows[at], openings))
+        order = order_by(self.messages[at])
+        messages = self.messages[at][order]
+        is_echo = np.diff(messages) == 0
+        is_echo &= (np.diff(turns[order]) > 0) & (np.diff(opened[order]) == 0)
+        return 1 + int(np.bincount(messages[1:][is_echo]).max(initial=0))
+
+    def _count_slices(self, at: Int64, pace_ns: int) -> int:
+        """Counts the slices of time in which one shape occurs."""
+        if self.times is None:
+            return 0
+        elapsed = np.maximum(self.times[at] - self.times[at[0]], 0)
+        slices = elapsed // max(pace_ns, 1 + int(elapsed.max()) // SLICES)
+        pairs = unique(self.shapes.codes[at].astype(np.int64) * SLICES + slices)
+        return int(np.bincount(pairs // SLICES).max())
+
+    def is_running(self, name: str, start: int) -> bool:
+        """Whether a process may still be logging in the later half of the lines since a position."""
+        late = slice((start + len(self)) // 2, None)
+        if not self.writers.present.any():
+            return True
+        # A test names a stopped process now and then.
+        mentions = int(self.subjects.among([name])[late].sum())
+        return bool(self.writers.among([name])[late].any()) or mentions > 3

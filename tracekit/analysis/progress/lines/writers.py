@@ -1,0 +1,59 @@
+"""Finds who wrote each line of a shared log, by learning from the lines that gave events."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Int64
+from tracekit.inputs.parse.values import Values
+from tracekit.trace.columns import numbers_of
+
+MIN_AGREEMENT = 0.8
+MAX_NAMES = 200
+SPEAKERS = "node|serve|server|peer|replica|raft|process|id|me"
+
+
+def find_writers(
+    messages: pa.Array, names: Sequence[str], known: Int64, known_names: Sequence[str]
+) -> tuple[Values, Values]:
+    """Returns each line's writer, and the first process that it names.
+
+    They differ where a name comes later in the line than it ever does in a writer's own lines, as
+    in ``TEST reconnect S1``. Both are absent if the first name does not identify the writer.
+
+    known, known_names: the lines whose writers are known, and those writers.
+    """
+    any_name = "|".join(
+        sorted({_generalize(name) for name in names[:MAX_NAMES]}, key=_longest_first)
+    )
+    for label in ("", rf"(?i:{SPEAKERS})\W{{0,3}}", r"[A-Za-z]"):
+        pattern = rf"^(?P<lead>|.*?[^\w.])(?:{label})(?P<name>{any_name})(?:$|[^\w.]|\.\D|\.$)"
+        parts = pc.extract_regex(messages, pattern)
+        named = pc.struct_field(parts, "name")
+        expected = pa.array(known_names, named.type)
+        agrees = numbers_of(pc.equal(named.take(known), expected).fill_null(False))
+        if len(known) and agrees.mean() >= MIN_AGREEMENT:
+            leads = pc.struct_field(parts, "lead").fill_null("")
+            words_before = numbers_of(pc.count_substring_regex(leads, r"\S*\pL\S*"))
+            subjects = Values.of_texts(named)
+            return subjects.only(words_before <= np.max(words_before[known[agrees]])), subjects
+    return Values.absent(len(messages)), Values.absent(len(messages))
+
+
+def _generalize(name: str) -> str:
+    """Next to ``S1``, ``S2`` is a process too, even if it has no event."""
+    numbered = re.fullmatch(r"(\D+)\d{1,3}", name)
+    return rf"{_escape(numbered[1])}\d{{1,3}}" if numbered else _escape(name)
+
+
+def _escape(text: str) -> str:
+    return "".join(one if one.isalnum() else rf"\x{{{ord(one):x}}}" for one in text)
+
+
+def _longest_first(pattern: str) -> tuple[int, str]:
+    return -len(pattern), pattern

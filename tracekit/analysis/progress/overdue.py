@@ -1,0 +1,170 @@
+"""Decides which open work has waited too long. No other code does that.
+
+A wait begins when the work is opened, when its line last moved, or when the last fault was
+repaired, whichever is latest. It ends with the log of its owner, so a log that was cut earlier than
+the others accuses nobody. It is too long if both of these hold:
+
+- It is much longer than such work used to take: in time, or else in lines.
+- The run has meanwhile gone through many retries, or many rounds of anything else.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cached_property
+
+import numpy as np
+
+from tracekit.analysis.progress.faults import Faults
+from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.base.arrays import Int64, factorize, isin, order_by
+from tracekit.base.immutable import immutable
+from tracekit.checks.rules.work import MIN_RETRIES, MIN_WAIT_NS, OPEN, Wait, Work, chronology_of
+
+MIN_ROUNDS = 10
+"""Twice as many are needed where no such work was ever finished."""
+TIMES_USUAL = 10
+TIMES_SLOW = 3
+"""A wait must be `TIMES_USUAL` the median, and this many times the 90th percentile."""
+MAX_WAITS = 16
+"""Only this many of the oldest waits of a kind of work are examined."""
+
+
+@immutable
+class Overdue:
+    """A wait that is too long.
+
+    Attributes
+    ----------
+    log: that of the owner.
+    moved: the event at which its line of work last moved, or -1.
+    since: the event from which the work has been owed without progress.
+    undisturbed: the same, or the last repair if that is later.
+    waited, usual: in ns, or if it is not `is_timed` in lines of the log.
+    """
+
+    work: Work
+    wait: Wait
+    owner: str
+    log: Log
+    moved: int
+    since: int
+    undisturbed: int
+    is_timed: bool
+    waited: int
+    usual: int | None
+    rounds: int
+
+
+def find_overdue(work: Work, logs: Logs) -> Iterator[Overdue]:
+    """Yields the waits that are too long, oldest first."""
+    if not (work.closed == OPEN).any():
+        return
+    judge = _Judge(work, logs)
+    for piece, moved, since in judge.find_waits():
+        if overdue := judge.judge(piece, moved, since):
+            yield overdue
+
+
+class _Judge:
+    def __init__(self, work: Work, logs: Logs) -> None:
+        self.work = work
+        self.logs = logs
+        self.trace = logs.trace
+        self.order = logs.execution.derive(chronology_of)
+        self.faults = logs.execution.derive(Faults)
+        self.finished = np.flatnonzero(work.closed != OPEN)
+
+    def find_waits(self) -> list[tuple[int, int, int]]:
+        """The oldest open piece of each line, with its `Overdue.moved` and `Overdue.since`."""
+        work = self.work
+        rank = self.order.rank
+        queue = (
+            np.zeros(len(work.opened), np.int64) if work.queue is None else factorize(work.queue)[1]
+        )
+        stopped = [self.trace.process_code(name) for name in self.faults.stopped]
+        owed = np.flatnonzero((work.closed == OPEN) & ~isin(work.owner, stopped))
+        owed = owed[order_by(rank[work.opened[owed]])]
+        owed = owed[np.unique(queue[owed], return_index=True)[1]]
+
+        in_order = self.finished[order_by(rank[work.closed[self.finished]])]
+        last_closed = np.full(len(queue), -1)
+        last_closed[queue[in_order]] = work.closed[in_order]
+        moved = last_closed[queue[owed]]
+        opened = work.opened[owed]
+        since = np.where((moved >= 0) & (rank[moved] > rank[opened]), moved, opened)
+        oldest = order_by(rank[since])[:MAX_WAITS]
+        return [(int(owed[one]), int(moved[one]), int(since[one])) for one in oldest]
+
+    def judge(self, piece: int, moved: int, since: int) -> Overdue | None:
+        """Measures one wait."""
+        owner = self.trace.processes[self.work.owner[piece]]
+        log = self.logs.of(owner)
+        if log is None:
+            return None
+        undisturbed = self._skip_repairs(since, owner)
+        if not self.work.may_deadlock and self._is_recent(log, undisturbed):
+            return None
+
+        wait = self.work.describe(piece)
+        stretch, start = log.since(undisturbed)
+        is_timed = stretch.times is not None
+        lengths = self._durations if is_timed else self._count_lines(log)
+        usual = int(np.median(lengths)) if len(lengths) else None
+
+        def measure(row: int) -> int:
+            if stretch.times is None or self.order.time is None:
+                return log.length - int(log.locate(np.array([row]))[0])
+            return int(stretch.times[-1] - self.order.time[row])
+
+        retries = int((self.order.rank[wait.retries] >= self.order.rank[undisturbed]).sum())
+        if retries >= MIN_RETRIES:
+            rounds = retries
+            is_long = not is_timed or measure(undisturbed) > MIN_WAIT_NS
+            is_long &= measure(undisturbed) > TIMES_SLOW * min(lengths.tolist(), default=0)
+        else:
+            rounds = stretch.count_rounds(start, self.work.opened, (usual or 0) if is_timed else 0)
+            is_long = rounds >= (MIN_ROUNDS if len(lengths) else 2 * MIN_ROUNDS)
+            is_long &= measure(undisturbed) > self._find_limit(lengths, is_timed)
+        if not is_long and not wait.is_certain:
+            return None
+        if wait.done_if and (stretch.search(wait.done_if) & stretch.writers.among([owner])).any():
+            return None
+        waited = measure(since)
+        return Overdue(
+            self.work, wait, owner, log, moved, since, undisturbed, is_timed, waited, usual, rounds
+        )
+
+    def _skip_repairs(self, since: int, owner: str) -> int:
+        """A repair starts the wait anew, unless many have come and gone to no effect."""
+        repairs = self.faults.repairs[self.order.are_after(self.faults.repairs, since)]
+        if len(repairs) > 2 * MIN_ROUNDS:
+            repairs = np.append(repairs[2 * MIN_ROUNDS], self.faults.repairs_of(owner))
+        return self.order.last(np.append(repairs, since))
+
+    def _is_recent(self, log: Log, row: int) -> bool:
+        """Whether the end is so near that no line needs to be read."""
+        time = self.order.time
+        if time is not None and log.length == log.numbers[-1]:
+            return bool(time[log.rows[-1]] - time[row] <= MIN_WAIT_NS)
+        return bool(log.length - log.locate(np.array([row]))[0] < MIN_RETRIES - 1)
+
+    def _find_limit(self, lengths: Int64, is_timed: bool) -> int:
+        floor = self.work.patience_ns if is_timed else 0
+        if not len(lengths):
+            return floor
+        usual, slow = np.sort(lengths)[[(len(lengths) - 1) // 2, (len(lengths) - 1) * 9 // 10]]
+        # Busy lines come faster than those of a wait.
+        times_usual = TIMES_USUAL if is_timed else TIMES_SLOW
+        return max(floor, times_usual * int(usual), TIMES_SLOW * int(slow))
+
+    @cached_property
+    def _durations(self) -> Int64:
+        work = self.work
+        lengths = self.order.between(work.opened[self.finished], work.closed[self.finished])
+        return lengths[lengths >= 0]
+
+    def _count_lines(self, log: Log) -> Int64:
+        work = self.work
+        lengths = log.locate(work.closed[self.finished]) - log.locate(work.opened[self.finished])
+        return lengths[lengths >= 0]

@@ -1,0 +1,48 @@
+"""Quotes a panic or the last errors of logs that could not be read as a run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from contextlib import suppress
+from functools import partial
+from itertools import islice
+from pathlib import Path
+
+from tracekit.analysis.causes.log_files import read_pieces
+from tracekit.analysis.progress.lines.logs import Text, read_stretch
+from tracekit.analysis.progress.lines.panics import find_panic
+from tracekit.analysis.progress.lines.quotes import find_errors
+from tracekit.analysis.progress.search import MAX_LOGS
+from tracekit.analysis.stall import Stall
+from tracekit.base.words import clean, shorten
+from tracekit.errors import TracekitError
+from tracekit.inputs.open.text import head_of, is_binary
+
+MAX_SHOWN = 300
+
+
+def add_lines(error: TracekitError, paths: Iterable[Path], stall: Stall | None = None) -> None:
+    """Gives an error the telling lines of its logs: those of a stall, or else of their ends."""
+    quotes = list(stall.quotes) if stall else []
+    if not quotes:
+        stretches = []
+        for path in islice(paths, MAX_LOGS):
+            with suppress(TracekitError, OSError):
+                if not is_binary(head_of(path)):
+                    numbers, texts = Text(partial(read_pieces, path)).take(0)
+                    stretches.append(read_stretch(path.name, numbers, texts)[0])
+        panic = next(filter(None, map(find_panic, stretches)), None)
+        quotes = list(panic.quotes) if panic else find_errors(stretches)
+
+    lines = []
+    if stall and stall.notes:
+        lines.append(f"If the templates are right: {stall.summary}")
+        lines += [
+            f"{note.source}  {note.text}" if note.source else note.text for note in stall.notes
+        ]
+    elif quotes:
+        lines.append("These lines may say what went wrong in the run:")
+    for quote in quotes:
+        times = f"{quote.count:,} × " if quote.count > 1 else ""
+        lines.append(f"{quote.source}  {times}{shorten(quote.text, MAX_SHOWN)}")
+    error.note = "\n".join(map(clean, lines)) or None

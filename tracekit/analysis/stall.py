@@ -1,0 +1,116 @@
+"""What is said about a run that may have stopped making progress."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from enum import StrEnum
+from typing import Any
+
+from tracekit.base.immutable import immutable_value
+
+
+class State(StrEnum):
+    """How sure a finding is. The values appear in the JSON result and never change."""
+
+    STUCK = "stuck"
+    """Work is overdue, or a process has died. ``--check progress`` is violated."""
+    SUSPECTED = "suspected"
+    """It looks stuck, but something that is not recorded may explain it. The check is unknown."""
+    NOTED = "noted"
+    """It is worth knowing, and decides nothing."""
+
+
+@immutable_value
+class Note:
+    """One observation, with the name and the ``file:line`` of the event that shows it."""
+
+    text: str
+    event: str | None = None
+    source: str | None = None
+
+
+@immutable_value
+class Quote:
+    """A line of a log, which stands for all that differ from it only in their numbers.
+
+    Attributes
+    ----------
+    role: ``repeated`` since progress stopped, ``rare`` and logged there, the ``last`` of a silent
+        process, the one ``before`` a panic, or part of a ``panic``.
+    source, last_source: the places of this line and of the last one like it.
+    processes: who logged them, as far as that is known.
+    """
+
+    role: str
+    text: str
+    source: str
+    last_source: str
+    count: int = 1
+    processes: tuple[str, ...] = ()
+
+
+@immutable_value
+class Curve:
+    """A process's measure, as steps. `at` counts the chart's unit."""
+
+    process: str
+    at: tuple[int, ...]
+    values: tuple[int, ...]
+
+
+@immutable_value
+class Chart:
+    """The measure that goes flat at `stopped`.
+
+    unit: what `stopped`, `end` and the curves count from the start: ``ns``, ``line`` or ``event``.
+    """
+
+    measure: str
+    unit: str
+    stopped: int
+    end: int
+    curves: tuple[Curve, ...]
+
+
+@immutable_value
+class Stall:
+    """Where a run stopped making progress, and what was observed there.
+
+    Attributes
+    ----------
+    kind: a stable name: that of the owed work, such as ``commit``, or ``panic``, ``availability``,
+        ``leader-churn`` or ``errors``.
+    event, source: where progress stopped.
+    waiting, waits_for: the processes that cannot go on, and those that must act for them.
+    waited_ns, usual_ns: how long the work has been owed, and how long it used to take.
+    rounds: how many retries or repeated steps the run has gone through since.
+    advice: what would settle a suspicion.
+    """
+
+    state: State
+    kind: str
+    summary: str
+    event: str | None = None
+    source: str | None = None
+    notes: tuple[Note, ...] = ()
+    quotes: tuple[Quote, ...] = ()
+    waiting: tuple[str, ...] = ()
+    waits_for: tuple[str, ...] = ()
+    waited_ns: int | None = None
+    usual_ns: int | None = None
+    rounds: int | None = None
+    chart: Chart | None = None
+    advice: str = ""
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether it is more than a suspicion or a remark."""
+        return self.state is State.STUCK
+
+    def to_json(self) -> dict[str, Any]:
+        """Its part of the JSON contract."""
+        return asdict(self, dict_factory=_with_lists) | {"state": str(self.state)}
+
+
+def _with_lists(fields: list[tuple[str, Any]]) -> dict[str, Any]:
+    return {name: list(value) if isinstance(value, tuple) else value for name, value in fields}

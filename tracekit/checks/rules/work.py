@@ -1,0 +1,131 @@
+"""How a protocol declares the work that it owes: what opens it, what closes it, whom it waits for.
+
+A family does that in a module ``progress.py``, with a function ``find_work(execution)``.
+`tracekit.analysis.progress` alone decides whether open work is overdue. Events are given as rows
+of the trace.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import field
+
+import numpy as np
+
+from tracekit.base.arrays import Int64
+from tracekit.base.immutable import immutable
+from tracekit.execution import Execution
+from tracekit.order.chronology import Chronology
+from tracekit.trace.trace import Trace
+
+OPEN = NO_EVENT = -1
+NO_ROWS = np.empty(0, np.int64)
+MIN_WAIT_NS = 10**9
+"""A busy disk or scheduler explains a shorter wait."""
+MIN_RETRIES = 6
+"""Chance explains fewer attempts, as with split votes."""
+
+
+@immutable
+class Wait:
+    """What one open piece of work waits for.
+
+    Attributes
+    ----------
+    missing: what did not happen, as the start of a sentence that goes on with "in the last 6 s":
+        ``Nothing was committed``.
+    notes: sentences about what was observed, each with its event or `NO_EVENT`. They follow the
+        waits to their root.
+    waiting, waits_for: the processes that cannot go on, and those that must act for them.
+    retries: one event for each attempt at this work, if the protocol has attempts.
+    is_certain: nothing can end the wait, as in a deadlock, so its length does not matter.
+    is_local: the others get on without the owner, so a test may have stopped it on purpose.
+    is_cut_off: the owner also acts as if it could not reach the others.
+    done_by: the process that did this work last, and may still be doing it for the others.
+    done_if: an RE2 expression for a line of the owner that may close the work in other words.
+    """
+
+    missing: str
+    notes: Sequence[tuple[str, int]]
+    waiting: Sequence[str]
+    waits_for: Sequence[str] = ()
+    retries: Int64 = field(default_factory=lambda: NO_ROWS)
+    is_certain: bool = False
+    is_local: bool = False
+    is_cut_off: bool = False
+    done_by: str = ""
+    done_if: str = ""
+
+
+@immutable
+class Measure:
+    """A number that grows at each process while the work gets done, and the events that set it."""
+
+    name: str
+    rows: Int64
+    values: Int64
+
+
+@immutable
+class Work:
+    """All pieces of one kind of work. The finished ones show the run's own pace.
+
+    Attributes
+    ----------
+    kind: a stable name, such as ``commit``. It is the anomaly of ``--check progress``.
+    piece: what one is called, with its article: ``an entry``.
+    opened, closed: the events at both ends of each piece; `OPEN` if it is still owed. Pieces that
+        were given up are left out.
+    owner: the process whose log would show that the piece is done. A stopped one owes nothing.
+    describe: says what the open piece with this number waits for. It is called for only a few.
+    queue: equal for pieces that wait in one line, so that closing any of them is progress for all.
+        By default there is one line.
+    measure: by default, how many pieces each process has closed.
+    undescribed: if the recording cannot show a closing, the line that is needed; see `lacks_line`.
+    patience_ns: how long a wait without retries is normal, whatever the pace is.
+    may_deadlock: whether a wait may be `Wait.is_certain`, so that even a recent one is described.
+    """
+
+    kind: str
+    piece: str
+    opened: Int64
+    closed: Int64
+    owner: Int64
+    describe: Callable[[int], Wait]
+    queue: Int64 | None = None
+    measure: Measure | None = None
+    undescribed: str = ""
+    patience_ns: int = MIN_WAIT_NS
+    may_deadlock: bool = False
+
+
+def chronology_of(execution: Execution) -> Chronology:
+    """Get it with ``execution.derive(chronology_of)``."""
+    return Chronology(execution.trace)
+
+
+def is_described(trace: Trace, *verbs: str) -> bool:
+    """Whether one of the user's templates has one of these verbs, even if no line matches it."""
+    meanings = [
+        use.line.rpartition("=>")[2]
+        for account in trace.accounts
+        if account.is_described
+        for use in account.templates
+    ]
+    used = {verb for meaning in meanings for verb in re.findall(r"(?:^|;)\s*([\w.-]+)", meaning)}
+    return not used.isdisjoint(verbs)
+
+
+def lacks_line(trace: Trace, closings: Int64, what: str, *verbs: str) -> str:
+    """Names the line that closes some work, unless the recording can show it.
+
+    It can if it has one of the `closings`, or a template with one of the verbs, or if its format or
+    protocol is one that tracekit knows.
+
+    what: continues "the line in which", such as ``a server commits``.
+    """
+    is_known = not trace.run.is_described and bool(trace.run.claims)
+    if len(closings) or is_known or is_described(trace, *verbs):
+        return ""
+    return f"{what} (=> {verbs[0]})"

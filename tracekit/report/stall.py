@@ -1,0 +1,58 @@
+"""Words a stall in about ten lines."""
+
+from __future__ import annotations
+
+from itertools import groupby
+
+from tracekit.analysis.stall import Quote, Stall, State
+from tracekit.base.words import clean, listed, wrapped
+
+LABELS = {State.STUCK: "STUCK", State.SUSPECTED: "MAYBE STUCK", State.NOTED: "PROGRESS"}
+MAX_NAMED = 5
+
+
+def describe_stall(stall: Stall, width: int, is_required: bool) -> list[str]:
+    """The lines of the story, with the place of each observation on the right."""
+    lines = wrapped(clean(stall.summary), width)
+    for note in stall.notes:
+        lines += _with_place(note.text, note.source or note.event or "", width)
+    for heading, quotes in group_quotes(stall):
+        lines += wrapped(clean(heading), width)
+        for quote in quotes:
+            times = f"{quote.count:,} × " if quote.count > 1 else ""
+            lines += [
+                f"  {line}" for line in _with_place(times + quote.text, quote.source, width - 2)
+            ]
+    if stall.advice:
+        lines += wrapped(clean(stall.advice), width)
+    if stall.is_stuck and not is_required:
+        lines.append("To fail on this, add --check progress.")
+    return lines
+
+
+def group_quotes(stall: Stall) -> list[tuple[str, list[Quote]]]:
+    """The quoted lines, under headings that say why they were chosen."""
+    groups = [list(quotes) for _, quotes in groupby(stall.quotes, lambda quote: quote.role)]
+    return [(_introduce(quotes, stall), quotes) for quotes in groups]
+
+
+def _introduce(quotes: list[Quote], stall: Stall) -> str:
+    names = sorted({name for quote in quotes for name in quote.processes})
+    is_named = all(quote.processes for quote in quotes) and len(names) <= MAX_NAMED
+    by = f" by {listed(names)}" if is_named else ""
+    has_point = stall.event is not None
+    return {
+        "last": f"Nothing more was logged{by} after:",
+        "rare": f"Logged{by} at that point, and not again:" if has_point else "Near the end:",
+        "repeated": f"Repeated{by} since:" if has_point else f"Repeated{by} up to the end:",
+        "before": "The last line before it:",
+        "panic": f"The fatal error{by.replace(' by ', ' of ')}:",
+    }[quotes[0].role]
+
+
+def _with_place(text: str, place: str, width: int) -> list[str]:
+    place = clean(place)
+    *lines, last = wrapped(clean(text), width)
+    if place and len(last) + 2 + len(place) > width:
+        return [*lines, last, place.rjust(width)]
+    return [*lines, (last + place.rjust(width - len(last))).rstrip()]
