@@ -68,7 +68,7 @@ BRIEF = Brief(
         "TRACE is a file, a folder, an archive, a glob, or - for standard input."
     ),
     options={
-        "--check": "Require the checks that match, such as 'raft.*'.",
+        "--check": "Require checks, such as 'raft.*' or progress.",
         "--expect": "Require a consistency model or an isolation level.",
         "--model": "Check operations against this model, such as kv.",
         **BRIEF_READING,
@@ -119,7 +119,9 @@ Exit codes:
     help=(
         "Require the checks that match this name or glob, such as clock.vector or 'raft.*'. "
         "May be repeated. Default: the checks that the trace claims to pass, "
-        "or else the default checks for its events."
+        "or else the default checks for its events. "
+        "The name progress adds to the other checks, and makes a stuck run fail. "
+        "No glob selects it."
     ),
     shell_complete=offer(checks),
 )

@@ -24,6 +24,7 @@ from tracekit.report.ci.outcome import CheckedRun, Outcome
 from tracekit.results import Verdict
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.memory import limited_to
+from tracekit.trace.run import PROGRESS
 
 if TYPE_CHECKING:
     from tracekit.execution import Execution
@@ -155,7 +156,9 @@ def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> Non
 
         own = [files[path] for path in run.files if path in files]
         checked_nothing = all(
-            check.verdict is Verdict.NOT_APPLICABLE for check in run.result.required
+            check.verdict is Verdict.NOT_APPLICABLE
+            for check in run.result.required
+            if check.check != PROGRESS
         )
         has_shown_lines = any(account.templates for account in drafts)
         if checked_nothing or (not has_shown_lines and LogShapes(own[:1]).is_prose):

@@ -29,8 +29,9 @@ def offer(names: Callable[[], Iterable[str]] = list, *, files: bool = False) -> 
 def checks() -> Iterable[str]:
     """The names of all checks."""
     from tracekit import registry
+    from tracekit.trace.run import PROGRESS
 
-    return registry.checks()
+    return [*registry.checks(), PROGRESS]
 
 
 def formats() -> Iterable[str]:

@@ -76,8 +76,18 @@ def _print_entries(entries: list[dict[str, Any]], indent: str) -> None:
 
 def _checks() -> list[dict[str, Any]]:
     from tracekit.registry import checks
+    from tracekit.report.progress import RULE
+    from tracekit.trace.run import PROGRESS
 
-    return [
+    progress = {
+        "name": PROGRESS,
+        "summary": RULE,
+        "requires": [],
+        "needs": "Events that begin and finish some work, such as calls and their responses.",
+        "reference": "",
+        "default": "measured",
+    }
+    registered = [
         {
             "name": c.name,
             "summary": c.summary,
@@ -88,6 +98,7 @@ def _checks() -> list[dict[str, Any]]:
         }
         for c in checks().values()
     ]
+    return sorted([*registered, progress], key=lambda entry: str(entry["name"]))
 
 
 def _formats() -> list[dict[str, Any]]:

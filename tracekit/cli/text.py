@@ -28,7 +28,13 @@ from tracekit.inputs.recognize.choice import Choice
 if TYPE_CHECKING:
     from tracekit.trace.trace import Trace
 
-COLOURS = {"violated": "red", "unknown": "yellow", "holds": "green"}
+COLOURS = {
+    "violated": "red",
+    "unknown": "yellow",
+    "holds": "green",
+    "stuck": "yellow",
+    "maybe stuck": "yellow",
+}
 PROGRESS_DELAY_S = 1.0
 """Seconds before progress is shown."""
 STAGES_DELAY_S = 0.2

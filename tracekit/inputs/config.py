@@ -14,6 +14,7 @@ from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import count
 from tracekit.inputs.find.paths import matches, matches_a_file
 from tracekit.inputs.settings import Settings, overlay
+from tracekit.trace.run import PROGRESS
 
 REQUIREMENTS = ("check", "never", "inevitable", "monitor")
 READING = ("from", "line", "lines")
@@ -46,7 +47,8 @@ class Config:
 
         A check required of one file is required of the run.
         """
-        return Settings(**self._merge(files, lambda section: section.values) | dict(self.given))
+        values = self._merge(files, lambda section: section.values)
+        return Settings(**values | dict(self.given) | _combine_checks(values, self.given))
 
     def describe(self, *files: str) -> tuple[str, ...]:
         """What the file sets for a run, worded as one of its assumptions.
@@ -58,6 +60,8 @@ class Config:
             key for key in written if written[key] is not None and _field(key) not in self.given
         )
         used = [_in_words(key, written[key]) for key in in_effect]
+        if kept := _keep_checks(written, self.given):
+            used.append(_in_words("check", kept))
         return (Statement(Assumed.SETTINGS, f"{self.path} sets {', '.join(used)}"),) if used else ()
 
     def unused(self, files: Sequence[str]) -> list[str]:
@@ -99,13 +103,34 @@ class Config:
         self, files: Sequence[str], part: Callable[[Section], Mapping[str, Any]]
     ) -> dict[str, Any]:
         def merged(some: Sequence[str]) -> dict[str, Any]:
-            return reduce(overlay, map(part, self._matching(some)), {})
+            return reduce(_override, map(part, self._matching(some)), {})
 
         values = merged(files)
         each = [merged([file]) for file in files]
         for key in values.keys() & REQUIREMENTS:
             values[key] = tuple(dict.fromkeys(item for one in each for item in one.get(key, ())))
         return values
+
+
+def _override(below: Mapping[str, Any], above: Mapping[str, Any]) -> dict[str, Any]:
+    return overlay(below, above) | _combine_checks(below, above)
+
+
+def _combine_checks(below: Mapping[str, Any], above: Mapping[str, Any]) -> dict[str, Any]:
+    kept = _keep_checks(below, above)
+    return {"check": (*kept, *above["check"])} if kept else {}
+
+
+def _keep_checks(below: Mapping[str, Any], above: Mapping[str, Any]) -> list[str]:
+    """Returns the checks that outlast an override of ``check``.
+
+    ``progress`` neither replaces other checks nor is replaced by them. An empty list clears all.
+    """
+    overriding = set(above.get("check", ()))
+    if not overriding:
+        return []
+    others = [name for name in below.get("check", ()) if name not in overriding]
+    return others if overriding == {PROGRESS} else [name for name in others if name == PROGRESS]
 
 
 def _field(key: str) -> str:

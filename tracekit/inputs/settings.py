@@ -17,7 +17,7 @@ from tracekit.inputs.recognize.choice import ByLines, Choice
 from tracekit.order.real_time import declare_order
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import declare_repeats
-from tracekit.trace.run import Run
+from tracekit.trace.run import PROGRESS, Run
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
@@ -77,8 +77,8 @@ class Settings:
     @property
     def subjects(self) -> set[str]:
         """What a draft should look for: the named checks' families, or else the model's subject."""
-        if self.check:
-            return {pattern.partition(".")[0] for pattern in self.check}
+        if patterns := set(self.check) - {PROGRESS}:
+            return {pattern.partition(".")[0] for pattern in patterns}
         if not self.model:
             return set()
         name = self.model.partition(":")[0] if isinstance(self.model, str) else ""

@@ -10,9 +10,11 @@ from tracekit.analysis.result import RunResult
 from tracekit.base.immutable import immutable_value
 from tracekit.execution import Execution
 from tracekit.report.measurements import extent
+from tracekit.report.progress import warn_of_stall
 from tracekit.report.sketch import RED, sketch
 from tracekit.report.terminal import gist, render
 from tracekit.results import Verdict
+from tracekit.trace.run import PROGRESS
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -56,9 +58,11 @@ def summary(result: RunResult) -> str:
         for c in result.required
         if c.verdict in MARKS
     )
-    first = next(
-        (violation for c in causes_first(result.required) for violation in c.violations), None
-    )
+    if warning := warn_of_stall(result):
+        marks += f' <b style="color: {MARKS[Verdict.UNKNOWN][1]}">{warning}</b>'
+    # A sketch blames its last step, but no event of a stall breaks a rule.
+    safety = (check for check in causes_first(result.required) if check.check != PROGRESS)
+    first = next((violation for check in safety for violation in check.violations), None)
     picture = sketch(first, result.execution) if first else ""
     return (
         f"<p>{marks}</p>{picture}<pre>{html.escape(render(result))}\n\n"

@@ -22,7 +22,7 @@ from tracekit.testing.conventions import history_of, with_counts
 from tracekit.testing.journal import Journal, place_of
 from tracekit.testing.proxy import Proxy
 from tracekit.trace.recorder import Recorder
-from tracekit.trace.run import Run
+from tracekit.trace.run import PROGRESS, Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -259,7 +259,8 @@ class Recording:
             )
 
         only_calls = not self.logs and not transactional(execution_of(trace, settings))
-        if only_calls and not patterns_of(settings) and not settings.get("expect"):
+        patterns = set(patterns_of(settings)) - {PROGRESS}
+        if only_calls and not patterns and not settings.get("expect"):
             return assert_holds(trace, LINEARIZABLE, **settings)
         return assert_holds(trace, **settings)
 

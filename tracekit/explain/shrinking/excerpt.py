@@ -36,6 +36,7 @@ from tracekit.registry import exports
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.excerpt import Mark, mark_of
 from tracekit.trace.output import same_file, unwritable, write_whole
+from tracekit.trace.run import PROGRESS
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import RUN_SEQ, Trace
 
@@ -187,6 +188,9 @@ def _first_violation(result: RunResult, execution: Execution, patterns: Sequence
 
     If ``--check`` is given, only the checks that it names are considered.
     """
+    # Any run looks stuck once enough of its events are removed.
+    patterns = [pattern for pattern in patterns if pattern != PROGRESS]
+    result = replace(result, checks=tuple(c for c in result.checks if c.check != PROGRESS))
     named = Request.of(patterns, None, False, execution).named if patterns else None
     chosen = [check for check in result.required if named is None or check.check in named]
     violated = sorted(
@@ -194,6 +198,15 @@ def _first_violation(result: RunResult, execution: Execution, patterns: Sequence
     )
     if violated:
         return replace(violated[0].violations[0], check=violated[0].implied_by or violated[0].check)
+
+    if result.stall and result.stall.is_stuck:
+        raise TracekitError(
+            "TK350",
+            "no required safety check is violated, and an excerpt cannot show that a run is stuck",
+            at=execution.trace.path,
+            found=result.stall.summary,
+            help="tracekit analyze shows where progress stopped",
+        )
 
     undecided = [check for check in chosen if check.verdict is Verdict.UNKNOWN]
     others = [

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tracekit.base.ci_commands import defuse
 from tracekit.base.words import clean, count
-from tracekit.report.ci.outcome import Case, Outcome, Status, shorten, within
+from tracekit.report.ci.outcome import WARNINGS, Case, Outcome, Status, shorten, within
 
 # GitHub keeps ten annotations of each level for a step, cuts long ones, and drops a summary above 1
 # MiB.
@@ -20,13 +20,15 @@ PROPERTY = MESSAGE | str.maketrans({":": "%3A", ",": "%2C"})
 
 
 def render(outcome: Outcome) -> str:
-    """An error for each case that fails, a notice for each known violation that is gone."""
+    """Errors for failures, warnings for stalls, and notices for known violations that are gone."""
     errors = [case for case in outcome.findings if case.status.exit_code]
+    warnings = [case for case in outcome.findings if case.status in WARNINGS.values()]
     notices = [case for case in outcome.findings if case.status is Status.GONE]
     shown = ANNOTATIONS - 1  # the runner adds an error for the exit code
     lines = [_annotation("error", case) for case in errors[:shown]]
+    lines += [_annotation("warning", case) for case in warnings[:shown]]
     lines += [_annotation("notice", case) for case in notices[:shown]]
-    if left := len(errors) + len(notices) - len(lines):
+    if left := len(errors) + len(warnings) + len(notices) - len(lines):
         lines.append(
             f"::warning title=tracekit::{count(left, 'more finding')} in the step summary and the "
             "log"

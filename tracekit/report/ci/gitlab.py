@@ -9,6 +9,8 @@ SEVERITIES = {
     Status.UNREADABLE: "blocker",
     Status.VIOLATED: "critical",
     Status.UNKNOWN: "major",
+    Status.STUCK: "minor",
+    Status.MAYBE_STUCK: "info",
     Status.ACCEPTED: "info",
 }
 

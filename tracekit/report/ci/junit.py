@@ -20,8 +20,10 @@ TAGS = {
     Status.UNKNOWN: "error",
     Status.UNREADABLE: "error",
     Status.ACCEPTED: "skipped",
+    Status.STUCK: "skipped",
+    Status.MAYBE_STUCK: "skipped",
 }
-"""Unknown is an error, because hosts show a skipped test as a pass."""
+"""Unknown is an error, because hosts show a skipped test as a pass. JUnit has no warnings."""
 TEXT_BYTES = 5_000_000
 """The limit for all explanations together. GitLab reads up to 30 MB, and escaping can grow text
 fivefold."""
@@ -33,7 +35,7 @@ def render(outcome: Outcome) -> str:
     root = Element("testsuites", _totals(outcome.cases), name="tracekit")
     for run, group in groupby(outcome.cases, key=lambda case: case.run):
         cases = list(group)
-        skipped = sum(case.status is Status.ACCEPTED for case in cases)
+        skipped = sum(TAGS.get(case.status) == "skipped" for case in cases)
         suite = SubElement(root, "testsuite", _totals(cases), name=run, skipped=str(skipped))
         for case in cases:
             test = SubElement(

@@ -13,7 +13,9 @@ from tracekit.report.accounts import describe_accounts
 from tracekit.report.ci.outcome import CheckedRun, Outcome, Status
 from tracekit.report.finding import Style
 from tracekit.report.headline import caveats
+from tracekit.report.progress import warn_of_stall
 from tracekit.report.terminal import LABEL, render
+from tracekit.trace.run import PROGRESS
 
 FEW_RUNS = 3
 """With more runs than this, a run that holds gets a single line."""
@@ -27,7 +29,11 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     """
     if run.status is Status.HOLDS and among > FEW_RUNS and not verbose:
         number = "".join(re.findall(r"#\d+$", run.result.trace.path)) if "#" not in run.name else ""
-        return _labelled(run.status, f"{run.name}{number}   {caveats(run.result)}".rstrip(), style)
+        remarks = caveats(run.result)
+        warning = warn_of_stall(run.result)
+        if warning not in remarks:
+            remarks = "; ".join(filter(None, [warning, remarks]))
+        return _labelled(run.status, f"{run.name}{number}   {remarks}".rstrip(), style)
     known = run.status is Status.ACCEPTED and not verbose
     if among > 1:
         blocks = [f"\n== {run.name}"]
@@ -45,6 +51,8 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
         ("baseline", f"{name}: the baseline accepts only {entry}")
         for name, entry in run.exceeded.items()
     ]
+    if known and run.warning and run.result.stall:
+        notes.append((run.warning, f"{run.result.stall.summary} -v shows more."))
     blocks += (
         ["\n".join(_labelled(label, clean(note), style) for label, note in notes)] if notes else []
     )
@@ -74,9 +82,8 @@ def summarize(
     seconds: how long the whole command has taken.
     """
     several = outcome.statuses.total() > 1
-    cases = [
-        c for c in outcome.findings if c.status is Status.GONE or (several and c.status.exit_code)
-    ]
+    listed = set(Status) - {Status.ACCEPTED} if several else {Status.GONE}
+    cases = [case for case in outcome.findings if case.status in listed]
     cases = [case for case in cases if case.check != NOT_CHECKED]
     lines = ["", "== Summary", ""] if several else [""]
     if outcome.statuses.total() > FEW_RUNS and not verbose:
@@ -114,6 +121,8 @@ def _next_steps(outcome: Outcome, verbose: bool, report: str | None) -> list[str
         run.status is Status.UNKNOWN and NOT_CHECKED not in run.result for run in outcome.runs
     ):
         parts.append("fields that checks need: tracekit explain mapping")
+    elif any(run.warning for run in outcome.runs):
+        parts.append(f"explain: {shell.command('explain', PROGRESS)}")
     parts.append(f"HTML report: {report or '--report run.html'}")
     return parts if verbose else [*parts, "details: -v"]
 

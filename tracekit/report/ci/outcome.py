@@ -20,25 +20,30 @@ from typing import Any, NamedTuple
 
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.result import RunResult
+from tracekit.analysis.stall import Stall, State
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clean, count
 from tracekit.errors import TracekitError
 from tracekit.inputs.find.paths import relative
 from tracekit.report.finding import sentences
-from tracekit.report.terminal import explain
+from tracekit.report.terminal import WIDTH, explain
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.run import PROGRESS
 
 
 class Status(StrEnum):
     """The status of a case or a run, worst first.
 
-    ACCEPTED and GONE are violations in the baseline.
+    ACCEPTED and GONE are violations in the baseline. STUCK and MAYBE_STUCK are warnings about a
+    run whose progress is not required.
     """
 
     UNREADABLE = "unreadable"
     VIOLATED = "violated"
     UNKNOWN = "unknown"
+    STUCK = "stuck"
+    MAYBE_STUCK = "maybe stuck"
     GONE = "gone"
     ACCEPTED = "accepted"
     HOLDS = "holds"
@@ -47,6 +52,9 @@ class Status(StrEnum):
     def exit_code(self) -> int:
         """Nonzero if this status fails the command."""
         return {Status.UNREADABLE: 2, Status.VIOLATED: 1, Status.UNKNOWN: 3}.get(self, 0)
+
+
+WARNINGS = {State.STUCK: Status.STUCK, State.SUSPECTED: Status.MAYBE_STUCK}
 
 
 def worst(statuses: Iterable[str]) -> Status:
@@ -74,7 +82,7 @@ class Place(NamedTuple):
 
 @immutable_value
 class Case:
-    """One required check of one run, or one unreadable file. Its texts have no control characters.
+    """A required check of a run, a stall, or an unreadable file. No text has control characters.
 
     Attributes
     ----------
@@ -142,7 +150,14 @@ class CheckedRun:
             for check in self.result.checks
             if check.reasons or check.check not in self.accepted
         )
-        return replace(self.result, checks=tuple(checks))
+        stall = None if PROGRESS in self.accepted else self.result.stall
+        return replace(self.result, checks=tuple(checks), stall=stall)
+
+    @property
+    def warning(self) -> Status | None:
+        """The status of a stall that no check reports."""
+        stall = self.result.stall
+        return WARNINGS.get(stall.state) if stall and PROGRESS not in self.result else None
 
     @cached_property
     def status(self) -> Status:
@@ -168,7 +183,30 @@ class CheckedRun:
             ),
             tried=("tracekit explain mapping, which lists the fields that checks need",),
         )
-        return [self._case(check) for check in causes_first(checks) or [nothing]]
+        cases = [self._case(check) for check in causes_first(checks) or [nothing]]
+        if self.result.stall and self.warning:
+            cases.append(self._stall_case(self.result.stall, self.warning))
+        return cases
+
+    def _stall_case(self, stall: Stall, status: Status) -> Case:
+        from tracekit.report.stall import describe_stall
+
+        summary = sentences(stall.summary)[0]
+        lines = describe_stall(stall, WIDTH, PROGRESS in self.result)
+        steps = tuple(
+            (self.locate(note.source), shorten(clean(note.text), 500))
+            for note in stall.notes
+            if note.event
+        )
+        return Case(
+            self.name,
+            PROGRESS,
+            status,
+            self.locate(stall.source),
+            shorten(clean(summary), 500),
+            "\n".join(lines),
+            steps,
+        )
 
     def _case(self, check: CheckResult) -> Case:
         case = Case(
@@ -185,6 +223,11 @@ class CheckedRun:
             return replace(case, status=Status.GONE, summary=gone, text=gone)
         if check.verdict is Verdict.HOLDS:
             return case
+
+        stall = self.result.stall
+        if check.check == PROGRESS and stall and stall.state in WARNINGS:
+            status = Status.ACCEPTED if PROGRESS in self.accepted else case.status
+            return self._stall_case(stall, status)
 
         case = replace(case, text=explain(check, self.result))
         if check.verdict is Verdict.UNKNOWN:
@@ -260,6 +303,8 @@ class Outcome:
             for status in Status
             if numbers[status]
         )
+        warnings = Counter(run.warning for run in self.runs)
+        each += "".join(f"; {warnings[status]:,} {status}" for status in Status if warnings[status])
         skipped = f"; {count(self.skipped, 'file')} skipped" if self.skipped else ""
         return f"{count(numbers.total(), 'run')}: {each}{skipped}"
 

@@ -14,12 +14,20 @@ from tracekit.base import shell
 from tracekit.base.words import count
 from tracekit.registry import checks
 from tracekit.report.ci.outcome import Case, Outcome, Place, Status, shorten, within
+from tracekit.report.progress import RULE
+from tracekit.trace.run import PROGRESS
 from tracekit.version import TOOL
 
 SCHEMA = (
     "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
 )
-LEVELS = {Status.UNREADABLE: "error", Status.VIOLATED: "error", Status.UNKNOWN: "warning"}
+LEVELS = {
+    Status.UNREADABLE: "error",
+    Status.VIOLATED: "error",
+    Status.UNKNOWN: "warning",
+    Status.STUCK: "warning",
+    Status.MAYBE_STUCK: "note",
+}
 """Violations in the baseline are left out, because GitHub ignores `suppressions` and would open an
 alert for each."""
 FINGERPRINT = "tracekit/v1"
@@ -54,6 +62,8 @@ def render(outcome: Outcome) -> str:
 def _rule(name: str) -> dict[str, Any]:
     known = checks().get(name)
     summary = shorten(" ".join(known.summary.split()), 500) if known and known.summary else name
+    if name == PROGRESS:
+        summary = RULE
     more = shell.command("explain", name)
     return {
         "id": name,

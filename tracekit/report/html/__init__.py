@@ -14,6 +14,7 @@ diagram:
 - ``arrows.py`` gives each message a type, which ``static/messages.js`` draws and ``legend.js``
   filters.
 - ``snapshots.py`` lists the snapshots with their ledgers.
+- ``stall.py`` says where progress stopped.
 - ``states.py`` packs the changes of state (`tracekit.report.state`), which
   ``static/state_panel.js`` shows.
 - ``lines.py`` packs the original lines for ``static/lines.js``. ``static/dock.js`` holds both

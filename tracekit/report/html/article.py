@@ -5,7 +5,9 @@ from __future__ import annotations
 from tracekit.base.immutable import immutable_value
 from tracekit.checks.rules.check import Check
 from tracekit.report.finding import sentences
+from tracekit.report.progress import RULE
 from tracekit.results import CheckResult, Step, Verdict, Violation
+from tracekit.trace.run import PROGRESS
 
 
 @immutable_value
@@ -54,6 +56,8 @@ class Article:
         """The sentence that says what happened, and the rest, which is usually the rule."""
         if self.story:
             return sentences(self.story.summary)
+        if self.check.check == PROGRESS:
+            return sentences(RULE)
         return sentences(self.about.summary if self.about else "")
 
     @property

@@ -40,15 +40,22 @@ from tracekit.report.html.columns import Columns
 from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.lines import OriginalLines
-from tracekit.report.html.lines_privacy import find_guessed_events, withhold_examples
+from tracekit.report.html.lines_privacy import (
+    find_guessed_events,
+    withhold_examples,
+    withhold_quotes,
+)
 from tracekit.report.html.packing import compress, plain, shorten
 from tracekit.report.html.part import part_of
 from tracekit.report.html.snapshots import SnapshotList
+from tracekit.report.html.stall import StallArticle
 from tracekit.report.html.states import pack_state
 from tracekit.report.html.violations import list_violations
 from tracekit.report.measurements import measured
+from tracekit.report.progress import warn_of_stall
 from tracekit.results import CheckResult, Step, Verdict
 from tracekit.trace.guesses import guesses_among
+from tracekit.trace.run import PROGRESS
 from tracekit.trace.schema import Kind
 
 SIZE = 12_000_000
@@ -117,6 +124,8 @@ class Report:
         known = checks()
         articles: list[Article] = []
         results = causes_first(self.checks)
+        if self.warning:
+            results = [check for check in results if check.check != PROGRESS]
         for check in sorted(results, key=lambda c: (not c.required, ORDER.index(c.verdict))):
             about = known.get(check.check)
             listed = [
@@ -125,6 +134,32 @@ class Report:
             ]
             articles += listed or [Article(f"{self.prefix}{check.check}", check, about)]
         return articles
+
+    @cached_property
+    def stall(self) -> StallArticle | None:
+        """Where progress stopped, without the lines that the page may not have."""
+        if self.result.stall is None:
+            return None
+        stall = withhold_quotes(self.result.stall, self.execution.trace, self.which_lines)
+        return StallArticle(f"{self.prefix}stall", stall)
+
+    @property
+    def warning(self) -> str:
+        """Says that the run is stuck or may be. Otherwise it is empty."""
+        return warn_of_stall(self.result)
+
+    @property
+    def opens_with_stall(self) -> bool:
+        """Whether the stall precedes all other articles. Only a safety violation outranks it."""
+        return bool(self.warning) and not self.having(Verdict.VIOLATED)
+
+    @property
+    def badge(self) -> tuple[str, str]:
+        """The style and the text of the page's heading. A stuck run must not look like a pass."""
+        verdict = self.result.verdict
+        if verdict is Verdict.HOLDS and self.stall and self.stall.is_warning:
+            return "stuck", self.stall.label
+        return verdict, verdict.upper()
 
     @cached_property
     def surroundings(self) -> dict[str, list[Nearby]]:
@@ -189,13 +224,16 @@ class Report:
 
     @property
     def opens_with_run(self) -> bool:
-        """Whether the page opens with the run itself: no required check is violated or unknown."""
+        """Whether the run precedes its checks: no required check is violated or unknown."""
         return not self.having(Verdict.VIOLATED) and not self.having(Verdict.UNKNOWN)
 
     @cached_property
     def advice(self) -> overview.Advice | None:
         """What to do next, if the run is UNKNOWN."""
-        return overview.advise(self.result, self.having(Verdict.UNKNOWN))
+        unknown = self.having(Verdict.UNKNOWN)
+        if self.warning and PROGRESS in self.result and not unknown:
+            return None  # The stall has its own advice.
+        return overview.advise(self.result, unknown)
 
     @cached_property
     def leaders(self) -> Article | None:
@@ -218,12 +256,15 @@ class Report:
     @cached_property
     def headline(self) -> str:
         """The reason for the verdict, in one line."""
-        return verdict_line(self.result)
+        line = verdict_line(self.result)
+        if self.warning not in line:
+            line += f"; {self.warning}"
+        return f"Holds: {line}" if self.warning and self.result.verdict is Verdict.HOLDS else line
 
     @property
     def summary(self) -> TraceSummary:
         """The summary of the input, without the lines that the page may not have."""
-        return withhold_examples(self.result.trace, self.which_lines)
+        return withhold_examples(self.result.trace, self.which_lines, self.result.stall)
 
     @property
     def read(self) -> list[str]:
@@ -364,6 +405,10 @@ class Report:
             findings[name]["around"] = [mark for mark in marks if mark["event"] is not None]
 
         findings[f"{self.prefix}run"] = self._overview(columns)
+        if stall := self.stall:
+            findings[stall.id] = _drawn(
+                "unknown", stall.is_warning, stall.steps, stall.picture, columns
+            )
         if self.compared:
             findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)
         for snapshot in self.snapshots.listed:
@@ -396,6 +441,8 @@ class Report:
         named = [step.event for a in self.articles for step, _ in a.steps]
         named += [step.event for step, _ in self.snapshot.steps] if self.snapshot else []
         named += self.snapshots.named_events
+        if self.stall:
+            named += [step.event for step, _ in self.stall.steps if step.event]
         named += [
             event for a in self.articles if a.story for event in EVENT.findall(a.story.damage)
         ]
@@ -466,7 +513,7 @@ def _drawn(
         event = columns.of(step.event)
         if event is None:
             continue
-        culprit = len(shown) if role == "culprit" else culprit
+        culprit = len(shown) if role in ("culprit", "stop") else culprit
         message = [columns.of(end) for end in step.message or ()]
         shown.append(
             {

@@ -3,7 +3,7 @@
 People share reports, and such lines may hold secrets.
 
 The exception is input that may have hidden an event. It is the reason for a verdict, so the page
-quotes examples.
+quotes examples. It also quotes the few lines that show why a run is stuck.
 """
 
 from __future__ import annotations
@@ -12,13 +12,15 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from tracekit.analysis.result import TraceSummary
+from tracekit.analysis.stall import Stall, State
 from tracekit.base.arrays import Bool
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.read.language.verbs import IGNORE
+from tracekit.registry import formats
 from tracekit.report.html.axis import Numbering
-from tracekit.trace.accounts import TemplateUse
-from tracekit.trace.trace import SkipKind, having, skip_kind
+from tracekit.trace.accounts import DRAFTED, TemplateUse
+from tracekit.trace.trace import SkipKind, Trace, having, skip_kind
 
 CHOICES = ("used", "all", "none")
 WITHHELD = "(left out; --report-lines all shows it)"
@@ -49,21 +51,54 @@ def find_guessed_events(drawn: Execution, checked: int, quoted: Iterable[str]) -
     return is_guessed
 
 
-def withhold_examples(summary: TraceSummary, choice: str) -> TraceSummary:
+def withhold_quotes(stall: Stall, trace: Trace, choice: str) -> Stall:
+    """Removes the text of the quotes that the page may not have. Places and counts stay.
+
+    By default, a line that gave no event is left out of a mere remark. It is also left out if the
+    user may have ignored it: a trace records only how many lines were ignored, not which.
+    """
+    if choice == "all":
+        return stall
+    shows_unused = stall.state is not State.NOTED and not _user_ignores_lines(trace)
+    quotes = []
+    for quote in stall.quotes:
+        is_shown = choice == "used" and (shows_unused or trace.find(quote.source) is not None)
+        quotes.append(quote if is_shown else replace(quote, text=WITHHELD))
+    return replace(stall, quotes=tuple(quotes))
+
+
+def _user_ignores_lines(trace: Trace) -> bool:
+    """Blank lines do not count, nor do those that a built-in format or a draft passes over."""
+    own = [one for one in trace.accounts if one.reader not in (DRAFTED, *formats())]
+    if any(use.count and _ignores(use) for account in own for use in account.templates):
+        return True
+    return bool(own and trace.set_aside.count_of(SkipKind.IGNORED))
+
+
+def withhold_examples(
+    summary: TraceSummary, choice: str, stall: Stall | None = None
+) -> TraceSummary:
     """Removes the text of lines that cannot affect the verdict, unless the choice is ``all``."""
     if choice == "all":
         return summary
+    # Any example may be one of the lines that a withheld quote stands for.
+    shows_relevant = not (choice == "none" and stall and stall.quotes)
     accounts = []
     for account in summary.accounts:
         shapes = [
-            shape if shape.fields else replace(shape, example=WITHHELD) for shape in account.shapes
+            shape
+            if shape.fields and shows_relevant
+            else replace(shape, example=WITHHELD, dismiss="")
+            for shape in account.shapes
         ]
         templates = [
             replace(use, understood="") if _ignores(use) else use for use in account.templates
         ]
         accounts.append(replace(account, shapes=tuple(shapes), templates=tuple(templates)))
     skipped = [
-        entry if skip_kind(entry["reason"]) is SkipKind.UNREADABLE else {**entry, "text": WITHHELD}
+        entry
+        if shows_relevant and skip_kind(entry["reason"]) is SkipKind.UNREADABLE
+        else {**entry, "text": WITHHELD}
         for entry in summary.set_aside_first
     ]
     return replace(summary, accounts=tuple(accounts), set_aside_first=tuple(skipped))

@@ -84,7 +84,7 @@ export async function start(pictures) {
 function chooseFirst(reports) {
   if (reports[0].article.dataset.check === "diff") return reports[0];
   const find = (/** @type {string} */ verdict) => reports.find(({ root }) => root.querySelector(`h1.${verdict}`));
-  return find("violated") ?? find("unknown") ?? reports[0];
+  return find("violated") ?? find("unknown") ?? find("stuck") ?? reports[0];
 }
 
 /** In a notebook the page has no URL of its own, so its links would navigate the notebook. @param {MouseEvent} click */
