@@ -41,8 +41,8 @@ if TYPE_CHECKING:
 HORIZON = 5000
 """By default, a window can hand on this many recent events to the next, whether they are known to
 matter or not."""
-NOT_UNDERSTOOD = ("TK201", "TK212")
-"""The errors for an unknown format, and for a template that matches no line."""
+NOT_UNDERSTOOD = ("TK201", "TK210", "TK212", "TK231", "TK233")
+"""The errors for logs whose lines could be read, but did not make a run."""
 MIN_SPLIT = 50_000
 """A run with fewer events is not worth splitting, whatever it is estimated to need."""
 

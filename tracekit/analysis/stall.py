@@ -36,7 +36,7 @@ class Quote:
     Attributes
     ----------
     role: ``repeated`` since progress stopped, ``rare`` and logged there, the ``last`` of a silent
-        process, the one ``before`` a panic, or part of a ``panic``.
+        process, the one ``before`` a panic, part of a ``panic``, or the ``tester``'s verdict.
     source, last_source: the places of this line and of the last one like it.
     processes: who logged them, as far as that is known.
     """
@@ -79,7 +79,7 @@ class Stall:
     Attributes
     ----------
     kind: a stable name: that of the owed work, such as ``commit``, or ``panic``, ``availability``,
-        ``leader-churn`` or ``errors``.
+        ``leader-churn``, ``errors`` or ``test-failed``.
     event, source: where progress stopped.
     waiting, waits_for: the processes that cannot go on, and those that must act for them.
     waited_ns, usual_ns: how long the work has been owed, and how long it used to take.

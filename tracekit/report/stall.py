@@ -5,10 +5,11 @@ from __future__ import annotations
 from itertools import groupby
 
 from tracekit.analysis.stall import Quote, Stall, State
-from tracekit.base.words import clean, listed, wrapped
+from tracekit.base.words import clean, listed, shorten, wrapped
 
 LABELS = {State.STUCK: "STUCK", State.SUSPECTED: "MAYBE STUCK", State.NOTED: "PROGRESS"}
 MAX_NAMED = 5
+MAX_QUOTED = 300
 
 
 def describe_stall(stall: Stall, width: int, is_required: bool) -> list[str]:
@@ -21,7 +22,10 @@ def describe_stall(stall: Stall, width: int, is_required: bool) -> list[str]:
         for quote in quotes:
             times = f"{quote.count:,} × " if quote.count > 1 else ""
             lines += [
-                f"  {line}" for line in _with_place(times + quote.text, quote.source, width - 2)
+                f"  {line}"
+                for line in _with_place(
+                    times + shorten(quote.text, MAX_QUOTED), quote.source, width - 2
+                )
             ]
     if stall.advice:
         lines += wrapped(clean(stall.advice), width)
@@ -40,11 +44,12 @@ def _introduce(quotes: list[Quote], stall: Stall) -> str:
     names = sorted({name for quote in quotes for name in quote.processes})
     is_named = all(quote.processes for quote in quotes) and len(names) <= MAX_NAMED
     by = f" by {listed(names)}" if is_named else ""
-    has_point = stall.event is not None
+    has_point = bool(stall.waiting)
     return {
         "last": f"Nothing more was logged{by} after:",
         "rare": f"Logged{by} at that point, and not again:" if has_point else "Near the end:",
         "repeated": f"Repeated{by} since:" if has_point else f"Repeated{by} up to the end:",
+        "tester": "The test says:",
         "before": "The last line before it:",
         "panic": f"The fatal error{by.replace(' by ', ' of ')}:",
     }[quotes[0].role]

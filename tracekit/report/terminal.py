@@ -370,6 +370,9 @@ def _assumptions_block(result: RunResult, verbose: bool, width: int) -> str:
         blocks.append(_labelled_block("READ", lines, width, dismissals | templates))
     if result.cuts:
         blocks.append(_labelled_block("PARTS", describe_cuts(result), width))
+    unsearched = [one for one in result.not_checked if one.startswith(f"{PROGRESS} (")]
+    if unsearched and not verbose:
+        blocks.append(_labelled_block("NOT CHECKED", unsearched, width))
     already_shown = {violation.broken_assumption for violation in result.violations}
     broken = [
         one

@@ -88,6 +88,8 @@ class Account:
     shapes: the lines that were not understood, rare ones first.
     notes: other things to know about the input, each a sentence.
     templates: if the input was read by saying what its lines mean, the use of each template.
+    run_bounds: if the input has several runs, the line at which this one starts, those at which
+        the following runs without events start, and the line after them.
     """
 
     source: str
@@ -99,6 +101,7 @@ class Account:
     shapes: tuple[Shape, ...] = ()
     notes: tuple[str, ...] = ()
     templates: tuple[TemplateUse, ...] = field(default=(), kw_only=True)
+    run_bounds: tuple[int, ...] = field(default=(), kw_only=True, compare=False)
 
     @property
     def is_described(self) -> bool:

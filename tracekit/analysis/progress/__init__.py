@@ -7,8 +7,10 @@ rounds. Each protocol declares its work (`tracekit.checks.rules.work`).
     faults.py      who is down at the end, and when the last fault was repaired
     overdue.py     decides which open work has waited too long
     chart.py       each process's measure
+    evidence.py    the lines that go with a wait
     story.py       tells why the most basic of these waits goes on
-    search.py      runs these steps, and looks for panics and other trouble
+    symptoms.py    panics, missed targets, leaders that do not last, and errors
+    search.py      runs these steps
     check.py       the result of ``--check progress``
     unread.py      quotes the logs that could not be read as a run
 """

@@ -7,7 +7,6 @@ import numpy as np
 from tracekit.analysis.progress.overdue import Overdue
 from tracekit.analysis.stall import Chart, Curve
 from tracekit.base.arrays import Int64, order_by, unique
-from tracekit.base.words import plural
 from tracekit.checks.rules.work import OPEN
 
 MAX_POINTS = 60
@@ -44,8 +43,6 @@ def draw_chart(overdue: Overdue) -> Chart:
         )
 
     stopped = int(place(np.array([overdue.since]))[0])
-    measure = (
-        work.measure.name if work.measure else f"{plural(work.piece.partition(' ')[2])} finished"
-    )
+    measure = work.measure.name if work.measure else f"{work.pieces} finished"
     unit = "ns" if overdue.is_timed else log.unit
     return Chart(measure, unit, stopped, stopped + overdue.waited, tuple(curves))

@@ -26,8 +26,9 @@ FEW_EVENTS = 5
 def with_progress(result: RunResult, execution: Execution, is_asked: bool) -> RunResult:
     """Searches a whole run. An excerpt lacks most of its events, so it shows nothing."""
     if execution.excerpt is not None or not len(execution.trace):
-        why = Statement(Why.EVENTS_MISSING, "this is an excerpt, or has no events")
-        return without_progress(result, why, is_asked)
+        sentence = "this is an excerpt" if execution.excerpt else "the run has no events"
+        why = Statement(Why.EVENTS_MISSING, sentence)
+        return without_progress(result, why, is_asked) if is_asked else result
     is_judged = result.verdict is not Verdict.UNKNOWN
     if not is_asked and _ends_well(execution):
         return result

@@ -2,10 +2,11 @@
 
 A wait begins when the work is opened, when its line last moved, or when the last fault was
 repaired, whichever is latest. It ends with the log of its owner, so a log that was cut earlier than
-the others accuses nobody. It is too long if both of these hold:
+the others accuses nobody. It is too long if the work was retried many times, or if both of these
+hold:
 
 - It is much longer than such work used to take: in time, or else in lines.
-- The run has meanwhile gone through many retries, or many rounds of anything else.
+- The run has meanwhile gone through many rounds of something, such as heartbeats.
 """
 
 from __future__ import annotations
@@ -26,6 +27,8 @@ MIN_ROUNDS = 10
 TIMES_USUAL = 10
 TIMES_SLOW = 3
 """A wait must be `TIMES_USUAL` the median, and this many times the 90th percentile."""
+LONG_WAIT_NS = 20 * 10**9
+"""After this long, fewer retries are enough."""
 MAX_WAITS = 16
 """Only this many of the oldest waits of a kind of work are examined."""
 
@@ -41,6 +44,7 @@ class Overdue:
     since: the event from which the work has been owed without progress.
     undisturbed: the same, or the last repair if that is later.
     waited, usual: in ns, or if it is not `is_timed` in lines of the log.
+    is_long: false for a wait that is only shown because the user looks for a lead.
     """
 
     work: Work
@@ -54,16 +58,25 @@ class Overdue:
     waited: int
     usual: int | None
     rounds: int
+    is_long: bool
 
 
-def find_overdue(work: Work, logs: Logs) -> Iterator[Overdue]:
-    """Yields the waits that are too long, oldest first."""
+def find_overdue(work: Work, logs: Logs, with_short: bool) -> Iterator[Overdue]:
+    """Yields the waits that are too long, oldest first. with_short: also the other ones."""
     if not (work.closed == OPEN).any():
         return
     judge = _Judge(work, logs)
     for piece, moved, since in judge.find_waits():
-        if overdue := judge.judge(piece, moved, since):
+        overdue = judge.judge(piece, moved, since, with_short)
+        if overdue and (overdue.is_long or with_short):
             yield overdue
+
+
+def _has_retried(retries: int, waited: int, is_timed: bool) -> bool:
+    """A protocol's own attempts are its pace, so enough of them decide by themselves."""
+    if is_timed and waited > LONG_WAIT_NS:
+        return retries > MIN_RETRIES // 2
+    return retries >= MIN_RETRIES and (not is_timed or waited > MIN_WAIT_NS)
 
 
 class _Judge:
@@ -96,43 +109,44 @@ class _Judge:
         oldest = order_by(rank[since])[:MAX_WAITS]
         return [(int(owed[one]), int(moved[one]), int(since[one])) for one in oldest]
 
-    def judge(self, piece: int, moved: int, since: int) -> Overdue | None:
-        """Measures one wait."""
+    def judge(self, piece: int, moved: int, since: int, with_short: bool) -> Overdue | None:
+        """Measures one wait. It returns None for one that plainly does not count."""
         owner = self.trace.processes[self.work.owner[piece]]
         log = self.logs.of(owner)
         if log is None:
             return None
         undisturbed = self._skip_repairs(since, owner)
-        if not self.work.may_deadlock and self._is_recent(log, undisturbed):
+        if not (with_short or self.work.may_deadlock) and self._is_recent(log, undisturbed):
             return None
 
         wait = self.work.describe(piece)
         stretch, start = log.since(undisturbed)
+        if wait.done_if and (stretch.search(wait.done_if) & stretch.writers.among([owner])).any():
+            return None
         is_timed = stretch.times is not None
         lengths = self._durations if is_timed else self._count_lines(log)
         usual = int(np.median(lengths)) if len(lengths) else None
 
-        def measure(row: int) -> int:
-            if stretch.times is None or self.order.time is None:
-                return log.length - int(log.locate(np.array([row]))[0])
-            return int(stretch.times[-1] - self.order.time[row])
-
-        retries = int((self.order.rank[wait.retries] >= self.order.rank[undisturbed]).sum())
-        if retries >= MIN_RETRIES:
-            rounds = retries
-            is_long = not is_timed or measure(undisturbed) > MIN_WAIT_NS
-            is_long &= measure(undisturbed) > TIMES_SLOW * min(lengths.tolist(), default=0)
-        else:
+        waited = log.measure_rest(stretch, undisturbed)
+        rounds = int((self.order.rank[wait.retries] >= self.order.rank[undisturbed]).sum())
+        is_long = _has_retried(rounds, waited, is_timed)
+        if not is_long:
             rounds = stretch.count_rounds(start, self.work.opened, (usual or 0) if is_timed else 0)
-            is_long = rounds >= (MIN_ROUNDS if len(lengths) else 2 * MIN_ROUNDS)
-            is_long &= measure(undisturbed) > self._find_limit(lengths, is_timed)
-        if not is_long and not wait.is_certain:
-            return None
-        if wait.done_if and (stretch.search(wait.done_if) & stretch.writers.among([owner])).any():
-            return None
-        waited = measure(since)
+            has_gone_on = rounds >= (MIN_ROUNDS if len(lengths) else 2 * MIN_ROUNDS)
+            is_long = has_gone_on and waited > self._find_limit(lengths, is_timed)
         return Overdue(
-            self.work, wait, owner, log, moved, since, undisturbed, is_timed, waited, usual, rounds
+            self.work,
+            wait,
+            owner,
+            log,
+            moved,
+            since,
+            undisturbed,
+            is_timed,
+            log.measure_rest(stretch, since),
+            usual,
+            rounds,
+            is_long or wait.is_certain,
         )
 
     def _skip_repairs(self, since: int, owner: str) -> int:
@@ -147,7 +161,7 @@ class _Judge:
         time = self.order.time
         if time is not None and log.length == log.numbers[-1]:
             return bool(time[log.rows[-1]] - time[row] <= MIN_WAIT_NS)
-        return bool(log.length - log.locate(np.array([row]))[0] < MIN_RETRIES - 1)
+        return bool(log.length - log.locate(np.array([row]))[0] < MIN_RETRIES // 2)
 
     def _find_limit(self, lengths: Int64, is_timed: bool) -> int:
         floor = self.work.patience_ns if is_timed else 0

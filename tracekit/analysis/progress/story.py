@@ -2,25 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from enum import IntEnum
 
 import numpy as np
 
 from tracekit.analysis.progress.chart import draw_chart
+from tracekit.analysis.progress.evidence import choose_quotes, is_silent
 from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.lines.logs import Logs
-from tracekit.analysis.progress.lines.quotes import NEARBY, ROUTINE, Lead, Tally, choose, quote
+from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
+from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.progress.overdue import MIN_ROUNDS, Overdue
-from tracekit.analysis.stall import Note, Quote, Stall, State
-from tracekit.base.arrays import isin
+from tracekit.analysis.stall import Note, Stall, State
+from tracekit.base.arrays import Bool
 from tracekit.base.words import count, duration, with_subjects
 from tracekit.checks.rules.work import NO_EVENT
 from tracekit.trace.accounts import DRAFTED
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-MAX_SUSPECTS = 9
-MAX_SILENT = 2
+RECEIVES = r"(?i)rec[ie]+v|recv|accept|reject|refuse|match|conflict|handl|reply|\b(?:got|from)\b|<-"
+IN_VAIN = r"(?i)time[d ]*out|connect|\bnot? (?:\w+ )?(?:receiv|heartbeat|reply)"
 CAMPAIGNS = r"(?i)candidate|request.?vote|(?:start|begin|kick)\w* .{0,12}election"
 
 
@@ -30,27 +33,35 @@ class Doubt(IntEnum):
     NONE = 0
     MISREAD = 1
     SILENT = 2
-    """A server has stopped logging, and a test may have stopped it without saying so."""
+    """A server logs nothing, or no message, and a test may have stopped it without saying so."""
     UNDESCRIBED = 3
-    CUT_OFF = 4
+    SHORT = 4
+    CUT_OFF = 5
     """A minority cannot reach the others, which go on."""
 
 
 def find_doubt(overdue: Overdue, logs: Logs) -> Doubt:
     """Decides whether a wait that is too long means that the run is stuck."""
-    wait = overdue.wait
     if overdue.work.undescribed:
-        return Doubt.UNDESCRIBED
+        return Doubt.UNDESCRIBED if overdue.is_long else Doubt.SHORT
+    doubt = _find_other_explanation(overdue, logs)
+    return doubt if overdue.is_long else max(doubt, Doubt.SHORT)
+
+
+def _find_other_explanation(overdue: Overdue, logs: Logs) -> Doubt:
+    wait = overdue.wait
     if wait.done_by:
-        if not _is_silent(wait.done_by, overdue, logs):
+        if not is_silent(wait.done_by, overdue, logs):
             return Doubt.CUT_OFF
         if logs.of(wait.done_by) is overdue.log:
             return Doubt.SILENT
     if wait.is_local:
-        if _is_silent(overdue.owner, overdue, logs):
+        if is_silent(overdue.owner, overdue, logs):
             return Doubt.SILENT
         if wait.is_cut_off or _campaigns(overdue):
             return Doubt.CUT_OFF
+        if not _receives(overdue):
+            return Doubt.SILENT
     for account in logs.trace.accounts:
         has_near_misses = account.is_described and any(shape.fields for shape in account.shapes)
         if has_near_misses or account.reader == DRAFTED:
@@ -58,27 +69,27 @@ def find_doubt(overdue: Overdue, logs: Logs) -> Doubt:
     return Doubt.NONE
 
 
-def _is_silent(name: str, overdue: Overdue, logs: Logs) -> bool:
-    """Whether a process that has a log is absent from the later half of a wait."""
-    log = logs.of(name)
-    if log is None:
-        return False
-    stretch, start = log.since(overdue.undisturbed)
-    if (
-        log is overdue.log
-        or stretch.times is None
-        or log.order.time is None
-        or not overdue.is_timed
-    ):
-        return log.order.is_shared and not stretch.is_running(name, start)
-    return bool(stretch.times[-1] < log.order.time[overdue.since] + overdue.waited // 2)
-
-
 def _campaigns(overdue: Overdue) -> bool:
-    """Whether the owner keeps logging elections that gave no events."""
+    """Whether the owner keeps logging elections that give no events."""
+    stretch, is_late = _find_late_lines(overdue)
+    if "raft.become_candidate" in overdue.log.trace.names:
+        return False
+    return int((is_late & stretch.search(CAMPAIGNS)).sum()) >= MIN_REPEATS
+
+
+def _receives(overdue: Overdue) -> bool:
+    """Whether the owner still gets messages. One that is cut off may log much else."""
+    stretch, is_late = _find_late_lines(overdue)
+    is_receive = (stretch.rows >= 0) & (overdue.log.trace.kind[stretch.rows] == Kind.RECEIVE)
+    is_receive |= stretch.search(RECEIVES) & ~stretch.search(IN_VAIN)
+    return int((is_late & is_receive).sum()) >= MIN_REPEATS
+
+
+def _find_late_lines(overdue: Overdue) -> tuple[Stretch, Bool]:
+    """The owner's lines in the later half of its wait."""
     stretch, start = overdue.log.since(overdue.undisturbed)
-    is_campaign = stretch.search(CAMPAIGNS) & stretch.writers.among([overdue.owner])
-    return int(is_campaign[(start + len(stretch)) // 2 :].sum()) >= 2
+    is_late = np.arange(len(stretch)) >= (start + len(stretch)) // 2
+    return stretch, is_late & stretch.writers.among([overdue.owner])
 
 
 def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
@@ -91,11 +102,13 @@ def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
     others = {
         other.wait.missing: other
         for its_doubt, other in waits
-        if its_doubt is doubt and other.wait.missing != wait.missing
+        if its_doubt is doubt
+        and other.wait.missing != wait.missing
+        and (wait.is_local or not other.wait.is_local)
     }
     notes += [(f"{_state_wait(other)} either.", other.since) for other in list(others.values())[:1]]
 
-    bystanders = set(faults.stopped)
+    bystanders = {*faults.stopped, *wait.bystanders}
     for its_doubt, other in waits:
         if its_doubt is Doubt.CUT_OFF and doubt is not Doubt.CUT_OFF:
             bystanders.update(other.wait.waiting)
@@ -107,7 +120,7 @@ def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
         trace.event(root.since),
         trace.source(root.since),
         as_notes(notes, trace),
-        tuple(_choose_quotes(root, logs, bystanders - set(wait.waiting))),
+        tuple(choose_quotes(root, logs, bystanders - set(wait.waiting))),
         tuple(wait.waiting),
         tuple(wait.waits_for),
         root.waited if root.is_timed else None,
@@ -147,6 +160,8 @@ def _conclude(doubt: Doubt, root: Overdue) -> tuple[State, str]:
                 State.SUSPECTED,
                 f"To be sure, describe the line in which {root.work.undescribed}.",
             )
+        case Doubt.SHORT:
+            return State.NOTED, "The log ends too soon to say that the run is stuck."
         case Doubt.CUT_OFF:
             return (
                 State.NOTED,
@@ -155,8 +170,8 @@ def _conclude(doubt: Doubt, root: Overdue) -> tuple[State, str]:
 
 
 def _summarize(overdue: Overdue) -> str:
-    if overdue.wait.is_certain and overdue.rounds < MIN_ROUNDS:
-        return f"{overdue.wait.missing}."
+    if not overdue.waited or (overdue.wait.is_certain and overdue.rounds < MIN_ROUNDS):
+        return f"{overdue.wait.missing} before the log ended."
     if overdue.work.undescribed:
         return f"{_state_wait(overdue)}, as far as the lines that were read show."
     if not overdue.usual:
@@ -176,44 +191,3 @@ def _state_length(length: int, overdue: Overdue) -> str:
 def rough_duration(ns: int) -> str:
     """A time with two significant digits."""
     return duration(int(float(f"{ns:.2g}")))
-
-
-def _choose_quotes(root: Overdue, logs: Logs, bystanders: Collection[str]) -> list[Quote]:
-    """The last lines of those that fell silent, a rare line at that point, and what repeats since."""
-    wait = root.wait
-    suspects = [name for name in (*wait.waiting, *wait.waits_for) if name not in bystanders]
-    suspects = list(dict.fromkeys(suspects))[:MAX_SUSPECTS]
-    is_of_clients = root.work.kind == "call"
-    silent = [name for name in suspects if not is_of_clients and _is_silent(name, root, logs)]
-    last_lines = [line for name in silent[::-1] if (line := _quote_last(name, root, logs))]
-    if wait.is_certain or (wait.is_local and root.owner in silent):
-        return [line for line in last_lines if not wait.is_certain and root.owner in line.processes]
-
-    repeated: list[Lead] = []
-    rare: list[Lead] = []
-    for log in dict.fromkeys(filter(None, [root.log, *map(logs.of, suspects)])):
-        if is_of_clients and not log.text:
-            continue
-        stretch, start = log.since(root.since)
-        is_wanted = ~stretch.subjects.among(bystanders) & ~isin(stretch.rows, root.work.opened)
-        repeated += Tally(stretch, start, is_wanted).find_repeated(wait.waiting)
-
-        is_by_suspect = stretch.writers.among(wait.waiting) | ~stretch.subjects.present
-        moved = np.searchsorted(stretch.numbers, log.locate(np.array([root.moved]))[0])
-        first = max(start - NEARBY, int(moved) if root.moved >= 0 else start)
-        rare += Tally(stretch, first, is_by_suspect & (stretch.rows < 0)).find_rare(start + NEARBY)
-
-    leads = choose(repeated, 3)
-    leads = [lead for lead in leads if lead.gravity > ROUTINE] or leads
-    shown = {line.source for line in last_lines}
-    once = [lead for lead in choose(rare, 1) if lead.quote.source not in shown]
-    return [*last_lines[:MAX_SILENT], *(lead.quote for lead in (*once, *leads))]
-
-
-def _quote_last(name: str, root: Overdue, logs: Logs) -> Quote | None:
-    log = logs.of(name)
-    if log is None:
-        return None
-    stretch, _ = log.since(root.since)
-    own = np.flatnonzero(stretch.writers.among([name]))
-    return quote(stretch, "last", int(own[-1])) if len(own) else None

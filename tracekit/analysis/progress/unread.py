@@ -12,7 +12,7 @@ from tracekit.analysis.causes.log_files import read_pieces
 from tracekit.analysis.progress.lines.logs import Text, read_stretch
 from tracekit.analysis.progress.lines.panics import find_panic
 from tracekit.analysis.progress.lines.quotes import find_errors
-from tracekit.analysis.progress.search import MAX_LOGS
+from tracekit.analysis.progress.symptoms import MAX_LOGS
 from tracekit.analysis.stall import Stall
 from tracekit.base.words import clean, shorten
 from tracekit.errors import TracekitError

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, combine_codes
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
 from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.reigns import Reigns, next_stop
 from tracekit.checks.leaders.roles import Roles
@@ -12,6 +12,7 @@ from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.raft.votes import recorded_votes
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.timeline import Timeline
+from tracekit.checks.rules.work import MIN_RETRIES
 from tracekit.trace.schema import Kind
 
 REASONS = ("stale log", "split vote", "unreachable peers", "candidate crashed", "outbid", None)
@@ -128,6 +129,7 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
     # it in vain.
     voters = 1 + peers(asked.peer >= 0)
     unreachable = records_responses & roles.stands[failed.until] & (2 * peers(silent) >= voters)
+    unreachable |= records_responses & (2 * peers(_never_answer(failed, asked, silent)) >= voters)
     split = peers(refusal == SPLIT_VOTE) > 0
     records_requests = view.sections.having(asked.at)[section]
     if isinstance(view, ServerStates) and not records_requests.all():
@@ -154,6 +156,16 @@ def _reasons(roles: Roles, failed: Candidacies) -> Int64:
         [UNREACHABLE, STALE_LOG, SPLIT_VOTE, CRASHED, OUTBID],
         NOT_RECORDED,
     )
+
+
+def _never_answer(failed: Candidacies, asked: _Contacts, silent: Bool) -> Bool:
+    """The requests to peers that answer in none of a candidate's many remaining attempts."""
+    pair = factorize(combine_codes(failed.candidate[asked.candidacy], asked.peer))[1]
+    last_answered = np.full(len(asked), -1)
+    np.maximum.at(last_answered, pair[~silent], asked.candidacy[~silent])
+    in_vain = asked.candidacy > last_answered[pair]
+    is_often: Bool = np.bincount(pair[in_vain], minlength=len(asked))[pair] >= MIN_RETRIES
+    return in_vain & is_often
 
 
 def _contacts(view: Timeline, failed: Candidacies, names: tuple[str, ...], kind: Kind) -> _Contacts:

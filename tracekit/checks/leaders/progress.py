@@ -26,6 +26,7 @@ from tracekit.checks.rules.work import (
 )
 from tracekit.execution import Execution, transient
 from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
 
 LASTING = 10
 """A leader has lasted if nobody campaigns for this many times as long as a candidacy takes."""
@@ -39,10 +40,10 @@ def find_work(execution: Execution) -> Iterator[Work]:
     return (elections.as_work() for elections in execution.derive(_elections_of))
 
 
-def find_churn(execution: Execution) -> Int64:
+def find_short_reigns(execution: Execution) -> Int64:
     """The elections of the last leaders, as far back as most were soon deposed while running."""
-    churns = (elections.find_churn() for elections in execution.derive(_elections_of))
-    return max(churns, key=len, default=NO_ROWS)
+    series = (elections.find_short_reigns() for elections in execution.derive(_elections_of))
+    return max(series, key=len, default=NO_ROWS)
 
 
 @transient
@@ -56,6 +57,12 @@ def _elections_of(execution: Execution) -> list[_Elections]:
         view = execution.derive(Timeline)
         groups.append(_Elections(Cluster(execution, view, view.rows), zab_roles(view)))
     return groups
+
+
+def _is_server_log(trace: Trace) -> bool:
+    """Whether the run is in a format that is made to show its leaders."""
+    is_claimed = "raft.election-safety" in (trace.run.claims or ())
+    return is_claimed or (trace.run.system or "").lower() in ("etcd", "zookeeper")
 
 
 class _Elections:
@@ -99,6 +106,7 @@ class _Elections:
         elected = self.rows[self.reigns.at]
         verbs = ("leader", "raft.become_leader")
         trace = self.cluster.execution.trace
+        undescribed = lacks_line(trace, elected, "a server becomes leader", *verbs)
         return Work(
             "election",
             "an election",
@@ -107,7 +115,7 @@ class _Elections:
             owner[counts],
             lambda piece: self._describe(owed),
             measure=self._terms_led(),
-            undescribed=lacks_line(trace, elected, "a server becomes leader", *verbs),
+            undescribed="" if _is_server_log(trace) else undescribed,
             patience_ns=ELECTION_NS,
         )
 
@@ -140,9 +148,10 @@ class _Elections:
         candidates = sorted(view.names[code] for code in unique(view.process[owed]))
         attempts = self._find_attempts(owed)
         elections = count(len(attempts), "election")
-        notes = [
-            (f"{listed(candidates)} stood in {elections} and won none.", int(self.rows[owed[0]]))
-        ]
+        stood = f"{listed(candidates)} stood in {elections} without winning."
+        if len(attempts) == 1:
+            stood = f"{listed(candidates)} began an election, and neither won it nor began another."
+        notes = [(stood, int(self.rows[owed[0]]))]
 
         unanswering, request = self._find_unanswering(int(owed[0]))
         if unanswering:
@@ -154,6 +163,7 @@ class _Elections:
 
         servers = len(view.members) if isinstance(view, ServerStates) else len(self.cluster.ends)
         lead = self.cluster.find_leader(self.roles.leads, self.roles.term)
+        old_leader = [view.name(lead)] if lead >= 0 else []
         is_minority = lead >= 0 and 2 * len(candidates) <= servers
         if is_minority or 2 * len(self.cluster.ends) <= max(servers, 2):
             missing = f"{listed(candidates)} found no leader"
@@ -163,9 +173,10 @@ class _Elections:
             missing + self.cluster.where,
             notes,
             candidates,
-            unanswering or ([view.name(lead)] if lead >= 0 else []),
+            unanswering or old_leader,
             self.rows[attempts],
             done_by=view.name(lead) if is_minority else "",
+            bystanders=[] if is_minority else old_leader,
         )
 
     def _find_attempts(self, owed: Int64) -> Int64:
@@ -194,7 +205,7 @@ class _Elections:
         in_vain = self.order.sort(self.rows[requests[isin(view.peer[requests], peers)]])
         return sorted(view.names[code] for code in peers), int(np.append(in_vain, NO_EVENT)[0])
 
-    def find_churn(self) -> Int64:
+    def find_short_reigns(self) -> Int64:
         """A leader that is killed or cut off cannot step down before its successor is elected."""
         reigns = self.reigns
         if len(reigns) <= MIN_RETRIES or "raft.timeout_now" in self.view.trace.names:

@@ -25,6 +25,10 @@ from tracekit.checks.rules.work import (
 )
 from tracekit.execution import Execution
 
+INSTALLS = r"(?i)(?:(?:install|appl|restor|load)\w*\W?snap|snap\w*\W?(?:install|appl|restor))"
+"""Matches a line in which a server may catch up by a snapshot."""
+FOLLOWER_APPLIES = "a follower applies an entry (=> apply)"
+
 
 def find_work(execution: Execution) -> Iterator[Work]:
     """Yields the commits that each group owes, and then what its servers owe."""
@@ -37,6 +41,8 @@ def find_work(execution: Execution) -> Iterator[Work]:
             yield log.find_lags(log.commits, "catch-up")
         if log.shows_followers(log.applies) or log.never_applies:
             yield log.find_lags(log.applies, "apply")
+        elif len(log.applies.at) and len(log.servers) > 1:
+            yield replace(log.find_lags(log.applies, "apply"), undescribed=FOLLOWER_APPLIES)
 
 
 class _Steps:
@@ -277,7 +283,7 @@ class _Log:
             [] if knows or leader == name else [leader],
             is_local=not (knows or is_everyone),
             is_cut_off=self._has_lost_touch(end, is_stale_leader),
-            done_if="" if knows else rf"(?i)snap.*\b{self.committed}\b",
+            done_if="" if knows else rf"{INSTALLS}.*[^\w-]{self.committed}\b",
         )
 
     def _has_lost_touch(self, end: int, is_stale_leader: bool) -> bool:

@@ -15,6 +15,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
+from tracekit.base.words import plural
 from tracekit.execution import Execution
 from tracekit.order.chronology import Chronology
 from tracekit.trace.trace import Trace
@@ -43,6 +44,7 @@ class Wait:
     is_local: the others get on without the owner, so a test may have stopped it on purpose.
     is_cut_off: the owner also acts as if it could not reach the others.
     done_by: the process that did this work last, and may still be doing it for the others.
+    bystanders: processes whose errors are beside the point, such as a leader that was left behind.
     done_if: an RE2 expression for a line of the owner that may close the work in other words.
     """
 
@@ -56,6 +58,7 @@ class Wait:
     is_cut_off: bool = False
     done_by: str = ""
     done_if: str = ""
+    bystanders: Sequence[str] = ()
 
 
 @immutable
@@ -99,6 +102,11 @@ class Work:
     patience_ns: int = MIN_WAIT_NS
     may_deadlock: bool = False
 
+    @property
+    def pieces(self) -> str:
+        """What several are called: ``entries``."""
+        return plural(self.piece.partition(" ")[2])
+
 
 def chronology_of(execution: Execution) -> Chronology:
     """Get it with ``execution.derive(chronology_of)``."""
@@ -120,12 +128,12 @@ def is_described(trace: Trace, *verbs: str) -> bool:
 def lacks_line(trace: Trace, closings: Int64, what: str, *verbs: str) -> str:
     """Names the line that closes some work, unless the recording can show it.
 
-    It can if it has one of the `closings`, or a template with one of the verbs, or if its format or
-    protocol is one that tracekit knows.
+    It can if it has one of the `closings`, or a template with one of the verbs, or if it comes
+    from a reference protocol.
 
     what: continues "the line in which", such as ``a server commits``.
     """
-    is_known = not trace.run.is_described and bool(trace.run.claims)
+    is_known = trace.run.protocol and trace.run.network
     if len(closings) or is_known or is_described(trace, *verbs):
         return ""
     return f"{what} (=> {verbs[0]})"

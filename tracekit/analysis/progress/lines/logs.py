@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cached_property, partial
 
@@ -51,6 +51,27 @@ class Text:
 
     read: Callable[[], Iterable[tuple[Int64, pa.Array]]]
     length: int = 0
+
+    def between(self, first: int, stop: int) -> Text:
+        """Only the lines from one number up to another, which is left out."""
+
+        def read() -> Iterator[tuple[Int64, pa.Array]]:
+            for numbers, texts in self.read():
+                own = slice(*np.searchsorted(numbers, [first, stop]).tolist())
+                yield numbers[own], texts[own]
+                if own.stop < len(numbers):
+                    return
+
+        return Text(read, stop - 1)
+
+    def find_last(self, pattern: str, after: int) -> int:
+        """The number of the last line that matches an RE2 expression, or 0 if none after a line does."""
+        last = 0
+        for numbers, texts in self.read():
+            first = int(np.searchsorted(numbers, after, "right"))
+            if first < len(numbers):
+                last = int(numbers[first:][matching(texts[first:], pattern)].max(initial=last))
+        return last
 
     def take(self, around: int) -> tuple[Int64, pa.Array]:
         """The lines near a line number, and the last ones. Memory does not grow with the log."""
@@ -143,6 +164,12 @@ class Log:
             is_later = np.append(stretch.times[start:] >= self.order.time[row], True)
             start += int(np.argmax(is_later))
         return stretch, start
+
+    def measure_rest(self, stretch: Stretch, row: int) -> int:
+        """How far the log goes on after an event: in ns if the stretch has times, else in lines."""
+        if stretch.times is None or self.order.time is None:
+            return self.length - int(self.locate(np.array([row]))[0])
+        return max(int(stretch.times[-1] - self.order.time[row]), 0)
 
     def around(self, line: int) -> Stretch:
         """The lines near a line number, and the last ones."""
@@ -238,6 +265,7 @@ class Logs:
         else:
             self._names = ["", *source.texts.to_pylist()]
             self._codes = source.array + 1
+        self._bounds = {account.source: account.run_bounds for account in trace.accounts}
         self._logs: dict[str, Log] = {}
 
     def named(self, name: str) -> Log:
@@ -245,8 +273,20 @@ class Logs:
         if name not in self._logs:
             code = self._names.index(name) if name in self._names else -1
             rows = np.flatnonzero(self._codes == code)
-            self._logs[name] = Log(self.execution, name, rows, self.texts.get(name))
+            self._logs[name] = Log(self.execution, name, rows, self._cut(name, 1))
         return self._logs[name]
+
+    def with_empty_runs(self, name: str) -> Log:
+        """A log together with the runs that follow in its file and have no events."""
+        log = self.named(name)
+        if len(self._bounds.get(name, ())) <= 2:
+            return log
+        return Log(self.execution, name, log.rows, self._cut(name, -1))
+
+    def _cut(self, name: str, end: int) -> Text | None:
+        text = self.texts.get(name)
+        bounds = self._bounds.get(name)
+        return text.between(bounds[0], bounds[end]) if text and bounds else text
 
     def of(self, process: str) -> Log | None:
         """The log with the last event of a process, if it has one."""

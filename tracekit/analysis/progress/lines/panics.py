@@ -6,13 +6,12 @@ import re
 
 import numpy as np
 
-from tracekit.analysis.progress.lines.logs import STAMP, Text
+from tracekit.analysis.progress.lines.logs import STAMP
 from tracekit.analysis.progress.lines.quotes import quote
 from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.stall import Quote
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable
-from tracekit.trace.columns import matching
 
 ABORT = (
     r"(?:^|\| |\]: |\dZ |std(?:err|out) F |\"log\": ?\")"
@@ -43,16 +42,6 @@ class Panic:
     process: str
     at: int
     quotes: tuple[Quote, ...]
-
-
-def find_last_panic_line(text: Text, after: int) -> int:
-    """The number of the last line that looks like a panic, or 0. Earlier lines are not searched."""
-    last = 0
-    for numbers, texts in text.read():
-        first = int(np.searchsorted(numbers, after, "right"))
-        if first < len(numbers):
-            last = int(numbers[first:][matching(texts[first:], ANY_PANIC)].max(initial=last))
-    return last
 
 
 def find_panic(stretch: Stretch) -> Panic | None:

@@ -14,24 +14,34 @@ import numpy as np
 
 from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.stall import Quote
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable
 
 MIN_REPEATS = 3
 MORE_FREQUENT = 2
 NEARBY = 40
 """A rare line belongs to the point where progress stopped if it is within this many lines."""
-MAX_COMPARED = 500
+ENDING = 40
+FEW_LINES = 10
+STRAGGLER = 20
+"""A line is not typical of its shape if another one is this many times as frequent."""
+MAX_COMPARED = 200
+MAX_REPEATED = 3
 
 ROUTINE, NEGATIVE, FAILURE, ERROR = range(4)
 WORDS = {
     ERROR: r"\b(?:ERR|ERRO|ERROR|FATAL|PANIC|SEVERE|CRITICAL)\b|level (?:error|fatal|panic)"
     r"|^[EC] |\w(?:Exception|Error)\b",
-    FAILURE: r"(?i)\b(?:warn|fail|error(?! nil| null)|reject|refus|den[yi]|cannot|can t\b|could ?n|unable"
+    FAILURE: r"(?i)\b(?:fail|error(?! nil| null)|reject|refus|den[yi]|cannot|can t\b|could ?n|unable"
     r"|mismatch|conflict(?!\w*(?:index|term))|invalid|unreach|unavail|corrupt|inconsisten|exceed)",
-    NEGATIVE: r"(?i)\b(?:not|no|false|still|stale|timed out|retry\w*|lost|ignor\w+|drop\w*)\b|n t\b",
+    NEGATIVE: r"(?i)\b(?:not|no|false|still|stale|timed? out|retry\w*|lost|ignor\w+|drop\w*)\b"
+    r"|(?-i:n t\b)|\bwarn",
 }
 """By how bad they sound, the words of a shape. They only rank lines, and decide nothing."""
+TEST_FAILED = r"^\s*--- FAIL: |\bTEST FAIL(?:ED)?\b|^FAIL: |^FAILED \S+::|^test \S+ \.\.\. FAILED"
+TEST_PASSED = r"^\s*(?:--- PASS: |\.\.\. Passed\b|PASS$)|\bTEST PASS(?:ED)?\b"
+TEST_REASON = r"^\s+\w+\.go:\d+: "
+STACK_FRAME = r"^\s+at |^\t/"
 TESTER = re.compile(r"(?:TEST )?(?:FAIL|PASS)\b|exit status|$")
 """Matches the shape of a tester's verdict, which is no evidence, and one without words."""
 
@@ -43,6 +53,8 @@ class Lead:
     quote: Quote
     shape: str
     gravity: int
+    is_new: bool
+    is_event: bool
     merit: tuple[int, ...]
 
 
@@ -66,6 +78,7 @@ class Tally:
         self.start = start
         groups = stretch.groups
         size = int(groups.max(initial=-1)) + 1
+        is_wanted = is_wanted & ~stretch.search(f"{TEST_REASON}|{STACK_FRAME}")
         at = start + np.flatnonzero(is_wanted[start:])
         self.before = np.bincount(groups[:start], minlength=size)
         self.after = np.bincount(groups[at], minlength=size)
@@ -78,33 +91,42 @@ class Tally:
         """The shapes that have become frequent, and that go on until late in the log."""
         lines_after = len(self.stretch) - self.start
         has_grown = self.after * self.start >= MORE_FREQUENT * self.before * lines_after
-        goes_on = self.last >= len(self.stretch) - max(lines_after // 3, MIN_REPEATS)
+        goes_on = self.last >= len(self.stretch) - max(lines_after // 3, FEW_LINES)
         groups = np.flatnonzero((self.after >= MIN_REPEATS) & has_grown & goes_on)
-        for group, lead in self._as_leads(groups[np.argsort(-self.after[groups])], "repeated"):
+        for group, lead in self._as_leads(groups[order_by(-self.after[groups])], "repeated"):
             is_suspect = not set(suspects).isdisjoint(lead.quote.processes)
-            is_new = not self.before[group]
-            merit = (lead.gravity, is_suspect, is_new, -int(self.first[group]))
+            merit = (lead.gravity, is_suspect, lead.is_new, -int(self.first[group]))
             yield replace(lead, merit=merit)
 
     def find_rare(self, until: int) -> Iterator[Lead]:
-        """The shapes that are logged up to a position, seldom before, and never again."""
-        is_rare = (self.after > 0) & (self.before + self.after < MIN_REPEATS) & (self.last <= until)
+        """The shapes that are logged once or twice up to a position, and never again."""
+        is_rare = (self.after > 0) & (self.after < MIN_REPEATS) & (self.last <= until)
         for group, lead in self._as_leads(np.flatnonzero(is_rare), "rare"):
-            merit = (lead.gravity, not self.before[group], int(self.first[group]))
-            yield replace(lead, merit=merit)
+            yield replace(lead, merit=(lead.is_new, lead.gravity, int(self.first[group])))
 
     def _as_leads(self, groups: Int64, role: str) -> Iterator[tuple[int, Lead]]:
         stretch = self.stretch
         for group in groups[:MAX_COMPARED].tolist():
-            first = int(self.first[group])
-            shape = stretch.shapes.labels[stretch.shapes.codes[first]]
+            example = self._find_typical(group)
+            shape = stretch.shapes.labels[stretch.shapes.codes[example]]
             if not TESTER.match(shape):
                 quoted = replace(
-                    quote(stretch, role, first),
+                    quote(stretch, role, example),
                     last_source=stretch.place(int(self.last[group])),
                     count=int(self.after[group]),
                 )
-                yield group, Lead(quoted, shape, rate_words(shape), ())
+                is_new = not self.before[group]
+                is_event = bool(stretch.rows[example] >= 0)
+                yield group, Lead(quoted, shape, rate_words(shape), is_new, is_event, ())
+
+    def _find_typical(self, group: int) -> int:
+        """The first of a group's lines, unless that is a straggler with other numbers."""
+        first = int(self.first[group])
+        at = first + np.flatnonzero(self.stretch.groups[first:] == group)
+        _, which, counts = np.unique(
+            self.stretch.messages[at], return_inverse=True, return_counts=True
+        )
+        return int(at[np.argmax(counts[which] * STRAGGLER >= counts.max())])
 
 
 def choose(leads: Iterable[Lead], number: int) -> list[Lead]:
@@ -123,13 +145,35 @@ def _merge(leads: Sequence[Lead]) -> Lead:
 
 
 def find_errors(stretches: Iterable[Stretch]) -> list[Quote]:
-    """For logs whose work is not known: the failures that go on to the end, and the last error."""
+    """For logs whose work is not known: the failures that go on to the end, and the last ones."""
     repeated: list[Lead] = []
     rare: list[Lead] = []
     for stretch in stretches:
-        is_wanted = ~stretch.search(r"^\s+at |^\t")
+        is_wanted = stretch.rows < 0
         repeated += Tally(stretch, 0, is_wanted).find_repeated(())
         rare += Tally(stretch, max(len(stretch) - NEARBY, 0), is_wanted).find_rare(len(stretch))
-    failures = choose((lead for lead in repeated if lead.gravity >= FAILURE), 3)
-    errors = choose((lead for lead in rare if lead.gravity >= ERROR), 2)
-    return [lead.quote for lead in (*failures, *errors)]
+    failures = choose((lead for lead in repeated if lead.gravity >= FAILURE), MAX_REPEATED)
+
+    # Of several errors in a row, the first tends to say why.
+    least = ERROR if failures else FAILURE
+    shown = {lead.shape for lead in failures}
+    single = [
+        replace(lead, merit=(lead.gravity, -lead.merit[-1]))
+        for lead in rare
+        if lead.is_new and lead.gravity >= least and lead.shape not in shown
+    ]
+    by_ending: dict[str, Quote] = {}  # Many layers pass on one error, each with its own prefix.
+    for lead in (*failures, *choose(single, NEARBY)):
+        by_ending.setdefault(lead.shape[-ENDING:], lead.quote)
+    return list(by_ending.values())[: MAX_REPEATED + 1]
+
+
+def find_test_failure(stretch: Stretch) -> list[Quote]:
+    """The lines in which a tester says that its last test failed, and why."""
+    verdicts = np.flatnonzero(stretch.search(TEST_FAILED))
+    if not len(verdicts):
+        return []
+    at = int(verdicts[-1])
+    reasons = np.flatnonzero(stretch.search(TEST_REASON))
+    lines = sorted([at, *reasons[np.abs(reasons - at) == 1][-1:].tolist()])
+    return [quote(stretch, "tester", line) for line in lines]

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import pairwise
 from pathlib import Path
 
 import numpy as np
@@ -134,10 +135,22 @@ def _read(
         traces.append(build_run(path, own, translator, guesses, number))
     accountant = Accountant(log, ledger, matches, matcher.is_free, leftovers)
     last = accountant.close(traces.pop(), mapping, batches)
-    return [
-        *(replace(trace, accounts=last.accounts, set_aside=last.set_aside) for trace in traces),
-        last,
-    ]
+    traces = [replace(trace, accounts=last.accounts, set_aside=last.set_aside) for trace in traces]
+    traces.append(last)
+    return _with_run_bounds(traces, log, fields.runs) if fields.runs.any() else traces
+
+
+def _with_run_bounds(traces: Sequence[Trace], log: Log, runs: Int64) -> list[Trace]:
+    """Tells each run which of the log's lines are its own."""
+    numbers = [*(trace.run.other[UNLINKED]["run"] for trace in traces), int(runs.max()) + 1]
+    firsts = np.searchsorted(np.maximum.accumulate(runs), np.arange(numbers[-1] + 1))
+    starts = np.append(log.numbers, log.numbers[-1] + 1)[firsts].tolist()
+    bounded = []
+    for trace, (own, following) in zip(traces, pairwise(numbers), strict=True):
+        bounds = tuple(starts[own : following + 1])
+        accounts = tuple(replace(account, run_bounds=bounds) for account in trace.accounts)
+        bounded.append(replace(trace, accounts=accounts))
+    return bounded
 
 
 def _read_one(

@@ -1,0 +1,141 @@
+"""Chooses the lines that go with a wait, from the processes that take part in it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+
+import numpy as np
+
+from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.analysis.progress.lines.quotes import (
+    ERROR,
+    FAILURE,
+    MAX_REPEATED,
+    NEARBY,
+    ROUTINE,
+    Lead,
+    Tally,
+    choose,
+    quote,
+)
+from tracekit.analysis.progress.overdue import Overdue
+from tracekit.analysis.stall import Quote
+from tracekit.base.arrays import isin
+from tracekit.inputs.recognize.mentions import token
+
+MAX_SUSPECTS = 9
+MAX_SILENT = 2
+
+
+def is_silent(name: str, overdue: Overdue, logs: Logs) -> bool:
+    """Whether a process that has a log is absent from the later half of a wait."""
+    log = logs.of(name)
+    if log is None:
+        return False
+    stretch, start = log.since(overdue.undisturbed)
+    if (
+        log is overdue.log
+        or stretch.times is None
+        or log.order.time is None
+        or not overdue.is_timed
+    ):
+        return log.order.is_shared and not stretch.is_running(name, start)
+    return bool(stretch.times[-1] < log.order.time[overdue.since] + overdue.waited // 2)
+
+
+def choose_quotes(root: Overdue, logs: Logs, bystanders: Collection[str]) -> list[Quote]:
+    """The last lines of those that fell silent, a rare line at that point, and what repeats since.
+
+    bystanders: the processes that are stopped or cut off. Their errors would mislead.
+    """
+    wait = root.wait
+    if wait.is_certain:
+        return []
+    if wait.is_local and is_silent(root.owner, root, logs):
+        last_line = _quote_last(root.owner, root, logs)
+        return [*filter(None, [last_line]), *_quote_complaints(root)]
+
+    suspects = [name for name in (*wait.waits_for, *wait.waiting) if name not in bystanders]
+    suspects = list(dict.fromkeys(suspects))[:MAX_SUSPECTS]
+    own_logs = list(dict.fromkeys(filter(None, [root.log, *map(logs.of, suspects)])))
+    silent = []
+    if root.work.kind == "call":  # Clients come and go, and the wait itself names their errors.
+        own_logs = [log for log in own_logs if log.text]
+    elif root.is_long:
+        silent = [name for name in suspects if is_silent(name, root, logs)]
+    last_lines = [line for name in silent[:MAX_SILENT] if (line := _quote_last(name, root, logs))]
+
+    repeated = [lead for log in own_logs for lead in _find_repeated(root, log, bystanders)]
+    leads = _choose_repeated(repeated, root, logs)
+    rare = [lead for log in own_logs for lead in _find_rare(root, log)]
+    if leads or last_lines:
+        least = FAILURE if any(lead.gravity >= FAILURE for lead in leads) else ROUTINE
+        rare = [lead for lead in rare if lead.is_new and lead.gravity >= least]
+    shown = {line.source for line in last_lines}
+    once = choose((lead for lead in rare if lead.quote.source not in shown), 1)
+    return [*last_lines, *(lead.quote for lead in (*once, *leads))]
+
+
+def _quote_complaints(root: Overdue) -> list[Quote]:
+    """The failure that others repeat about a silent owner, which may simply log little."""
+    stretch, start = root.log.since(root.since)
+    is_about_owner = stretch.search(token(root.owner)) & stretch.writers.among(root.wait.waits_for)
+    leads = Tally(stretch, start, is_about_owner).find_repeated(())
+    return [lead.quote for lead in choose(leads, 1) if lead.gravity >= FAILURE]
+
+
+def _find_repeated(root: Overdue, log: Log, bystanders: Collection[str]) -> Iterator[Lead]:
+    stretch, start = log.since(root.since)
+    is_wanted = ~stretch.subjects.among(bystanders) & ~isin(stretch.rows, root.work.opened)
+    if root.wait.is_local:
+        is_wanted &= (
+            stretch.subjects.among([root.owner, *root.wait.waits_for]) | ~stretch.subjects.present
+        )
+    return Tally(stretch, start, is_wanted).find_repeated(root.wait.waiting)
+
+
+def _choose_repeated(leads: Sequence[Lead], root: Overdue, logs: Logs) -> list[Lead]:
+    """A routine line counts only if it is new, and comes from a process that waits."""
+    wait = root.wait
+    # Peers that never answer outweigh the refusals of those that do.
+    has_absent_peers = any(logs.of(name) is None for name in wait.waits_for)
+    # A server that has all that it needs is not held up by its messages.
+    is_own_fault = root.work.kind == "apply" and not wait.waits_for
+
+    def is_telling(lead: Lead) -> bool:
+        if is_own_fault:
+            return lead.gravity >= ERROR or (
+                lead.gravity > ROUTINE and "appl" in lead.shape.lower()
+            )
+        if lead.is_event:
+            return lead.gravity >= FAILURE and not has_absent_peers
+        is_by_waiter = set(lead.quote.processes).issubset(wait.waiting)
+        return lead.gravity > ROUTINE or (lead.is_new and is_by_waiter)
+
+    chosen = choose(filter(is_telling, leads), MAX_REPEATED)
+    bad = [lead for lead in chosen if lead.gravity > ROUTINE]
+    return bad if len(bad) > 1 else chosen
+
+
+def _find_rare(root: Overdue, log: Log) -> Iterator[Lead]:
+    """The lines of the waiting processes between their last progress and the start of the loop."""
+    stretch, start = log.since(root.since)
+    moved = int(np.searchsorted(stretch.numbers, log.locate(np.array([root.moved]))[0]))
+    is_by_waiter = stretch.writers.among(root.wait.waiting) | ~stretch.subjects.present
+    tally = Tally(stretch, max(start - NEARBY, moved), is_by_waiter & (stretch.rows < 0))
+    is_disturbed = root.undisturbed != root.since
+    for lead in tally.find_rare(start + NEARBY):
+        # Among faults, or before any work was done, much is rare by chance.
+        if is_disturbed and lead.gravity < ERROR:
+            continue
+        if lead.gravity >= FAILURE or (lead.quote.processes and root.moved >= 0):
+            yield lead
+
+
+def _quote_last(name: str, root: Overdue, logs: Logs) -> Quote | None:
+    log = logs.of(name)
+    if log is None:
+        return None
+    stretch, _ = log.since(root.since)
+    own = np.flatnonzero(stretch.writers.among([name]))
+    return quote(stretch, "last", int(own[-1])) if len(own) else None

@@ -1,0 +1,187 @@
+"""The signs of trouble other than overdue work, from a panic down to errors in a log."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from tracekit.analysis.progress.faults import Faults
+from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.analysis.progress.lines.panics import ANY_PANIC, find_panic
+from tracekit.analysis.progress.lines.quotes import (
+    FAILURE,
+    MAX_REPEATED,
+    NEARBY,
+    TEST_FAILED,
+    TEST_PASSED,
+    Lead,
+    Tally,
+    choose,
+    find_errors,
+    find_test_failure,
+)
+from tracekit.analysis.progress.overdue import TIMES_SLOW
+from tracekit.analysis.progress.story import rough_duration
+from tracekit.analysis.stall import Note, Quote, Stall, State
+from tracekit.base.arrays import isin
+from tracekit.base.words import count, with_subjects
+from tracekit.checks import WORK_FOR
+from tracekit.checks.rules.work import MIN_RETRIES, chronology_of
+from tracekit.execution import Execution
+from tracekit.history.operations import Outcome
+from tracekit.order.fault_periods import CONDITIONS
+from tracekit.trace.run import AVAILABILITY
+
+MAX_LOGS = 20
+"""Errors are quoted from at most this many logs."""
+TESTER_FAULT = r"(?i)\b(?:(?:dis|re)connect|crash|kill|partition|restart)"
+
+
+def find_death(logs: Logs, everywhere: bool) -> Stall | None:
+    """Finds a process that does not come back from a panic.
+
+    everywhere: also search the files that gave no events, which may be about something else.
+    """
+    for name in logs.texts:
+        log = logs.with_empty_runs(name)
+        if (everywhere or len(log.rows)) and (stall := _find_death_in(log)):
+            return stall
+    return None
+
+
+def _find_death_in(log: Log) -> Stall | None:
+    assert log.text is not None, "only such logs are searched"
+    trace = log.trace
+    last_lines = np.zeros(len(trace.processes), np.int64)
+    last_lines[trace.process[log.rows]] = log.numbers
+    first_end = int(last_lines[last_lines > 0].min(initial=log.length)) if len(log.rows) else 0
+    line = log.text.find_last(ANY_PANIC, first_end - 1)
+    panic = find_panic(log.around(line)) if line else None
+    if panic is None or panic.process in log.execution.derive(Faults).stopped:
+        return None
+
+    stretch = log.around(line)
+    earlier = log.rows[log.numbers <= stretch.numbers[panic.at]]
+    summary = f"{panic.process or 'The program'} hit a fatal error and did not come back."
+    return Stall(
+        State.STUCK if len(log.rows) else State.SUSPECTED,
+        "panic",
+        with_subjects(summary, trace.processes),
+        trace.event(earlier[-1]) if len(earlier) else None,
+        stretch.place(panic.at),
+        quotes=panic.quotes,
+        waits_for=(panic.process,) if panic.process else (),
+    )
+
+
+def find_missed_target(execution: Execution) -> Stall | None:
+    """As in Maelstrom, every call that does not succeed counts against the target."""
+    trace = execution.trace
+    target = trace.run.other.get(AVAILABILITY)
+    if not isinstance(target, int | float):
+        return None
+    calls = execution.operations
+    failed = calls.row[calls.outcome != Outcome.OK]
+    succeeded = len(calls) - len(failed)
+    if not len(failed) or succeeded / len(calls) >= target:
+        return None
+    summary = (
+        f"The test asks for {100 * target:g}% availability, "
+        f"but only {succeeded:,} of {count(len(calls), 'call')} succeeded."
+    )
+    first = Note(
+        "This is the first call that did not.", trace.event(failed[0]), trace.source(failed[0])
+    )
+    return Stall(State.STUCK, "availability", summary, first.event, first.source, (first,))
+
+
+def find_churn(logs: Logs) -> Stall | None:
+    """Finds leaders that depose each other up to the end, after the last sign of a fault."""
+    execution = logs.execution
+    trace = logs.trace
+    if execution.topics.isdisjoint(WORK_FOR["leaders.progress"]):
+        return None
+    from tracekit.checks.leaders.progress import find_short_reigns
+
+    elected = find_short_reigns(execution)
+    if not len(elected):
+        return None
+    faults = execution.derive(Faults)
+    log = logs.of(trace.processes[trace.process[elected[-1]]])
+    if log is None or faults.lasting or trace.named(*CONDITIONS).any():
+        return None
+    stretch, _ = log.since(int(elected[-1]))
+    last_fault_line = stretch.numbers[stretch.search(TESTER_FAULT)].max(initial=-1)
+    order = execution.derive(chronology_of)
+    elected = elected[
+        order.are_after(elected, faults.last) & (log.locate(elected) > last_fault_line)
+    ]
+    if len(elected) <= MIN_RETRIES:
+        return None
+
+    if stretch.times is not None and order.time is not None:
+        reigns = np.diff(order.time[elected], append=stretch.times[-1])
+        period = rough_duration(int(reigns.sum()))
+    else:
+        reigns = np.diff(log.locate(elected), append=log.length)
+        period = count(int(reigns.sum()), log.unit)
+    if reigns[-1] > TIMES_SLOW * np.median(reigns):
+        return None  # The last leader has lasted.
+    summary = (
+        f"Leaders keep changing without a recorded fault: {len(elected):,} in the last {period}."
+    )
+    first = Note(
+        "They were still running when the next election deposed them.",
+        trace.event(elected[0]),
+        trace.source(elected[0]),
+    )
+    return Stall(State.NOTED, "leader-churn", summary, first.event, first.source, (first,))
+
+
+def quote_failed_test(logs: Logs) -> list[Quote]:
+    """A tester's verdict is no evidence, but it shows that the user is looking for a lead."""
+    for log in map(logs.named, logs.texts):
+        if (
+            log.text
+            and len(log.rows)
+            and (line := log.text.find_last(TEST_FAILED, log.numbers[-1] - NEARBY))
+        ):
+            return find_test_failure(log.around(line))
+    return []
+
+
+def has_passed_test(logs: Logs) -> bool:
+    """Whether a tester is content with the end of the run."""
+    return any(
+        log.text and len(log.rows) and log.text.find_last(TEST_PASSED, log.numbers[-1])
+        for log in map(logs.named, logs.texts)
+    )
+
+
+def find_last_errors(logs: Logs) -> Stall | None:
+    """The errors at the end of a run that has nothing better to show."""
+    chosen = [logs.named(name) for name in list(logs.texts)[:MAX_LOGS]]
+    return _remark_on(find_errors(log.around(log.length) for log in chosen))
+
+
+def find_error_loop(logs: Logs) -> Stall | None:
+    """The errors that a server begins to repeat after its last event, up to its last lines.
+
+    The log of a real server shows its elections, but not whether it gets any work done.
+    """
+    leads: list[Lead] = []
+    for log in map(logs.named, list(logs.texts)[:MAX_LOGS]):
+        if len(log.rows) and log.length - log.numbers[-1] >= MIN_RETRIES:
+            stretch, start = log.since(int(log.rows[-1]))
+            is_current = isin(stretch.groups, stretch.groups[-MIN_RETRIES:])
+            leads += Tally(stretch, start, is_current).find_repeated(())
+    lasting = (one for one in leads if one.gravity >= FAILURE and one.quote.count >= MIN_RETRIES)
+    return _remark_on([lead.quote for lead in choose(lasting, MAX_REPEATED)])
+
+
+def _remark_on(errors: Sequence[Quote]) -> Stall | None:
+    if not errors:
+        return None
+    summary = "The log ends with errors, which may or may not matter."
+    return Stall(State.NOTED, "errors", summary, source=errors[0].source, quotes=tuple(errors))
