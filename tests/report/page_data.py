@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import base64
+import gzip
 import json
 from importlib import resources
 from typing import Any
 
 import jsonschema
+import numpy as np
 from hypothesis import strategies as st
 
 from tracekit.execution import Execution
@@ -43,3 +46,15 @@ def executions(draw: st.DrawFn) -> Execution:
             fields["true_time_ns"] = draw(st.integers(0, 50))
         builder.add(fields)
     return Execution(builder.build())
+
+
+def unpack(column: Any) -> list[int]:
+    planes = np.frombuffer(inflate(column["data"]), np.uint8).reshape(column["width"], -1)
+    values = 256 ** np.arange(column["width"]) @ planes
+    if column["steps"]:
+        values = np.cumsum((values >> 1) ^ -(values & 1))
+    return list(values + column["origin"])
+
+
+def inflate(text: str) -> bytes:
+    return gzip.decompress(base64.b64decode(text))

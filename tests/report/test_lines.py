@@ -4,8 +4,6 @@ stays private.
 
 from __future__ import annotations
 
-import base64
-import gzip
 import json
 import re
 import subprocess
@@ -15,18 +13,14 @@ from pathlib import Path
 from typing import Any
 
 import jsonschema
-import numpy as np
 import pytest
 
 import tracekit
 from tests.report.logs import calls, report, stamp, write
+from tests.report.page_data import inflate, unpack
 
 SECRET = "hunter2-Zq8"
 LEADS = "{process} leads term {term} => leader"
-
-
-def inflate(text: str) -> bytes:
-    return gzip.decompress(base64.b64decode(text))
 
 
 def data_of(page: Path) -> Any:
@@ -39,14 +33,6 @@ def lines_of(page: Path, run: int = 0) -> Any:
 
 def texts(lines: Any) -> list[str]:
     return b"".join(map(inflate, lines["texts"])).decode().splitlines()
-
-
-def unpack(column: Any) -> list[int]:
-    planes = np.frombuffer(inflate(column["data"]), np.uint8).reshape(column["width"], -1)
-    values = 256 ** np.arange(column["width"]) @ planes
-    if column["steps"]:
-        values = np.cumsum((values >> 1) ^ -(values & 1))
-    return list(values + column["origin"])
 
 
 def sources(lines: Any) -> list[str]:

@@ -11,7 +11,7 @@ import pytest
 
 import tracekit
 from tests.report.browser import Tab
-from tests.report.page_data import SCHEMA
+from tests.report.page_data import SCHEMA, unpack
 from tests.report.runs import quiet
 from tests.report.stalls import ERROR, LINES, write_stuck_log
 from tracekit import Result
@@ -24,8 +24,8 @@ ignore = "cannot write"
 [text]
 pattern = '[^ ]+ (?P<node>n1) .*'
 [[event]]
-process = "{node}"
-kind = "internal"
+process = "node"
+kind = { column = "node", values = { n1 = "internal" } }
 """
 
 
@@ -148,7 +148,10 @@ def test_a_report_that_is_cut_keeps_the_events_around_the_stall(log: Path) -> No
     SCHEMA.validate({"window": 0, "runs": [data]})
     finding = data["findings"]["stall"]
     stop = finding["steps"][finding["culprit"]]["event"]
-    assert any(first + 50 < stop < last - 50 for first, last in data["events"]["stretches"])
+    ends = unpack(data["events"]["stretches"])
+    assert any(
+        first + 50 < stop < last - 50 for first, last in zip(ends[::2], ends[1::2], strict=True)
+    )
 
 
 def test_a_notebook_warns_beside_the_marks(log: Path) -> None:

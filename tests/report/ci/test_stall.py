@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 import tracekit
-from tests.report.ci.conftest import SAFETY, analyze, write
-from tests.report.ci.test_formats import read_junit, read_sarif
+from tests.report.ci.conftest import SAFETY, analyze, read_junit, read_sarif, write
 from tests.report.stalls import ERROR, LINES, STOP_LINE, write_stuck_log
 from tracekit.cli import completion
 from tracekit.cli.list_ import command as list_command
+from tracekit.explain.why import explain
 from tracekit.inputs.settings import Settings
 from tracekit.testing import Recording
 
@@ -116,6 +116,17 @@ def test_shrinking_keeps_only_safety_violations() -> None:
         tracekit.shrink("run.log", lines=LINES, checks="progress")
     write_stuck_log(Path("run.log"), opening="n2 leads term 1")
     assert tracekit.shrink("run.log", lines=LINES, checks="progress").violation.check == SAFETY
+
+
+def test_a_stall_makes_no_response_wrong() -> None:
+    served = [("a", "write", "x", k, 2 * k, 2 * k + 1) for k in range(10)]
+    lost = [(f"c{k}", "write", "x", k, 10**9 * k, None) for k in range(10, 50)]
+    result = tracekit.analyze([*served, *lost], checks="progress")
+    (violation,) = result.violations
+    execution = result.require_execution()
+    row = execution.trace.find(str(violation.culprit))
+    assert row is not None
+    assert explain(execution, result, [row])[row].violation is None
 
 
 def test_it_is_listed_and_completed(capsys: pytest.CaptureFixture[str]) -> None:

@@ -29,6 +29,7 @@ from tracekit.explain.why.transactions import CommitOrder
 from tracekit.history.models import ANY
 from tracekit.history.operations import NEVER
 from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
+from tracekit.trace.run import PROGRESS
 
 QUICK_BUDGET_S = 2.0
 """The budget for deriving orders if the caller does not ask to be thorough."""
@@ -68,7 +69,9 @@ class _Explainer:
         self.execution = execution
         self.thorough = thorough
         self.checks = {check.check: check for check in result.checks}
-        self.violated = [check for check in result.required if check.verdict is Verdict.VIOLATED]
+        # A stall makes no response wrong.
+        safety = (check for check in result.required if check.check != PROGRESS)
+        self.violated = [check for check in safety if check.verdict is Verdict.VIOLATED]
 
         # By culprit, the violation of the first check, and of one that is not merely implied.
         self.findings: dict[str, Violation] = {}
