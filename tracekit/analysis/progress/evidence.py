@@ -12,13 +12,14 @@ from tracekit.analysis.progress.lines.quotes import (
     FAILURE,
     MAX_REPEATED,
     NEARBY,
+    NEGATIVE,
     ROUTINE,
     Lead,
     Tally,
     choose,
     quote,
 )
-from tracekit.analysis.progress.overdue import Overdue
+from tracekit.analysis.progress.overdue import MIN_ROUNDS, Overdue
 from tracekit.analysis.stall import Quote
 from tracekit.base.arrays import isin
 from tracekit.inputs.recognize.mentions import token
@@ -110,7 +111,9 @@ def _choose_repeated(leads: Sequence[Lead], root: Overdue, logs: Logs) -> list[L
         if lead.is_event:
             return lead.gravity >= FAILURE and not has_absent_peers
         is_by_waiter = set(lead.quote.processes).issubset(wait.waiting)
-        return lead.gravity > ROUTINE or (lead.is_new and is_by_waiter)
+        if lead.gravity == NEGATIVE:
+            return lead.is_new or lead.quote.count >= MIN_ROUNDS
+        return lead.gravity >= FAILURE or (lead.is_new and is_by_waiter)
 
     chosen = choose(filter(is_telling, leads), MAX_REPEATED)
     bad = [lead for lead in chosen if lead.gravity > ROUTINE]

@@ -18,7 +18,7 @@ import numpy as np
 
 from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.lines.logs import Log, Logs
-from tracekit.base.arrays import Int64, factorize, isin, order_by
+from tracekit.base.arrays import Int64, combine_codes, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.rules.work import MIN_RETRIES, MIN_WAIT_NS, OPEN, Wait, Work, chronology_of
 
@@ -29,6 +29,7 @@ TIMES_SLOW = 3
 """A wait must be `TIMES_USUAL` the median, and this many times the 90th percentile."""
 LONG_WAIT_NS = 20 * 10**9
 """After this long, fewer retries are enough."""
+MAX_BATCH = 100
 MAX_WAITS = 16
 """Only this many of the oldest waits of a kind of work are examined."""
 
@@ -131,7 +132,8 @@ class _Judge:
         rounds = int((self.order.rank[wait.retries] >= self.order.rank[undisturbed]).sum())
         is_long = _has_retried(rounds, waited, is_timed)
         if not is_long:
-            rounds = stretch.count_rounds(start, self.work.opened, (usual or 0) if is_timed else 0)
+            echoes = stretch.count_echoes(start, self.work.opened) - self._largest_batch
+            rounds = max(echoes, stretch.count_slices(start, usual or 0))
             has_gone_on = rounds >= (MIN_ROUNDS if len(lengths) else 2 * MIN_ROUNDS)
             is_long = has_gone_on and waited > self._find_limit(lengths, is_timed)
         return Overdue(
@@ -171,6 +173,19 @@ class _Judge:
         # Busy lines come faster than those of a wait.
         times_usual = TIMES_USUAL if is_timed else TIMES_SLOW
         return max(floor, times_usual * int(usual), TIMES_SLOW * int(slow))
+
+    @cached_property
+    def _largest_batch(self) -> int:
+        """How many equal lines the messages of the largest batch of work may cause."""
+        work = self.work
+        sizes = [
+            np.unique(combine_codes(rows, work.owner[self.finished]), return_counts=True)[1]
+            for rows in (work.opened[self.finished], work.closed[self.finished])
+        ]
+        if work.measure:
+            in_order = work.measure.values[order_by(self.order.rank[work.measure.rows])]
+            sizes.append(np.diff(np.maximum.accumulate(in_order)))
+        return min(2 * (int(np.concatenate(sizes).max(initial=1)) - 1), MAX_BATCH)
 
     @cached_property
     def _durations(self) -> Int64:

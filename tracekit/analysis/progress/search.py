@@ -29,6 +29,7 @@ from tracekit.base.immutable import immutable
 from tracekit.checks import WORK_FOR
 from tracekit.checks.rules.work import OPEN, Work, chronology_of
 from tracekit.execution import Execution
+from tracekit.trace.accounts import joint_uses
 from tracekit.trace.trace import Trace
 
 
@@ -62,12 +63,17 @@ def search(
     """
     logs = Logs(execution, _find_texts(execution.trace) if texts is None else texts)
     failed_test = quote_failed_test(logs)
+    is_judged = is_judged and not _has_unused_template(execution.trace)
     needs_lead = bool(failed_test) or not is_judged
+    death = find_death(logs, with_events=True)
+    if death and death.source and not death.waits_for:
+        logs.end_at(death.source)  # A dump of all stacks is not the run going on.
+
     finished: Counter[str] = Counter()
     undescribed = []
     waits: list[tuple[Doubt, Overdue]] = []
     for work in _find_work(execution):
-        if work.undescribed:
+        if work.undescribed and (work.closed == OPEN).any():
             undescribed.append(work.undescribed)
         finished |= Counter({work.pieces: int((work.closed != OPEN).sum())})
         waits += [
@@ -79,15 +85,22 @@ def search(
     stall = None
     if any(doubt <= Doubt.SILENT or is_asked or needs_lead for doubt, _ in waits):
         stall = tell_story(waits, logs)
-    stall = _combine(stall, find_death(logs, everywhere=bool(stall) or needs_lead))
+    if death is None and (stall or needs_lead):
+        death = find_death(logs, with_events=False)
+    stall = _combine(stall, death)
     stall = _combine(stall, find_missed_target(execution))
     if stall is None or stall.state is State.NOTED:
         stall = find_churn(logs) or _add_errors(stall, logs, is_judged)
-    if failed_test and not (stall and stall.is_stuck):
+    if failed_test:
         stall = _add_test_failure(stall, failed_test, logs)
     elif stall and not (stall.is_stuck or is_asked) and has_passed_test(logs):
         stall = None  # Tests often end with a server that they have cut off.
     return Progress(stall, finished, list(dict.fromkeys(undescribed)))
+
+
+def _has_unused_template(trace: Trace) -> bool:
+    uses = joint_uses(account for account in trace.accounts if account.is_described)
+    return any(not use.count and "?" not in use.line.rpartition("=>")[2] for use in uses)
 
 
 def _add_errors(stall: Stall | None, logs: Logs, is_judged: bool) -> Stall | None:
@@ -146,4 +159,6 @@ def _add_test_failure(stall: Stall | None, verdict: Sequence[Quote], logs: Logs)
         (note,) = as_notes([(f"The last event is: {event}.", last)], trace)
         summary = "The test failed, but the lines that were read show no unfinished work."
         stall = Stall(State.NOTED, "test-failed", summary, note.event, note.source, (note,))
-    return replace(stall, quotes=(*stall.quotes, *verdict))
+    # The story of a stuck run needs only the reason, which may come first or last.
+    reasons = [line for line in verdict if "FAIL" not in line.text]
+    return replace(stall, quotes=(*stall.quotes, *(reasons if stall.is_stuck else verdict)))

@@ -38,14 +38,15 @@ MAX_LOGS = 20
 TESTER_FAULT = r"(?i)\b(?:(?:dis|re)connect|crash|kill|partition|restart)"
 
 
-def find_death(logs: Logs, everywhere: bool) -> Stall | None:
+def find_death(logs: Logs, with_events: bool) -> Stall | None:
     """Finds a process that does not come back from a panic.
 
-    everywhere: also search the files that gave no events, which may be about something else.
+    with_events: whether to search the logs that gave events, or else the other files, which may be
+        about something else.
     """
     for name in logs.texts:
         log = logs.with_empty_runs(name)
-        if (everywhere or len(log.rows)) and (stall := _find_death_in(log)):
+        if bool(len(log.rows)) == with_events and (stall := _find_death_in(log)):
             return stall
     return None
 

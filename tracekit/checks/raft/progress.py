@@ -27,6 +27,7 @@ from tracekit.execution import Execution
 
 INSTALLS = r"(?i)(?:(?:install|appl|restor|load)\w*\W?snap|snap\w*\W?(?:install|appl|restor))"
 """Matches a line in which a server may catch up by a snapshot."""
+PROPOSE = ("propose", "raft.propose")
 FOLLOWER_APPLIES = "a follower applies an entry (=> apply)"
 
 
@@ -36,7 +37,7 @@ def find_work(execution: Execution) -> Iterator[Work]:
         return  # Other protocols need not bring every replica up to date.
     for cluster in execution.derive(unsettled_clusters):
         log = _Log(cluster)
-        yield log.find_commits()
+        yield log.find_first_commit() or log.find_commits()
         if log.shows_followers(log.commits):
             yield log.find_lags(log.commits, "catch-up")
         if log.shows_followers(log.applies) or log.never_applies:
@@ -128,6 +129,25 @@ class _Log:
         return ends[isin(raft.process[ends], members)]
 
     # A proposed entry is committed
+
+    def find_first_commit(self) -> Work | None:
+        """If commits are described and proposals are not, a log without commits may owe some."""
+        is_unclear = is_described(self.trace, "commit") and not is_described(self.trace, *PROPOSE)
+        if not is_unclear or self.committed or self.lead < 0:
+            return None
+        at = np.array([self.lead])
+        opened = self.cluster.rows[at]
+        leader = self.raft.name(self.lead)
+        note = f"{leader} became leader, and no line shows a commit.", int(opened[0])
+        return Work(
+            "commit",
+            "an entry",
+            opened,
+            np.array([OPEN]),
+            self.cluster.owners(at),
+            lambda piece: Wait(f"Nothing was committed{self.cluster.where}", [note], [leader]),
+            undescribed="a leader takes a command (=> propose)",
+        )
 
     def find_commits(self) -> Work:
         """Only the last leader owes commits, since the entries of earlier ones may be lost."""

@@ -283,6 +283,13 @@ class Logs:
             return log
         return Log(self.execution, name, log.rows, self._cut(name, -1))
 
+    def end_at(self, place: str) -> None:
+        """Leaves out a log's lines from a ``file:line`` on, unless they have events."""
+        name, _, line = place.rpartition(":")
+        log = self.named(name)
+        if log.text and log.numbers.max(initial=0) < int(line) <= log.length:
+            self._logs[name] = Log(self.execution, name, log.rows, log.text.between(0, int(line)))
+
     def _cut(self, name: str, end: int) -> Text | None:
         text = self.texts.get(name)
         bounds = self._bounds.get(name)

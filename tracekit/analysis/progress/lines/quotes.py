@@ -91,7 +91,9 @@ class Tally:
         """The shapes that have become frequent, and that go on until late in the log."""
         lines_after = len(self.stretch) - self.start
         has_grown = self.after * self.start >= MORE_FREQUENT * self.before * lines_after
-        goes_on = self.last >= len(self.stretch) - max(lines_after // 3, FEW_LINES)
+        gap = (self.last - self.first) // np.maximum(self.after - 1, 1)
+        slack = np.maximum(MIN_REPEATS * gap + NEARBY, lines_after // 10)
+        goes_on = len(self.stretch) - self.last <= np.minimum(slack, lines_after // 3 + FEW_LINES)
         groups = np.flatnonzero((self.after >= MIN_REPEATS) & has_grown & goes_on)
         for group, lead in self._as_leads(groups[order_by(-self.after[groups])], "repeated"):
             is_suspect = not set(suspects).isdisjoint(lead.quote.processes)

@@ -55,18 +55,14 @@ class Stretch:
         code = self.writers.codes[at]
         return self.writers.labels[code] if code >= 0 else ""
 
-    def count_rounds(self, start: int, openings: Int64, pace_ns: int) -> int:
-        """How often the run has done the same thing again since a position.
+    def count_echoes(self, start: int, openings: Int64) -> int:
+        """Counts the very same line since a position, each time after another writer's turn.
 
-        openings: the events that bring new work. The lines that each of them causes are no rounds.
+        openings: the events that bring new work. The lines that each of them causes are no echoes.
         """
         at = np.arange(start, len(self))
         if not len(at):
             return 0
-        return max(self._count_echoes(at, openings), self._count_slices(at, pace_ns))
-
-    def _count_echoes(self, at: Int64, openings: Int64) -> int:
-        """Counts the very same line, each time after another writer's turn and without new work."""
         speakers = self.subjects.codes if len(self.subjects.distinct) > 1 else self.shapes.codes
         turns = np.cumsum(np.diff(speakers[at], prepend=-1) != 0)
         if turns[-1] == turns[0]:  # Nobody else is left to take a turn.
@@ -78,9 +74,10 @@ class Stretch:
         is_echo &= (np.diff(turns[order]) > 0) & (np.diff(opened[order]) == 0)
         return 1 + int(np.bincount(messages[1:][is_echo]).max(initial=0))
 
-    def _count_slices(self, at: Int64, pace_ns: int) -> int:
-        """Counts the slices of time in which one shape occurs."""
-        if self.times is None:
+    def count_slices(self, start: int, pace_ns: int) -> int:
+        """Counts the slices of time since a position in which one shape occurs."""
+        at = np.arange(start, len(self))
+        if self.times is None or not len(at):
             return 0
         elapsed = np.maximum(self.times[at] - self.times[at[0]], 0)
         slices = elapsed // max(pace_ns, 1 + int(elapsed.max()) // SLICES)
