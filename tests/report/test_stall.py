@@ -77,6 +77,7 @@ def test_the_first_screen_has_the_story_and_the_chart(
     tab.says(".position", str(result.stall.notes[0].event))
 
 
+@pytest.mark.slow
 def test_markup_in_lines_and_names_stays_text(tab: Tab, log: Path) -> None:
     markup = "</script><u>x</u>"
     result = analyze_with_stall(
@@ -95,6 +96,7 @@ def test_markup_in_lines_and_names_stays_text(tab: Tab, log: Path) -> None:
     assert tab.page.locator("u").count() == 0
 
 
+@pytest.mark.slow
 def test_a_suspicion_without_an_event_or_a_chart_comes_first(log: Path) -> None:
     page = render(
         analyze_with_stall(log, state=State.SUSPECTED, chart=None, event=None, notes=()), log
@@ -129,6 +131,7 @@ def test_ignored_lines_are_quoted_only_on_request(log: Path) -> None:
     assert ERROR in render(result, log, "all")
 
 
+@pytest.mark.slow
 def test_lines_that_a_mapping_ignores_are_not_quoted(log: Path) -> None:
     mapping = log.with_suffix(".toml")
     mapping.write_text(MAPPING, "utf-8")
@@ -137,11 +140,13 @@ def test_lines_that_a_mapping_ignores_are_not_quoted(log: Path) -> None:
     assert ERROR not in render(result, log)
 
 
+@pytest.mark.slow
 def test_a_blank_line_withholds_nothing(log: Path) -> None:
     log.write_bytes(b"\n" + log.read_bytes())
     assert ERROR in render(tracekit.analyze(log, lines=LINES), log)
 
 
+@pytest.mark.slow
 def test_a_report_that_is_cut_keeps_the_events_around_the_stall(log: Path) -> None:
     result = tracekit.analyze(write_stuck_log(log, commits=1000, retries=2000), lines=LINES)
     data = Report(result, result.require_execution()).data(size=1000)

@@ -111,6 +111,7 @@ def test_it_does_not_change_what_a_draft_looks_for() -> None:
     assert Settings(check=("progress",), model="kv").subjects == Settings(model="kv").subjects
 
 
+@pytest.mark.slow
 def test_shrinking_keeps_only_safety_violations() -> None:
     with pytest.raises(tracekit.TracekitError, match="cannot show that a run is stuck"):
         tracekit.shrink("run.log", lines=LINES, checks="progress")
