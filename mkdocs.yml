@@ -33,6 +33,7 @@ nav:
       - getting-started/report.md
   - Guides:
       - guides/lines.md
+      - guides/progress.md
       - guides/log-formats.md
       - guides/what-to-log.md
       - guides/recording.md

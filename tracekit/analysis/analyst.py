@@ -145,8 +145,8 @@ class Analyst:
         except TracekitError as error:
             self._quote_logs(error, files.paths)
             raise
-        for error in inputs.errors.values():
-            if error.help and self._quote_logs(error, inputs.errors):
+        for unread in inputs.errors.values():
+            if unread.help and self._quote_logs(unread, inputs.errors):
                 break
         self._unused = inputs.unused
         return inputs

@@ -113,7 +113,8 @@ def _choose_repeated(leads: Sequence[Lead], root: Overdue, logs: Logs) -> list[L
         is_by_waiter = set(lead.quote.processes).issubset(wait.waiting)
         if lead.gravity == NEGATIVE:
             return lead.is_new or lead.quote.count >= MIN_ROUNDS
-        return lead.gravity >= FAILURE or (lead.is_new and is_by_waiter)
+        has_words = " " in lead.shape
+        return lead.gravity >= FAILURE or (lead.is_new and is_by_waiter and has_words)
 
     chosen = choose(filter(is_telling, leads), MAX_REPEATED)
     bad = [lead for lead in chosen if lead.gravity > ROUTINE]

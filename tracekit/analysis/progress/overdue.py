@@ -135,7 +135,7 @@ class _Judge:
             echoes = stretch.count_echoes(start, self.work.opened) - self._largest_batch
             rounds = max(echoes, stretch.count_slices(start, usual or 0))
             has_gone_on = rounds >= (MIN_ROUNDS if len(lengths) else 2 * MIN_ROUNDS)
-            is_long = has_gone_on and waited > self._find_limit(lengths, is_timed)
+            is_long = has_gone_on and waited > self._find_limit(lengths, is_timed, rounds)
         return Overdue(
             self.work,
             wait,
@@ -165,14 +165,16 @@ class _Judge:
             return bool(time[log.rows[-1]] - time[row] <= MIN_WAIT_NS)
         return bool(log.length - log.locate(np.array([row]))[0] < MIN_RETRIES // 2)
 
-    def _find_limit(self, lengths: Int64, is_timed: bool) -> int:
+    def _find_limit(self, lengths: Int64, is_timed: bool, rounds: int) -> int:
         floor = self.work.patience_ns if is_timed else 0
         if not len(lengths):
             return floor
         usual, slow = np.sort(lengths)[[(len(lengths) - 1) // 2, (len(lengths) - 1) * 9 // 10]]
         # Busy lines come faster than those of a wait.
         times_usual = TIMES_USUAL if is_timed else TIMES_SLOW
-        return max(floor, times_usual * int(usual), TIMES_SLOW * int(slow))
+        # Faults make some waits slow, so after very many rounds it is enough to outlast those.
+        times_slow = 1 if rounds >= TIMES_SLOW * MIN_ROUNDS else TIMES_SLOW
+        return max(floor, times_usual * int(usual), times_slow * int(slow))
 
     @cached_property
     def _largest_batch(self) -> int:

@@ -101,7 +101,8 @@ class _Elections:
         still_standing = owed[isin(self.view.process[owed], self.candidates)]
         if len(still_standing):
             owner[is_owed] = self.cluster.owners(still_standing)[-1]
-        counts = (closed != OPEN) | (is_owed & bool(len(still_standing)))
+        is_first = np.diff(closed, prepend=OPEN) != 0
+        counts = np.where(closed == OPEN, is_owed & bool(len(still_standing)), is_first)
 
         elected = self.rows[self.reigns.at]
         verbs = ("leader", "raft.become_leader")
@@ -127,7 +128,8 @@ class _Elections:
         """The rows that show a leader, which need not have a log of its own."""
         view = self.view
         hears = np.flatnonzero(view.named("raft.learn_leader", "raft.commit"))
-        return self.rows[np.concatenate([self.reigns.at, hears, self._find_lasting_retreats()])]
+        signs: Int64 = np.concatenate([self.reigns.at, hears, self._find_lasting_retreats()])
+        return self.rows[signs]
 
     def _find_lasting_retreats(self) -> Int64:
         """Where a candidate becomes a follower, and nobody campaigns for a long time."""
@@ -141,7 +143,8 @@ class _Elections:
         lengths = self.order.between(self.rows[at], self.rows[stop])[has_ended]
         quiet = self.order.between(self.rows[stop[:-1]], self.rows[at[1:]])
         is_long = quiet > max(LASTING * int(np.median(lengths)), ELECTION_NS)
-        return stop[:-1][(has_ended & ~self.roles.campaigns[stop])[:-1] & is_long]
+        has_retreated = has_ended & ~self.roles.campaigns[stop]
+        return stop[np.flatnonzero(has_retreated[:-1] & is_long)]
 
     def _describe(self, owed: Int64) -> Wait:
         view = self.view

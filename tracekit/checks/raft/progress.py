@@ -39,7 +39,10 @@ def find_work(execution: Execution) -> Iterator[Work]:
         log = _Log(cluster)
         yield log.find_first_commit() or log.find_commits()
         if log.shows_followers(log.commits):
-            yield log.find_lags(log.commits, "catch-up")
+            # Leaders log their commits in other words, so one that is not known would seem behind.
+            elected = log.raft.leaders.at
+            undescribed = lacks_line(log.trace, elected, "a server becomes leader", "leader")
+            yield replace(log.find_lags(log.commits, "catch-up"), undescribed=undescribed)
         if log.shows_followers(log.applies) or log.never_applies:
             yield log.find_lags(log.applies, "apply")
         elif len(log.applies.at) and len(log.servers) > 1:
@@ -116,6 +119,13 @@ class _Log:
             at = at[raft.named("raft.commit", "raft.apply", "smr.apply")[at]]
         follows = (raft.role[at] != LEADER) & (raft.before(raft.role)[at] != LEADER)
         return bool(follows.any())
+
+    def _shows_leaders(self, steps: _Steps) -> bool:
+        """Whether a server records an index while it is the latest leader."""
+        elected = self.cluster.sort(self.raft.leaders.at)
+        reign = np.searchsorted(self.cluster.rank(elected), self.cluster.rank(steps.at)) - 1
+        leader = np.append(self.raft.process[elected], -1)[reign]
+        return bool((leader == steps.process).any())
 
     @cached_property
     def servers(self) -> Int64:
@@ -233,6 +243,8 @@ class _Log:
             is_behind &= np.array([self._reach(self.applies, end) for end in self.servers]) <= reach
         elif self.shows_followers(self.commits):
             is_behind &= raft.running_max(raft.commit)[self.servers] > reach
+        if is_behind.any() and len(steps.at) and not self._shows_leaders(steps):
+            is_behind &= ~isin(raft.process[self.servers], raft.leaders.process)
         behind = self.servers[is_behind]
 
         # The wait begins with the next index that any server records, since some may be skipped.

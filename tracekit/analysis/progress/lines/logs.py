@@ -182,7 +182,8 @@ class Log:
         numbers, texts = text.take(line)
         stretch, messages = read_stretch(self.name, numbers, texts)
         rows = np.full(len(numbers), -1)
-        is_present = isin(self.numbers, numbers)
+        is_first_of_line = np.diff(self.numbers, prepend=0) != 0
+        is_present = isin(self.numbers, numbers) & is_first_of_line
         rows[np.searchsorted(numbers, self.numbers[is_present])] = self.rows[is_present]
         writers, subjects = self._find_writers(messages, rows)
         times = self._find_times(texts, rows)

@@ -1,0 +1,213 @@
+"""What is said about small logs that are stuck, or only look so."""
+
+import json
+from importlib.resources import files
+
+import jsonschema
+import pytest
+
+import tracekit
+from tracekit.analysis.progress.lines import logs
+
+LINES = [
+    "{process} stands in term {term} => candidate?",
+    "{process} leads term {term} => leader?",
+    "{process} follows in term {term} => follower?",
+    "{process} takes entry {index} => propose?",
+    "{process} commits {index} => commit?",
+    "test stops {process} => crash?",
+    "=== RUN => new-run?",
+]
+HEARTBEAT = ["n1 sends a heartbeat", "n2 gets a heartbeat"]
+REJECTION = "n3 rejects the append: no match at 3"
+GO_PANIC = ["panic: boom", "goroutine 7 [running]:", "kv.apply()", "\t/src/kv/apply.go:12 +0x1"]
+TRACEBACK = ["Traceback (most recent call last):", '  File "kv.py", line 3, in run', "KeyError: 4"]
+FAIL = ["--- FAIL: TestAgree (2.00s)", "    config.go:9: no agreement"]
+
+
+def agree(index, servers=("n1", "n2", "n3")):
+    return [f"n1 takes entry {index}", *(f"{name} commits {index}" for name in servers)]
+
+
+START = ["n1 stands in term 1", "n1 leads term 1", *agree(1), *agree(2), *agree(3)]
+WITHOUT_N3 = [*START, *agree(4, ("n1", "n2"))]
+NO_COMMIT = [*START, "n1 takes entry 4"]
+
+
+def campaign(name, others=HEARTBEAT):
+    rounds = (
+        [f"{name} stands in term {term}", f"{name} ERROR no vote", *others] for term in range(2, 32)
+    )
+    return [line for lines in rounds for line in lines]
+
+
+@pytest.fixture(params=["timed", pytest.param("untimed", marks=pytest.mark.slow)])
+def analyze(request, tmp_path):
+    def run(lines, raw=(), templates=LINES, **keywords):
+        if request.param == "timed":
+            lines = [
+                f"09:{k // 600:02}:{k % 600 / 10:06.3f} {line}" for k, line in enumerate(lines)
+            ]
+        (tmp_path / "run.log").write_text("\n".join([*lines, *raw]) + "\n")
+        return tracekit.analyze(tmp_path / "run.log", lines=templates, **keywords)
+
+    return run
+
+
+def quoted(result):
+    return [quote.text for quote in result.stall.quotes]
+
+
+def test_the_new_line_is_quoted_and_not_the_most_frequent_one(analyze):
+    noise = ["n2 ERROR metrics are off", *HEARTBEAT]
+    result = analyze([*noise * 30, *WITHOUT_N3, *[*noise, *noise, REJECTION] * 30])
+    assert result.exit_code == 0
+    assert result.stall.is_stuck
+    assert quoted(result) == [REJECTION]
+    schema = json.loads(files("tracekit").joinpath("result.schema.json").read_text())
+    jsonschema.validate(result.to_json(), schema)
+
+
+def test_the_errors_of_a_minority_that_is_cut_off_are_no_lead(analyze):
+    result = analyze([*NO_COMMIT, *campaign("n3")])
+    assert (result.stall.kind, result.stall.waiting) == ("commit", ("n1",))
+    assert "n3 ERROR no vote" not in quoted(result)
+
+
+def test_a_minority_that_is_cut_off_is_no_stall(analyze):
+    assert analyze([*WITHOUT_N3, *campaign("n3")]).stall is None
+    assert analyze([*WITHOUT_N3, *campaign("n3")], checks="progress").exit_code == 0
+
+
+def test_a_last_survivor_is_not_taken_for_a_minority_that_is_cut_off(analyze):
+    assert analyze([*START, *campaign("n3", ())], checks="progress").exit_code == 3
+    result = analyze([*START, "test stops n1", "test stops n2", *campaign("n3", ())])
+    assert result.stall.is_stuck
+    assert result.stall.notes[-1].text == "n1 and n2 crashed and did not come back."
+
+
+def test_a_silent_server_is_named_with_its_own_last_line(analyze):
+    lines = [*WITHOUT_N3, "n3 waits for its mutex", "tester pings n3", *HEARTBEAT * 40]
+    result = analyze(lines, checks="progress")
+    assert result.exit_code == 3
+    assert quoted(result) == ["n3 waits for its mutex"]
+    assert analyze(lines, ["--- PASS: TestAgree (2.00s)"]).stall is None
+
+
+def test_a_follower_that_only_ticks_may_be_cut_off(analyze):
+    assert analyze([*WITHOUT_N3, *[*HEARTBEAT, "n3 ticks"] * 40]).stall.state == "suspected"
+
+
+def test_a_follower_may_catch_up_by_a_snapshot_that_is_not_described(analyze):
+    idle = [*HEARTBEAT, "n3 receives a heartbeat"] * 40
+    assert analyze([*WITHOUT_N3, *idle]).stall.is_stuck
+    assert analyze([*WITHOUT_N3, "n3 installs snapshot 4", *idle]).stall is None
+
+
+def test_a_deposed_leader_owes_no_commit(analyze):
+    assert (
+        analyze([*NO_COMMIT, "n2 stands in term 2", "n2 leads term 2", *HEARTBEAT * 40]).stall
+        is None
+    )
+
+
+def test_the_messages_of_one_batch_are_no_rounds(analyze):
+    burst = ["n1 gets an ack", "n3 accepts entries"] * 30
+    assert analyze([*START, *agree(33, ("n1", "n2"))], burst).stall is None
+
+
+def test_asking_for_progress_does_not_hide_two_leaders(analyze):
+    result = analyze([*START, "n2 leads term 1"], checks="progress")
+    assert [violation.check for violation in result.violations] == ["raft.election-safety"]
+
+
+def test_work_whose_end_is_not_described_names_the_line(analyze):
+    result = analyze([*NO_COMMIT, *HEARTBEAT * 40], templates=LINES[:4], checks="progress")
+    assert result.exit_code == 3
+    assert "=> commit" in result["progress"].tried[0]
+
+
+def test_a_template_that_never_matches_still_gets_the_lines(analyze):
+    templates = [*LINES[:4], "{process} commits {index} => commit"]
+    with pytest.raises(tracekit.TracekitError, match=rf"(?s)TK212.*40 × {REJECTION}"):
+        analyze([*START[:3], *[*HEARTBEAT, REJECTION] * 40], templates=templates)
+
+
+def test_a_failed_test_is_quoted_but_is_no_evidence(analyze):
+    result = analyze(NO_COMMIT, FAIL, checks="progress")
+    assert result.exit_code == 0
+    assert (result.stall.state, result.stall.kind) == ("noted", "commit")
+    assert quoted(result)[-1] == "config.go:9: no agreement"
+
+
+def test_the_next_test_in_a_file_does_not_lengthen_a_wait(analyze):
+    lines = ["=== RUN A", *NO_COMMIT, "=== RUN B", *HEARTBEAT * 40]
+    assert analyze(lines).stall is None
+    assert analyze(lines, GO_PANIC).stall.kind == "panic"
+
+
+def test_leaders_that_depose_each_other_are_a_remark(analyze):
+    lines = list(START)
+    for term in range(2, 12):
+        old, new = ("n2", "n1") if term % 2 else ("n1", "n2")
+        lines += [
+            f"{new} stands in term {term}",
+            f"{old} follows in term {term}",
+            f"{new} leads term {term}",
+        ]
+    assert analyze(lines).stall.kind == "leader-churn"
+    assert analyze([*lines, *HEARTBEAT * 20]).stall is None
+
+
+@pytest.mark.parametrize(
+    ("panic", "message"),
+    [
+        (GO_PANIC, "panic: boom"),
+        (TRACEBACK, "KeyError: 4"),
+        (["thread 'main' panicked at src/kv.rs:3:9:", "no such key"], "no such key"),
+        (['Exception in thread "main" Boom', "\tat Kv.run(Kv.java:3)"], "at Kv.run(Kv.java:3)"),
+    ],
+)
+def test_a_panic_counts_unless_the_process_comes_back(analyze, panic, message):
+    result = analyze(START, panic, checks="progress")
+    assert result.exit_code == 1
+    assert message in quoted(result)
+    assert analyze(START, [*panic, *agree(4)]).stall is None
+
+
+def test_ctrl_c_is_no_panic(analyze):
+    assert analyze(START, [*TRACEBACK[:2], "KeyboardInterrupt"]).stall is None
+
+
+def test_a_dump_of_all_stacks_does_not_hide_the_loop_before_it(analyze):
+    result = analyze([*NO_COMMIT, *[*HEARTBEAT, REJECTION] * 30], [*GO_PANIC, *GO_PANIC[1:] * 200])
+    assert {REJECTION, "panic: boom"} <= set(quoted(result))
+
+
+def test_a_log_that_is_longer_than_what_is_kept_has_the_same_story(analyze, monkeypatch):
+    monkeypatch.setattr(logs, "REACH", 100)
+    result = analyze([*HEARTBEAT * 300, *WITHOUT_N3, *[*HEARTBEAT, REJECTION] * 400])
+    assert result.stall.is_stuck
+    assert quoted(result) == [REJECTION]
+
+
+def test_one_stuck_group_is_found_among_healthy_ones(analyze):
+    templates = [line.replace(" =>", " of {group} =>") for line in LINES[:5]]
+    lines = [
+        f"{line} of g{group}" for group in range(5) for line in (NO_COMMIT if group == 2 else START)
+    ]
+    result = analyze([*lines, *HEARTBEAT * 40], templates=templates)
+    assert result.stall.summary.startswith("Nothing was committed in group g2")
+
+
+@pytest.mark.parametrize(
+    ("error", "is_stuck"), [("no-leader", True), ("precondition-failed", False)]
+)
+def test_a_failed_call_is_progress_unless_it_was_not_served(tmp_path, error, is_stuck):
+    steps = [":type :invoke", f":type :fail, :error :{error}"] * 20
+    lines = [
+        f"{{:process 0, :f :cas, :value [1 2], :time {k}000000000, {step}}}\n"
+        for k, step in enumerate(steps, 1)
+    ]
+    (tmp_path / "history.edn").write_text("".join(lines))
+    assert (tracekit.analyze(tmp_path / "history.edn").stall is not None) == is_stuck
