@@ -21,10 +21,12 @@ from tracekit.analysis.follow.follower import Follower, Status
 from tracekit.analysis.follow.inputs import Input
 from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.follow.sources import Feed, Tail
+from tracekit.analysis.follow.stalls import Change
 from tracekit.analysis.follow.state import Event
 from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.result import RunResult
-from tracekit.base.words import clean, count, listed
+from tracekit.analysis.stall import Stall
+from tracekit.base.words import clean, count, listed, wrapped
 from tracekit.cli.output import emit
 from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
 from tracekit.errors import TracekitError
@@ -37,12 +39,15 @@ from tracekit.inputs.recognize.choice import INFER, Choice, find_function
 from tracekit.inputs.recognize.drafting import find_repeating
 from tracekit.report.ci.baseline import Baseline
 from tracekit.report.ci.outcome import CheckedRun
-from tracekit.report.terminal import render_violation
-from tracekit.results import CheckResult, Violation, violation_json
+from tracekit.report.stall import LABELS, describe_stall
+from tracekit.report.terminal import LABEL, render_violation
+from tracekit.results import CheckResult, Verdict, Violation, violation_json
 from tracekit.trace.memory import BASE
+from tracekit.trace.run import PROGRESS
 from tracekit.trace.storage import VirtualPath, is_remote
 
 FINDING = "tracekit.finding/1"
+STALL = "tracekit.stall/1"
 FIRST_LINE_S = 0.25
 """In a log, the pause between two status lines starts at this and doubles."""
 SAME_SIGNAL_S = 0.25
@@ -100,7 +105,7 @@ def _refuse_rotated(names: Iterable[str]) -> None:
 
 @dataclass
 class Terminal:
-    """Prints violations, notes and the status. All but violations go to standard error.
+    """Prints violations and stalls. Notes and the status go to standard error.
 
     Attributes
     ----------
@@ -123,9 +128,28 @@ class Terminal:
         if self.shown == "jsonl":
             finding = {"schema": FINDING, "id": id, "check": violation.check, "accepted": is_known}
             emit(json.dumps(finding | {"violation": violation_json(violation)}), format="jsonl")
-        elif not is_known:
+        elif not is_known and violation.check != PROGRESS:  # The result tells that story.
             text = render_violation(violation, style, width())
             emit(f"{text}\n", err=self.shown not in ("text", "github"))
+
+    def stall(self, change: Change, stall: Stall, text: str) -> None:
+        """Prints the story of a stall that begins, or a line about one that is over."""
+        self.clear()
+        if self.shown == "jsonl":
+            news = {"schema": STALL, "change": change, "text": text, "stall": stall.to_json()}
+            emit(json.dumps(news), format="jsonl")
+            return
+
+        if change is Change.BEGAN:
+            label = LABELS[stall.state]
+            lines = describe_stall(stall, width() - LABEL, is_required=True)
+        else:
+            label = "RECOVERED" if change is Change.ENDED else "PROGRESS"
+            lines = wrapped(clean(text), width() - LABEL)
+        color = Verdict.HOLDS if change is Change.ENDED else Verdict.UNKNOWN
+        heading = style(label.ljust(LABEL), color)
+        body = ("\n" + " " * LABEL).join(lines)
+        emit(f"{heading}{body}\n", err=self.shown not in ("text", "github"))
 
     def note(self, text: str) -> None:
         """Prints a remark."""
@@ -180,6 +204,8 @@ def describe_status(status: Status) -> str:
     activity = "catching up" if status.is_behind else "following"
     violations = count(status.violations, "violation") if status.violations else "no violations"
     clauses = [f"{activity}: {count(status.events, 'event')}, {violations}"]
+    if status.stall:
+        clauses.append("the run is stuck" if status.stall.is_stuck else "the run may be stuck")
     if status.missing:
         clauses.append(f"waiting for {_some(status.missing)}")
     if status.silent:
@@ -415,6 +441,8 @@ def without_stories(run: CheckedRun) -> CheckedRun:
         replace(
             check, violations=(), violations_total=check.violations_total or len(check.violations)
         )
+        if check.check != PROGRESS
+        else check
         for check in run.result.checks
     )
     return replace(run, result=replace(run.result, checks=tuple(checks)))

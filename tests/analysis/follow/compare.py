@@ -53,12 +53,16 @@ class Screen:
     rounds: list = field(default_factory=list)
     notes: list = field(default_factory=list)
     statuses: list = field(default_factory=list)
+    stalls: list = field(default_factory=list)
     early: int = 0
     after_round: object = lambda: None
 
     def violation(self, violation, id):
         self.violations.append(violation)
         self.rounds.append(len(self.statuses))
+
+    def stall(self, change, stall, text):
+        self.stalls.append((change, stall, text))
 
     def note(self, text):
         self.notes.append(text)

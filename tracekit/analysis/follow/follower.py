@@ -15,11 +15,13 @@ from tracekit.analysis.follow.checker import Checker
 from tracekit.analysis.follow.checkpoint import CheckpointFile
 from tracekit.analysis.follow.inputs import Arrival, Input
 from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.stalls import Change, StallWatch
 from tracekit.analysis.follow.state import Checkpoint, Event, Phase, Reading, Waiting
 from tracekit.analysis.follow.verdict import final_result, with_fewer_listed
 from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.parts.merging import identity
 from tracekit.analysis.result import RunResult
+from tracekit.analysis.stall import Stall
 from tracekit.base.immutable import immutable_value
 from tracekit.base.threads import Task, sparing_one_processor
 from tracekit.base.words import count, listed
@@ -58,6 +60,7 @@ class Status:
     missing: the logs that do not exist yet.
     silent: by log, for how many seconds it has not grown.
     holding_back: by log, how many events of the other logs wait for it.
+    stall: the one that has begun and not ended.
     """
 
     events: int
@@ -66,6 +69,7 @@ class Status:
     missing: tuple[str, ...]
     silent: Mapping[str, float]
     holding_back: Mapping[str, int]
+    stall: Stall | None = None
 
 
 class _Round(NamedTuple):
@@ -80,6 +84,9 @@ class Display(Protocol):
 
     def violation(self, violation: Violation, id: str) -> None:
         """Shows a violation. It must have reached its reader when this returns."""
+
+    def stall(self, change: Change, stall: Stall, text: str) -> None:
+        """Shows that a stall has begun or is over. `text` says so in a sentence or two."""
 
     def note(self, text: str) -> None:
         """Shows a remark."""
@@ -127,6 +134,8 @@ class Follower:
         self.state = checker.state
         self.logs = checker.progress.logs
         self.inputs = {log.name: one for log, one in zip(self.logs, inputs, strict=True)}
+        lines = {name: one.lines for name, one in self.inputs.items()}
+        self.stalls = StallWatch(checker, display.stall, lines)
         self._told: set[str] = set()
         self._gc_frozen_after: set[bool] = set()
 
@@ -214,6 +223,7 @@ class Follower:
             if is_new and arrival.position is not None:
                 has_first_position = True
             self.checker.receive(log, arrival)
+            self.stalls.receive(log, arrival)
 
         # Without its first bytes, a file could not be found again after a rotation.
         if has_first_position:
@@ -230,6 +240,8 @@ class Follower:
             self.state.handle(Event.ADVANCED)
             self._print(violations)
             self._collect_garbage(made_window)
+        if not is_behind:
+            self.stalls.look()
         if not is_behind and started >= self._release_due:
             release_freed(even_if_kept=True)
             self._release_due = started + RELEASE_S
@@ -319,6 +331,7 @@ class Follower:
                 if one.silent_s and one.source.exists
             },
             self.checker.holding_back,
+            self.stalls.current,
         )
 
     # The end
@@ -329,7 +342,7 @@ class Follower:
         notes = self._describe_waiting()
         is_cut_short = self._close_inputs(notes)
 
-        result = final_result(self.checker, is_cut_short)
+        result = final_result(self.checker, self.stalls, is_cut_short)
         required = {check.check for check in result.required}
         not_implied = {check.check for check in result.required if check.implied_by not in required}
         self._print(violation for violation in result.violations if violation.check in not_implied)
@@ -361,7 +374,9 @@ class Follower:
                 is_cut_short = True
                 if log_input.drop_unfinished_line() and not is_behind:
                     notes.append(f"the last line of {log.name} was only half written")
-            self.checker.receive(log, log_input.close(is_behind))
+            arrival = log_input.close(is_behind)
+            self.checker.receive(log, arrival)
+            self.stalls.receive(log, arrival)
         return is_cut_short
 
     def _describe_withdrawn(self, result: RunResult) -> list[str]:

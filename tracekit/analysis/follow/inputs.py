@@ -12,6 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from tracekit.analysis.follow.recent import Lines, RecentBytes
 from tracekit.analysis.follow.rereading import Rereader
 from tracekit.analysis.follow.sources import Chunk, Feed, Tail
 from tracekit.analysis.follow.state import Activity, Event, InputState, event_after_read
@@ -45,6 +46,8 @@ class Arrival:
     lost, is_loss_earlier: see `Chunk`.
     logs_calls_at_end: whether one line has both a call and its response.
     is_reread: whether the rows are all of the log's, and replace the earlier ones.
+    lines: the last lines of the current file. None if they have not changed.
+    starts_file: whether the log goes on in another file after these rows.
     """
 
     size: int
@@ -56,6 +59,8 @@ class Arrival:
     logs_calls_at_end: bool
     is_reread: bool = False
     is_loss_earlier: bool = False
+    lines: Lines | None = None
+    starts_file: bool = False
 
 
 class Input:
@@ -91,6 +96,20 @@ class Input:
         self._unread: bytes = position["held_back"].encode("latin-1") if position else b""
         self._last_position: Mapping[str, Any] | None = None
 
+        self._recent = RecentBytes(path, max_text)
+        if position and isinstance(source, Tail):
+            self._recent.restore(*source.read_back(self._recent.limit))
+
+    @property
+    def lines(self) -> Lines:
+        """The last lines of the current file. They match the rows just after those were read."""
+        reader = self._reader
+        if isinstance(reader, LogReader):
+            return self._recent.as_lines(len(self._unread) + len(reader.held_back), reader.lines)
+        if Activity.CLOSED in self.state:
+            return self._recent.as_lines(0, reader.lines + bool(reader.unfinished))
+        return self._recent.as_lines(len(reader.unfinished), reader.lines)
+
     @property
     def silent_s(self) -> float:
         """For how many seconds it has been silent, or 0."""
@@ -122,9 +141,13 @@ class Input:
         if not data and LAST_MARKER.search(self._reader.held_back[-100:]):
             data = b"\n"
 
+        self._recent.add(chunk.data)
+        if chunk.file is not None and isinstance(self._reader, Rereader):
+            self._reader.end_rest()  # Later rows are taken for those of the next file.
         rows = self._feed(data)
         if chunk.file is not None:
             self._reader.rotate(chunk.file)
+            self._recent = RecentBytes(chunk.file, self.max_text)
         return self._arrival(rows, chunk)
 
     def _refuse_parquet(self, data: bytes) -> None:
@@ -137,7 +160,9 @@ class Input:
 
     def drop_unfinished_line(self) -> bool:
         """Leaves out a line that is only half written, and says whether there was one."""
-        return self._reader.drop_unfinished_line()
+        if is_dropped := self._reader.drop_unfinished_line():
+            self._recent.drop_unfinished_line()
+        return is_dropped
 
     def close(self, has_more: bool) -> Arrival:
         """Reads what was held back."""
@@ -215,6 +240,8 @@ class Input:
             logs_calls_at_end=reader.logs_calls_at_end,
             is_reread=isinstance(reader, Rereader),
             is_loss_earlier=chunk.is_loss_earlier,
+            lines=self.lines if rows is not None or chunk.file is not None else None,
+            starts_file=chunk.file is not None,
         )
 
     def _new_position(self, rows: Trace | None, chunk: Chunk) -> Mapping[str, Any] | None:

@@ -56,6 +56,21 @@ class Rereader:
         """Returns plain JSON from which another can carry on."""
         return {"kept": self._lines.checkpoint(), "is_full": self.is_full}
 
+    @property
+    def lines(self) -> int:
+        """How many whole lines the current file has."""
+        earlier = self._lines.files[-1][1] if self._lines.files else 0
+        return self._lines.text.count(b"\n") + self._lines.dropped - earlier
+
+    @property
+    def unfinished(self) -> bytes:
+        """The bytes after them."""
+        return self._lines.unfinished
+
+    def end_rest(self) -> None:
+        """Makes the next `feed` read whatever is new."""
+        self._due = 0.0
+
     def rotate(self, path: Path) -> None:
         """Continues in a new file."""
         self._lines.start_file(path.name)

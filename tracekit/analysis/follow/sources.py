@@ -144,6 +144,14 @@ class Tail:
                 "TK101", "cannot read the log", at=at, found=error.strerror
             ) from None
 
+    def read_back(self, size: int) -> tuple[bytes, bool]:
+        """Returns at most `size` bytes before the position, and whether others precede them."""
+        start = max(0, self._offset - size)
+        with suppress(OSError):
+            if self.find_position() and self._file is not None:
+                return _read_at(self._file, start, self._offset - start).lstrip(b"\0"), start > 0
+        return b"", self._offset > 0
+
     def _read(self, size: int) -> Chunk:
         if self._file is None and not self.find_position():
             self._lost = f"the rest of {self.path} was gone after the restart"

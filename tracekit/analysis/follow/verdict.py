@@ -18,11 +18,13 @@ from tracekit.analysis.follow.checker import (
 from tracekit.analysis.follow.groups import AFTERWARDS, Group
 from tracekit.analysis.follow.keyed_windows import WindowsByKey
 from tracekit.analysis.follow.logs import Log, find_unused_templates, whole_run
+from tracekit.analysis.follow.stalls import StallWatch
 from tracekit.analysis.follow.state import Event
 from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.windows import Windows
+from tracekit.analysis.progress.unread import add_lines
 from tracekit.analysis.request import Request
 from tracekit.analysis.result import RunResult, SplitSummary, TraceSummary
 from tracekit.analysis.unused_templates import declares_all, require_violation
@@ -38,7 +40,7 @@ from tracekit.trace.trace import Trace
 from tracekit.version import TOOL
 
 
-def final_result(checker: Checker, is_cut_short: bool) -> RunResult:
+def final_result(checker: Checker, stalls: StallWatch, is_cut_short: bool) -> RunResult:
     """Returns the result with more violations of each check than other results list.
 
     is_cut_short: whether the run goes on beyond what has been read.
@@ -47,7 +49,9 @@ def final_result(checker: Checker, is_cut_short: bool) -> RunResult:
     for log in logs:
         log.state.handle(Event.GAP_POSSIBLE)
     unused = list(find_unused_templates(logs, checker.config))
-    result = _judge_rest(checker, is_cut_short)
+    result = stalls.conclude(_judge_rest(checker, is_cut_short))
+    if unused:
+        add_lines(unused[0].error, (), result.stall)
     is_complete = checker.settings.complete or any(
         declares_all(log.sample) for log in logs if log.summary
     )

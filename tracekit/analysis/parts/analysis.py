@@ -12,16 +12,22 @@ from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.large_run import LargeRun
 from tracekit.analysis.parts.schedule import Schedule, Sizes
 from tracekit.analysis.parts.stats import NO_OVERLAP
+from tracekit.analysis.progress.check import without_progress
 from tracekit.analysis.request import Request
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import conclude, describe_unchecked
-from tracekit.base.statements import Why
+from tracekit.base.statements import Statement, Why
 from tracekit.base.threads import Task
 from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution, Options
 from tracekit.inputs.settings import Settings
 from tracekit.trace.trace import Outline
+
+NOT_SEARCHED = Statement(
+    Why.OTHER_PART, "a run that is split into parts is not searched for a stall"
+)
+CHECK_WHOLE = "raise --max-memory and leave out --engine, so that the run is checked as a whole"
 
 
 def analyze_in_parts(
@@ -72,6 +78,7 @@ def analyze_in_parts(
         len(applicable) - len(chosen),
     )
     result = conclude(request, sample, results, not_checked, digest.result())
+    result = without_progress(result, NOT_SEARCHED, request.progress, CHECK_WHOLE)
     result = replace(
         result, trace=replace(result.trace, events=run.events), cuts=tuple(schedule.summaries)
     )

@@ -15,6 +15,8 @@ from tracekit.analysis.follow.follower import Follower, Status
 from tracekit.analysis.follow.inputs import Input
 from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.follow.sources import Feed
+from tracekit.analysis.follow.stalls import Change
+from tracekit.analysis.stall import Stall
 from tracekit.base.threads import Task
 from tracekit.cli.follow import Terminal
 from tracekit.errors import TracekitError
@@ -41,6 +43,9 @@ class _Commentary:
         self._say(f"{violation.check} is violated")
         with suppress(OSError):  # The recording must survive a closed terminal.
             Terminal().violation(violation, id)
+
+    def stall(self, change: Change, stall: Stall, text: str) -> None:
+        self._say(text)
 
     def note(self, text: str) -> None:
         self._say(text)

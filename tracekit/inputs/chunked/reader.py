@@ -170,6 +170,11 @@ class LogReader:
         return self._position.consumed
 
     @property
+    def lines(self) -> int:
+        """How many lines those bytes have."""
+        return self._position.lines
+
+    @property
     def ended(self) -> bool:
         """Whether the last record so far is the log's own end marker."""
         return self._stream is not None and self._stream.ended
