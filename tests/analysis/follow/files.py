@@ -54,14 +54,15 @@ def rotate(path, compress=False):
     return rotated
 
 
-def follow_files(names, *steps, horizon=5000):
+def follow_files(names, *steps, horizon=5000, **settings):
     """Follows logs, and takes the next step whenever they are read to their end.
 
     Returns the result and the screen.
     """
     screen = Screen()
-    judge = checker.Checker(checker.Progress(list(map(Log, names))), Config(), 1 << 32, horizon)
-    inputs = [Input(Path(name), Tail(Path(name)), ()) for name in names]
+    config = Config(given=settings)
+    judge = checker.Checker(checker.Progress(list(map(Log, names))), config, 1 << 32, horizon)
+    inputs = [Input(Path(name), Tail(Path(name)), config.settings(name).from_) for name in names]
     loop = follower.Follower(inputs, judge, screen, None)
     waiting = iter(steps)
     screen.after_round = lambda: screen.statuses[-1].is_behind or next(waiting, loop.stop)()

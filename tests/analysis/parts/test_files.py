@@ -197,6 +197,19 @@ def test_a_run_that_takes_more_memory_than_was_estimated_is_split(failing, recor
     assert tracekit.analyze(recordings("register-1000-broken.parquet")).exit_code == 1
 
 
+def test_a_split_run_says_that_it_did_not_look_for_a_stall(tmp_path, monkeypatch):
+    path = tmp_path / "history.edn"
+    line = "{{:process 0, :type :{}, :f :write, :value {}}}\n"
+    path.write_text("".join(line.format(kind, n) for n in range(20) for kind in ("invoke", "ok")))
+    assert tracekit.analyze(path, check="progress")["progress"].verdict == "holds"
+
+    force_parts(monkeypatch, 20)
+    assert tracekit.analyze(path).not_checked[-1].startswith("progress (")
+    result = tracekit.analyze(path, check="progress")
+    assert result.verdict == result["progress"].verdict == "unknown"
+    assert "--max-memory" in result["progress"].tried[0]
+
+
 @pytest.mark.slow
 def test_a_claimed_check_that_only_measures_does_not_withhold_the_pass(recordings, monkeypatch):
     path = recordings("raft-small.parquet", 1)

@@ -8,12 +8,14 @@ only if an event shows that its work has moved on.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from enum import StrEnum
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 
 from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.follow.checker import Checker
@@ -24,20 +26,22 @@ from tracekit.analysis.follow.recent import OLD, Lines, RecentEvents
 from tracekit.analysis.follow.state import Mode
 from tracekit.analysis.parts.rows import with_columns, without_columns
 from tracekit.analysis.progress.check import add_progress, without_progress
+from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.lines.logs import Text
-from tracekit.analysis.progress.search import Progress, _find_work, search
+from tracekit.analysis.progress.search import Progress, _find_texts, _find_work, search
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
-from tracekit.checks.rules.work import NO_EVENT, NO_ROWS, OPEN, chronology_of
+from tracekit.checks.rules.work import NO_EVENT, NO_ROWS, OPEN, Work, chronology_of
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.parse.columns import coded
+from tracekit.order.chronology import Chronology
 from tracekit.order.episodes import FAULTS
 from tracekit.results import Verdict
+from tracekit.trace.columns import Column
 from tracekit.trace.run import AVAILABILITY, PROGRESS
 from tracekit.trace.trace import Trace
 
@@ -49,6 +53,8 @@ IDLE_S = 1.0
 IDLE_REST = 4
 ROOM_PER_EVENT = 10_000
 """One recent event is kept for this many bytes of the checker's room."""
+ROTATED = "tracekit.rotated"
+"""The column that marks the events of a log's earlier files."""
 PARTLY_SEARCHED = Statement(Why.OTHER_PART, "only a part of this run was searched for a stall")
 
 
@@ -77,43 +83,72 @@ class _View:
     has_all_events: bool
     has_all_lines: bool
 
+    @property
+    def order(self) -> Chronology:
+        """When each event happened."""
+        return self.execution.derive(chronology_of)
+
     def locate(self, stall: Stall) -> int:
         """The row at which a stall began, if all events since then are kept; else `NO_EVENT`."""
         row = self.execution.trace.find(stall.event or "")
-        if row is None or self.execution.derive(chronology_of).are_after(self.old, row).any():
+        if row is None or self.order.are_after(self.old, row).any():
             return NO_EVENT
         return NO_EVENT if row in self.old else row
 
     def has_lines_since(self, stall: Stall) -> bool:
         """Whether the line at which a stall began is kept, or is not needed."""
-        name, _, number = (stall.source or "").rpartition(":")
-        return self.has_all_lines or (name in self.lines and self.lines[name].first <= int(number))
+        row = self.locate(stall)
+        if self.has_all_lines or row == NO_EVENT:
+            return self.has_all_lines
+        name, _, number = (self.execution.trace.source(row) or "").rpartition(":")
+        return name in self.lines and self.lines[name].first <= int(number)
 
-    def find_end(self, stall: Stall) -> int:
+    def find_last_step(self, stall: Stall) -> str:
+        """Names the last event that did such work. Some may have done it after others stopped."""
+        rows = [self._find_steps(work, stall) for work in self._find_stalled(stall)]
+        row = self.order.last(np.concatenate([[self.locate(stall)], *rows]))
+        return "" if row == NO_EVENT else self.execution.trace.event(row)
+
+    def find_end(self, stall: Stall, last_step: str) -> int:
         """The first event that shows the stalled work moving again, or `NO_EVENT`."""
         start = self.locate(stall)
-        if start == NO_EVENT:
+        moved = self.execution.trace.find(last_step)
+        if start == NO_EVENT or moved is None:
             return NO_EVENT
-        order = self.execution.derive(chronology_of)
-        rows = self._find_life(stall) if stall.kind == "panic" else self._find_closings(stall)
-        later = order.sort(rows[order.are_after(rows, start)])
+        steps = self._find_life(stall) if stall.kind == "panic" else NO_ROWS
+        for work in self._find_stalled(stall):
+            if self._still_waits(work, stall, start):
+                return NO_EVENT
+            steps = np.append(steps, self._find_steps(work, stall))
+        later = self.order.sort(steps[self.order.are_after(steps, moved)])
         return int(later[0]) if len(later) else NO_EVENT
+
+    def _find_stalled(self, stall: Stall) -> list[Work]:
+        return [work for work in _find_work(self.execution) if work.kind == stall.kind]
+
+    def _find_steps(self, work: Work, stall: Stall) -> Int64:
+        is_awaited = self._are_among(work.owner, stall.waiting) | (work.queue is None)
+        steps: Int64 = work.closed[is_awaited & (work.closed != OPEN)]
+        return steps
+
+    def _still_waits(self, work: Work, stall: Stall, start: int) -> bool:
+        """Whether a running process waits in a line of work that has not moved since an event."""
+        running = set(stall.waiting) - self.execution.derive(Faults).stopped
+        is_open = work.closed == OPEN
+        is_owed = is_open & self._are_among(work.owner, running)
+        is_owed &= ~self.order.are_after(work.opened, start)
+        has_moved = ~is_open & self.order.are_after(work.closed, start)
+        queue = np.zeros(len(is_open), np.int64) if work.queue is None else work.queue
+        return not isin(queue[is_owed], queue[has_moved]).all()
 
     def _find_life(self, stall: Stall) -> Int64:
         trace = self.execution.trace
-        is_alive = ~trace.is_kind(*FAULTS)
-        if stall.waits_for:
-            is_alive &= trace.process == trace.process_code(stall.waits_for[0])
+        is_own = self._are_among(trace.process, stall.waits_for or trace.processes)
+        is_alive = is_own & ~trace.is_kind(*FAULTS)
         return np.flatnonzero(is_alive) if self.has_lines_since(stall) else NO_ROWS
 
-    def _find_closings(self, stall: Stall) -> Int64:
-        waiting = [self.execution.trace.process_code(name) for name in stall.waiting]
-        closings = [NO_ROWS]
-        for work in _find_work(self.execution):
-            if work.kind == stall.kind:
-                is_awaited = isin(work.owner, waiting) | (work.queue is None)
-                closings.append(work.closed[is_awaited & (work.closed != OPEN)])
-        return np.concatenate(closings)
+    def _are_among(self, codes: NDArray[Any], names: Iterable[str]) -> Bool:
+        return isin(codes, [self.execution.trace.process_code(name) for name in names])
 
 
 class StallWatch:
@@ -133,6 +168,7 @@ class StallWatch:
         self.tell = tell
         self.logs = checker.progress.logs
         self.current: Stall | None = None
+        self._last_step = ""
         self._told: set[tuple[str, State]] = set()
 
         room = checker.room // ROOM_PER_EVENT // len(self.logs)
@@ -167,13 +203,12 @@ class StallWatch:
         if not (is_due and self._is_stale and any(log.events for log in self.logs)):
             return
 
-        stall = None
         # The checker reports a run that cannot be joined yet.
         with suppress(TracekitError, MemoryError):
             view = self._build_view(is_growing=True)
             stall = self._doubt_templates(self._search(view).stall)
             self._tell_end(view, stall, is_last=False)
-        self._tell_beginning(stall)
+            self._tell_beginning(view, stall)
         self._is_stale = False
         self._searched = time.monotonic()
         self._search_s = self._searched - started
@@ -210,15 +245,15 @@ class StallWatch:
         has_all_events = all(map(_has_all_events, logs))
         run = whole_run(list(map(while_growing, logs)) if is_growing else logs, self.checker.config)
         old = np.flatnonzero(run.columns[OLD].filled) if OLD in run else NO_ROWS
-        run = without_columns(run, [OLD])
+        run = without_columns(_without_rotated_numbers(run), [OLD, ROTATED])
         if is_growing or not has_all_events:  # The target is a share of all calls.
             other = {key: value for key, value in run.run.other.items() if key != AVAILABILITY}
             run = replace(run, run=replace(run.run, other=other))
 
         by_path = {MemoryPath.of_file(one.path, b""): one for one in self._lines.values()}
         files = LogFiles(replace(run, files=tuple(by_path), fingerprints=()))
-        telling = files.with_other_lines()
-        lines = {files.name(path): one for path, one in by_path.items() if path in telling}
+        by_name = {files.name(path): one for path, one in by_path.items()}
+        lines = {name: by_name[name] for name in _find_texts(files.trace)}
         lacks_lines = any(one.is_cut or self._rotated for one in lines.values())
         execution = Execution(run, self.checker.settings.options)
         return _View(execution, lines, old, has_all_events, not lacks_lines)
@@ -229,7 +264,9 @@ class StallWatch:
         else:
             rows = self._events[log.name].rows(log.events)
         if log.name in self._rotated:
-            rows = _mark_rotated(rows, log.events - self._rotated[log.name])
+            current = log.events - self._rotated[log.name]
+            is_rotated = np.arange(len(rows)) < len(rows) - current
+            rows = with_columns(rows, **{ROTATED: Column(is_rotated, is_rotated)})
         return replace(log, chunks=[rows])
 
     def _search(self, view: _View, is_asked: bool = False, is_judged: bool = True) -> Progress:
@@ -241,7 +278,10 @@ class StallWatch:
         """Allows for what has been dropped."""
         if stall.event and view.locate(stall) == NO_EVENT:
             return None  # The event that ended this wait may be gone.
-        if view.has_all_events and view.has_lines_since(stall):
+        # Without times, the run's pace is counted in lines, which a rotation numbers anew.
+        knows_pace = view.has_all_lines or not self._rotated or stall.waited_ns is not None
+        has_evidence = stall.kind == "panic" or (knows_pace and view.has_lines_since(stall))
+        if view.has_all_events and has_evidence:
             return stall
         if view.has_all_events and stall.is_stuck and self._continues(stall):
             return self.current  # It was judged while its lines were there.
@@ -255,15 +295,16 @@ class StallWatch:
     # Telling
 
     def _continues(self, stall: Stall | None) -> bool:
-        if stall is None or self.current is None:
+        if stall is None or stall.state is State.NOTED or self.current is None:
             return False
         return (stall.kind, stall.event) == (self.current.kind, self.current.event)
 
-    def _tell_beginning(self, stall: Stall | None) -> None:
+    def _tell_beginning(self, view: _View, stall: Stall | None) -> None:
         """Until it ends, a stall is told again only if it concerns other work or becomes certain."""
         if stall is None or stall.state is State.NOTED:
             return
         self.current = stall
+        self._last_step = view.find_last_step(stall)
         if (stall.kind, stall.state) not in self._told:
             self._told |= {(stall.kind, stall.state), (stall.kind, State.SUSPECTED)}
             self.tell(Change.BEGAN, stall, stall.summary)
@@ -274,20 +315,27 @@ class StallWatch:
             return
         trace = view.execution.trace
         subject = f"The stall at {stall.source or stall.event}"
-        end = view.find_end(stall)
-        if end != NO_EVENT:
+        end = view.find_end(stall, self._last_step)
+        is_kept = view.locate(stall) != NO_EVENT and view.has_lines_since(stall)
+        # The story of other work may include the panic, and others may log after it.
+        if end != NO_EVENT and not _quotes_panic(latest, stall):
             place = trace.source(end) or trace.event(end)
             self.tell(Change.ENDED, stall, f"{subject} ended at {place}.")
         elif latest and latest.state is not State.NOTED:
             return
-        elif view.locate(stall) == NO_EVENT or not view.has_lines_since(stall):
+        elif stall.event and not is_kept:
             self.tell(Change.WITHDRAWN, stall, f"{subject} is too far back to tell if it goes on.")
-        elif is_last or stall.kind == "panic":
+        elif is_last or not stall.waiting:
             self.tell(Change.WITHDRAWN, stall, f"{subject} is put in doubt by later lines.")
         else:
             return  # A repair starts the wait anew, but the work is still owed.
         self.current = None
         self._told.clear()
+
+
+def _quotes_panic(latest: Stall | None, earlier: Stall) -> bool:
+    quotes = latest.quotes if latest else ()
+    return earlier.kind == "panic" and any(quote.role == "panic" for quote in quotes)
 
 
 def _suspect(stall: Stall, advice: str) -> Stall:
@@ -305,13 +353,10 @@ def _count_lines(log: Log) -> int:
     return sum(account.total for account in log.sample.accounts) if log.summary else 0
 
 
-def _mark_rotated(rows: Trace, current: int) -> Trace:
-    """Renames the source of all but the last rows, since a new file reuses their line numbers."""
-    source = rows.get("source")
-    if source is None or source.texts is None:
-        return rows
-    names = source.texts.to_pylist()
-    is_rotated = source.filled & (np.arange(len(rows)) < len(rows) - current)
-    codes = np.where(is_rotated, source.array + len(names), source.array)
-    rotated_names = [f"{name} (rotated)" for name in names]
-    return with_columns(rows, source=coded([*names, *rotated_names], codes))
+def _without_rotated_numbers(run: Trace) -> Trace:
+    """Removes the line numbers of rotated files, since the current file reuses them."""
+    line = run.get("line")
+    if line is None or ROTATED not in run:
+        return run
+    is_current = line.filled & ~run.columns[ROTATED].filled
+    return with_columns(run, line=Column(np.where(is_current, line.array, 0), is_current))
