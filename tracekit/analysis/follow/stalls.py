@@ -38,6 +38,7 @@ from tracekit.checks.rules.work import NO_EVENT, NO_ROWS, OPEN, Work, chronology
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.open.memory_files import MemoryPath
+from tracekit.inputs.parse.columns import coded
 from tracekit.order.chronology import Chronology
 from tracekit.order.episodes import FAULTS
 from tracekit.results import Verdict
@@ -243,6 +244,8 @@ class StallWatch:
     def _build_view(self, is_growing: bool) -> _View:
         logs = [self._with_kept_rows(log) if log.summary else log for log in self.logs]
         has_all_events = all(map(_has_all_events, logs))
+        if is_growing and len(logs) > 1:
+            logs = list(map(_with_source, logs))
         run = whole_run(list(map(while_growing, logs)) if is_growing else logs, self.checker.config)
         old = np.flatnonzero(run.columns[OLD].filled) if OLD in run else NO_ROWS
         run = without_columns(_without_rotated_numbers(run), [OLD, ROTATED])
@@ -314,12 +317,12 @@ class StallWatch:
         if stall is None or self._continues(latest):
             return
         trace = view.execution.trace
-        subject = f"The stall at {stall.source or stall.event}"
+        subject = f"The stall at {_choose_place(stall.source, stall.event)}"
         end = view.find_end(stall, self._last_step)
         is_kept = view.locate(stall) != NO_EVENT and view.has_lines_since(stall)
         # The story of other work may include the panic, and others may log after it.
         if end != NO_EVENT and not _quotes_panic(latest, stall):
-            place = trace.source(end) or trace.event(end)
+            place = _choose_place(trace.source(end), trace.event(end))
             self.tell(Change.ENDED, stall, f"{subject} ended at {place}.")
         elif latest and latest.state is not State.NOTED:
             return
@@ -331,6 +334,10 @@ class StallWatch:
             return  # A repair starts the wait anew, but the work is still owed.
         self.current = None
         self._told.clear()
+
+
+def _choose_place(source: str | None, event: str | None) -> str | None:
+    return source if source and ":" in source else event
 
 
 def _quotes_panic(latest: Stall | None, earlier: Stall) -> bool:
@@ -346,6 +353,14 @@ def _has_all_events(log: Log) -> bool:
     is_absent = not log.summary and not log.state.has_ended
     is_cut = log.waiting < log.events or any(OLD in rows for rows in log.chunks)
     return not (is_absent or is_cut or log.state.lost or log.state.is_behind)
+
+
+def _with_source(log: Log) -> Log:
+    """Names the log in its events, so that a process whose log lags does not seem to wait."""
+    if not log.summary or "source" in log.rows():
+        return log
+    source = coded([log.name], np.zeros(log.waiting, np.int32))
+    return replace(log, chunks=[with_columns(log.rows(), source=source)])
 
 
 def _count_lines(log: Log) -> int:
