@@ -111,10 +111,12 @@ class Terminal:
     ----------
     shown: the format of standard output.
     is_known: whether the baseline accepts a violation.
+    lists_stalls: whether JSON Lines include stalls. Older programs expect only findings there.
     """
 
     shown: str = "text"
     is_known: Callable[[Violation], bool] = lambda violation: False
+    lists_stalls: bool = False
     _has_line: bool = False
     _last: Status | None = None
     _pause_s: float = FIRST_LINE_S
@@ -135,7 +137,7 @@ class Terminal:
     def stall(self, change: Change, stall: Stall, text: str) -> None:
         """Prints the story of a stall that begins, or a line about one that is over."""
         self.clear()
-        if self.shown == "jsonl":
+        if self.shown == "jsonl" and self.lists_stalls:
             news = {"schema": STALL, "change": change, "text": text, "stall": stall.to_json()}
             emit(json.dumps(news), format="jsonl")
             return
@@ -268,7 +270,7 @@ def followed(
             "remove --follow",
         )
     horizon = HORIZON if resources.horizon is None else resources.horizon
-    terminal = Terminal(shown, _known_to(known, names))
+    terminal = Terminal(shown, _known_to(known, names), PROGRESS in config.settings(*names).check)
     with ExitStack() as stack:
         stack.callback(terminal.clear)
         file = _open_state(state, names, describe_task(names, config, horizon), terminal)

@@ -7,7 +7,7 @@ import jsonschema
 import pytest
 
 import tracekit
-from tracekit.analysis.progress.lines import logs
+from tracekit.analysis.progress.lines import logs, texts
 
 LINES = [
     "{process} stands in term {term} => candidate?",
@@ -186,7 +186,19 @@ def test_a_dump_of_all_stacks_does_not_hide_the_loop_before_it(analyze):
 
 def test_a_log_that_is_longer_than_what_is_kept_has_the_same_story(analyze, monkeypatch):
     monkeypatch.setattr(logs, "REACH", 100)
+    monkeypatch.setattr(texts, "REACH", 100)
     result = analyze([*HEARTBEAT * 300, *WITHOUT_N3, *[*HEARTBEAT, REJECTION] * 400])
+    assert result.stall.is_stuck
+    assert quoted(result) == [REJECTION]
+
+
+def test_each_container_is_a_log_of_its_own(tmp_path):
+    lines = [*WITHOUT_N3, *[*HEARTBEAT, REJECTION] * 19]
+    wrapped = [
+        f"{line[:2]}-1  | 09:{k // 60:02}:{k % 60:02}.000 {line}" for k, line in enumerate(lines)
+    ]
+    (tmp_path / "compose.log").write_text("\n".join(sorted(wrapped)) + "\n")
+    result = tracekit.analyze(tmp_path / "compose.log", lines=LINES)
     assert result.stall.is_stuck
     assert quoted(result) == [REJECTION]
 

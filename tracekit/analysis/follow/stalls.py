@@ -27,8 +27,8 @@ from tracekit.analysis.follow.state import Mode
 from tracekit.analysis.parts.rows import with_columns, without_columns
 from tracekit.analysis.progress.check import add_progress, without_progress
 from tracekit.analysis.progress.faults import Faults
-from tracekit.analysis.progress.lines.logs import Text
-from tracekit.analysis.progress.search import Progress, _find_texts, _find_work, search
+from tracekit.analysis.progress.lines.texts import Text, find_texts
+from tracekit.analysis.progress.search import Progress, find_work, search
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
 from tracekit.base.arrays import Bool, Int64, isin
@@ -38,7 +38,6 @@ from tracekit.checks.rules.work import NO_EVENT, NO_ROWS, OPEN, Work, chronology
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.inputs.parse.columns import coded
 from tracekit.order.chronology import Chronology
 from tracekit.order.episodes import FAULTS
 from tracekit.results import Verdict
@@ -125,7 +124,7 @@ class _View:
         return int(later[0]) if len(later) else NO_EVENT
 
     def _find_stalled(self, stall: Stall) -> list[Work]:
-        return [work for work in _find_work(self.execution) if work.kind == stall.kind]
+        return [work for work in find_work(self.execution) if work.kind == stall.kind]
 
     def _find_steps(self, work: Work, stall: Stall) -> Int64:
         is_awaited = self._are_among(work.owner, stall.waiting) | (work.queue is None)
@@ -244,8 +243,6 @@ class StallWatch:
     def _build_view(self, is_growing: bool) -> _View:
         logs = [self._with_kept_rows(log) if log.summary else log for log in self.logs]
         has_all_events = all(map(_has_all_events, logs))
-        if is_growing and len(logs) > 1:
-            logs = list(map(_with_source, logs))
         run = whole_run(list(map(while_growing, logs)) if is_growing else logs, self.checker.config)
         old = np.flatnonzero(run.columns[OLD].filled) if OLD in run else NO_ROWS
         run = without_columns(_without_rotated_numbers(run), [OLD, ROTATED])
@@ -256,7 +253,7 @@ class StallWatch:
         by_path = {MemoryPath.of_file(one.path, b""): one for one in self._lines.values()}
         files = LogFiles(replace(run, files=tuple(by_path), fingerprints=()))
         by_name = {files.name(path): one for path, one in by_path.items()}
-        lines = {name: by_name[name] for name in _find_texts(files.trace)}
+        lines = {name: by_name[name] for name in find_texts(files.trace)}
         lacks_lines = any(one.is_cut or self._rotated for one in lines.values())
         execution = Execution(run, self.checker.settings.options)
         return _View(execution, lines, old, has_all_events, not lacks_lines)
@@ -353,14 +350,6 @@ def _has_all_events(log: Log) -> bool:
     is_absent = not log.summary and not log.state.has_ended
     is_cut = log.waiting < log.events or any(OLD in rows for rows in log.chunks)
     return not (is_absent or is_cut or log.state.lost or log.state.is_behind)
-
-
-def _with_source(log: Log) -> Log:
-    """Names the log in its events, so that a process whose log lags does not seem to wait."""
-    if not log.summary or "source" in log.rows():
-        return log
-    source = coded([log.name], np.zeros(log.waiting, np.int32))
-    return replace(log, chunks=[with_columns(log.rows(), source=source)])
 
 
 def _count_lines(log: Log) -> int:

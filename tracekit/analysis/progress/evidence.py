@@ -113,8 +113,9 @@ def _choose_repeated(leads: Sequence[Lead], root: Overdue, logs: Logs) -> list[L
         is_by_waiter = set(lead.quote.processes).issubset(wait.waiting)
         if lead.gravity == NEGATIVE:
             return lead.is_new or lead.quote.count >= MIN_ROUNDS
-        has_words = " " in lead.shape
-        return lead.gravity >= FAILURE or (lead.is_new and is_by_waiter and has_words)
+        if lead.gravity == ROUTINE:
+            return lead.is_new and is_by_waiter and " " in lead.shape and not has_absent_peers
+        return True
 
     chosen = choose(filter(is_telling, leads), MAX_REPEATED)
     bad = [lead for lead in chosen if lead.gravity > ROUTINE]

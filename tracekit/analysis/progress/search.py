@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from functools import partial
 from importlib import import_module
 
 import numpy as np
 
-from tracekit.analysis.causes.log_files import LogFiles, read_pieces
-from tracekit.analysis.progress.lines.logs import Logs, Text
+from tracekit.analysis.progress.lines.logs import Logs
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
+from tracekit.analysis.progress.lines.texts import Text, find_texts
 from tracekit.analysis.progress.overdue import Overdue, find_overdue
 from tracekit.analysis.progress.story import Doubt, as_notes, find_doubt, tell_story
 from tracekit.analysis.progress.symptoms import (
@@ -61,7 +60,7 @@ def search(
     is_judged: the checks have reached a verdict. If not, the log's errors are all the help there is.
     texts: the lines of the run's logs, by the name in `source`. By default its files are read again.
     """
-    logs = Logs(execution, _find_texts(execution.trace) if texts is None else texts)
+    logs = Logs(execution, find_texts(execution.trace) if texts is None else texts)
     failed_test = quote_failed_test(logs)
     is_judged = is_judged and not _has_unused_template(execution.trace)
     needs_lead = bool(failed_test) or not is_judged
@@ -72,7 +71,7 @@ def search(
     finished: Counter[str] = Counter()
     undescribed = []
     waits: list[tuple[Doubt, Overdue]] = []
-    for work in _find_work(execution):
+    for work in find_work(execution):
         if work.undescribed and (work.closed == OPEN).any():
             undescribed.append(work.undescribed)
         finished |= Counter({work.pieces: int((work.closed != OPEN).sum())})
@@ -115,27 +114,13 @@ def _add_errors(stall: Stall | None, logs: Logs, is_judged: bool) -> Stall | Non
     return stall
 
 
-def _find_work(execution: Execution) -> Iterator[Work]:
+def find_work(execution: Execution) -> Iterator[Work]:
+    """Yields the work of every protocol in a run."""
     topics = execution.topics
     for module, needed in WORK_FOR.items():
         if not topics.isdisjoint(needed):
             declared = import_module(f"tracekit.checks.{module}").find_work(execution)
             yield from (work for work in declared if len(work.opened))
-
-
-def _find_texts(trace: Trace) -> dict[str, Text]:
-    files = LogFiles(trace)
-    lengths = {account.source: account.total for account in trace.accounts}
-    in_own_words = {
-        account.source
-        for account in trace.accounts
-        if account.templates or account.reader.endswith("server-log")
-    }
-    paths = [path for path in files.paths if files.name(path) in in_own_words]
-    return {
-        files.name(path): Text(partial(read_pieces, path), lengths.get(files.name(path), 0))
-        for path in (*filter(files.has_lines, paths), *files.with_other_lines())
-    }
 
 
 def _combine(stall: Stall | None, certain: Stall | None) -> Stall | None:

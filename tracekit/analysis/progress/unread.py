@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from contextlib import suppress
-from functools import partial
 from itertools import islice
 from pathlib import Path
 
-from tracekit.analysis.causes.log_files import read_pieces
-from tracekit.analysis.progress.lines.logs import Text, read_stretch
+from tracekit.analysis.progress.lines.logs import read_stretch
 from tracekit.analysis.progress.lines.panics import find_panic
 from tracekit.analysis.progress.lines.quotes import find_errors
+from tracekit.analysis.progress.lines.texts import open_texts
 from tracekit.analysis.progress.symptoms import MAX_LOGS
 from tracekit.analysis.stall import Stall
 from tracekit.base.words import clean, shorten
@@ -29,8 +28,8 @@ def add_lines(error: TracekitError, paths: Iterable[Path], stall: Stall | None =
         for path in islice(paths, MAX_LOGS):
             with suppress(TracekitError, OSError):
                 if not is_binary(head_of(path)):
-                    numbers, texts = Text(partial(read_pieces, path)).take(0)
-                    stretches.append(read_stretch(path.name, numbers, texts)[0])
+                    texts = open_texts(path, path.name).values()
+                    stretches += [read_stretch(path.name, *text.take(0))[0] for text in texts]
         panic = next(filter(None, map(find_panic, stretches)), None)
         quotes = list(panic.quotes) if panic else find_errors(stretches)
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Mapping
 from dataclasses import replace
 from functools import cached_property, partial
 
@@ -13,19 +13,17 @@ import pyarrow.compute as pc
 from tracekit.analysis.causes.lines import read_times
 from tracekit.analysis.causes.log_files import as_quoted
 from tracekit.analysis.progress.lines.stretch import Stretch
+from tracekit.analysis.progress.lines.texts import REACH, Text, is_near
 from tracekit.analysis.progress.lines.writers import find_writers
-from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by, unique
-from tracekit.base.immutable import immutable
+from tracekit.base.arrays import Int64, combine_codes, factorize, isin, order_by, unique
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.accounts.leftovers import MAX_LINE, mask
+from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.order.episodes import FAULTS
 from tracekit.trace.columns import Column, matching
 
-REACH = 20_000
-"""A stretch has at least this many lines on each side of its point, and at the end of the log."""
 SHAPE_LENGTH = 240
 _CLOCK = r"\d\d?:\d\d:\d\d(?:[.,:]\d+)?(?:Z| ?[+-]\d\d:?\d\d\b| UTC)?"
 _DATE = r"\d{2,4}[-/]\d\d[-/]\d{2,4}|(?:\d\d )?[A-Z][a-z]{2} +\d{1,4}"
@@ -39,62 +37,9 @@ BOOKKEEPING = {"index", "time_ns", "true_time_ns", "lamport", "message", "source
 """The fields in which two events differ even if they say the same."""
 
 
-@immutable
-class Text:
-    """A log's lines.
-
-    Attributes
-    ----------
-    read: yields the numbers and the texts of the lines, piece by piece.
-    length: the number of its last line, or 0 if that is not known.
-    """
-
-    read: Callable[[], Iterable[tuple[Int64, pa.Array]]]
-    length: int = 0
-
-    def between(self, first: int, stop: int) -> Text:
-        """Only the lines from one number up to another, which is left out."""
-
-        def read() -> Iterator[tuple[Int64, pa.Array]]:
-            for numbers, texts in self.read():
-                own = slice(*np.searchsorted(numbers, [first, stop]).tolist())
-                yield numbers[own], texts[own]
-                if own.stop < len(numbers):
-                    return
-
-        return Text(read, stop - 1)
-
-    def find_last(self, pattern: str, after: int) -> int:
-        """The number of the last line that matches an RE2 expression, or 0 if none after a line does."""
-        last = 0
-        for numbers, texts in self.read():
-            first = int(np.searchsorted(numbers, after, "right"))
-            if first < len(numbers):
-                last = int(numbers[first:][matching(texts[first:], pattern)].max(initial=last))
-        return last
-
-    def take(self, around: int) -> tuple[Int64, pa.Array]:
-        """The lines near a line number, and the last ones. Memory does not grow with the log."""
-        numbers = np.empty(0, np.int64)
-        texts = pa.array([], pa.large_string())
-        for more_numbers, more_texts in self.read():
-            numbers = np.append(numbers, more_numbers)
-            texts = pa.concat_arrays([texts, more_texts.cast(pa.large_string())])
-            is_kept = _is_near(numbers, around)
-            numbers = numbers[is_kept]
-            texts = texts.filter(is_kept)
-        return numbers, pc.utf8_slice_codeunits(texts, 0, MAX_LINE)
-
-
-def _is_near(numbers: Int64, around: int) -> Bool:
-    is_near: Bool = np.abs(numbers // REACH - around // REACH) <= 1
-    is_near[-REACH:] = True
-    return is_near
-
-
 def read_stretch(name: str, numbers: Int64, texts: pa.Array) -> tuple[Stretch, pa.Array]:
     """Returns some lines of which nothing else is known, and their messages."""
-    messages = pc.replace_substring_regex(texts, STAMP, "", max_replacements=2)
+    messages = pc.replace_substring_regex(texts, STAMP, " ", max_replacements=2)
     masked = mask(messages)
     words = pc.utf8_trim_whitespace(pc.replace_substring_regex(masked.distinct, r"\PL+", " "))
     nobody = Values.absent(len(numbers))
@@ -180,7 +125,7 @@ class Log:
 
     def _of_lines(self, text: Text, line: int) -> Stretch:
         numbers, texts = text.take(line)
-        stretch, messages = read_stretch(self.name, numbers, texts)
+        stretch, messages = read_stretch(text.file or self.name, numbers, texts)
         rows = np.full(len(numbers), -1)
         is_first_of_line = np.diff(self.numbers, prepend=0) != 0
         is_present = isin(self.numbers, numbers) & is_first_of_line
@@ -222,7 +167,7 @@ class Log:
         return times
 
     def _of_events(self, line: int) -> Stretch:
-        is_kept = _is_near(self.numbers, line)
+        is_kept = is_near(self.numbers, line)
         rows = self.rows[is_kept]
         events = self.trace.select(rows)
         codes = {
@@ -260,14 +205,27 @@ class Logs:
         self.trace = trace = execution.trace
         self.texts = texts
         source = trace.get("source")
-        if source is None or source.texts is None:
+        if source is None and len(trace.accounts) > 1:  # Their files may end at different times.
+            self._names = list(trace.processes)
+            self._codes = trace.process
+        elif source is None or source.texts is None:
             self._names = [""]
-            self._codes = np.zeros(len(trace), np.int8)
+            self._codes = np.zeros(len(trace), np.int32)
         else:
             self._names = ["", *source.texts.to_pylist()]
-            self._codes = source.array + 1
+            self._codes = source.array.astype(np.int32) + 1
+            self._separate_containers()
         self._bounds = {account.source: account.run_bounds for account in trace.accounts}
         self._logs: dict[str, Log] = {}
+
+    def _separate_containers(self) -> None:
+        line = self.trace.get("line")
+        for name, text in self.texts.items():
+            if line is not None and text.file and text.file in self._names:
+                numbers = np.concatenate([numbers for numbers, _ in text.read()])
+                is_own = (self._codes == self._names.index(text.file)) & isin(line.array, numbers)
+                self._codes[is_own] = len(self._names)
+                self._names.append(name)
 
     def named(self, name: str) -> Log:
         """The log with this name. It may have no events."""
@@ -293,7 +251,7 @@ class Logs:
 
     def _cut(self, name: str, end: int) -> Text | None:
         text = self.texts.get(name)
-        bounds = self._bounds.get(name)
+        bounds = self._bounds.get(name) or self._bounds.get(text.file if text else "")
         return text.between(bounds[0], bounds[end]) if text and bounds else text
 
     def of(self, process: str) -> Log | None:

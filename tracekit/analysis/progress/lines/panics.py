@@ -14,7 +14,7 @@ from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable
 
 ABORT = (
-    r"(?:^|\| |\]: |\dZ |std(?:err|out) F |\"log\": ?\")"
+    r"(?:^|\| |\]: |\dZ |std(?:err|out) F |\"(?:log|MESSAGE)\" ?: ?\")"
     r"(?:panic: |fatal error: |terminate called |Segmentation fault|Aborted \(core)"
     r"|Assertion [`'].*' failed"
 )

@@ -1,0 +1,125 @@
+"""Where the lines of a log come from: a file, or one container in a file."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.analysis.causes.log_files import LogFiles, read_pieces
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.immutable import immutable
+from tracekit.errors import TracekitError
+from tracekit.inputs.open.files import size_of
+from tracekit.inputs.open.text import head_of
+from tracekit.inputs.open.wrappers.prefixes import is_wrapped
+from tracekit.inputs.read.accounts.leftovers import MAX_LINE
+from tracekit.trace.columns import matching
+from tracekit.trace.trace import Trace
+
+REACH = 20_000
+"""A stretch has at least this many lines on each side of its point, and at the end of the log."""
+MAX_UNWRAPPED = 32 << 20
+"""A file with more bytes keeps its wrapper, since removing it takes the whole file at once."""
+
+
+@immutable
+class Text:
+    """A log's lines.
+
+    Attributes
+    ----------
+    read: yields the numbers and the texts of the lines, piece by piece.
+    length: the number of its last line, or 0 if that is not known.
+    file: the name of its file, if other logs are in there too.
+    """
+
+    read: Callable[[], Iterable[tuple[Int64, pa.Array]]]
+    length: int = 0
+    file: str = ""
+
+    def between(self, first: int, stop: int) -> Text:
+        """Only the lines from one number up to another, which is left out."""
+
+        def read() -> Iterator[tuple[Int64, pa.Array]]:
+            for numbers, texts in self.read():
+                own = slice(*np.searchsorted(numbers, [first, stop]).tolist())
+                yield numbers[own], texts[own]
+                if own.stop < len(numbers):
+                    return
+
+        return Text(read, stop - 1, self.file)
+
+    def find_last(self, pattern: str, after: int) -> int:
+        """The number of the last line that matches an RE2 expression, or 0 if none after a line does."""
+        last = 0
+        for numbers, texts in self.read():
+            first = int(np.searchsorted(numbers, after, "right"))
+            if first < len(numbers):
+                last = int(numbers[first:][matching(texts[first:], pattern)].max(initial=last))
+        return last
+
+    def take(self, around: int) -> tuple[Int64, pa.Array]:
+        """The lines near a line number, and the last ones. Memory does not grow with the log."""
+        numbers = np.empty(0, np.int64)
+        texts = pa.array([], pa.large_string())
+        for more_numbers, more_texts in self.read():
+            numbers = np.append(numbers, more_numbers)
+            texts = pa.concat_arrays([texts, more_texts.cast(pa.large_string())])
+            is_kept = is_near(numbers, around)
+            numbers = numbers[is_kept]
+            texts = texts.filter(is_kept)
+        return numbers, pc.utf8_slice_codeunits(texts, 0, MAX_LINE)
+
+
+def is_near(numbers: Int64, around: int) -> Bool:
+    """Which lines are near a line number, or near the end."""
+    is_kept: Bool = np.abs(numbers // REACH - around // REACH) <= 1
+    is_kept[-REACH:] = True
+    return is_kept
+
+
+def find_texts(trace: Trace) -> dict[str, Text]:
+    """The logs of a run that say more than their events, by name."""
+    files = LogFiles(trace)
+    lengths = {account.source: account.total for account in trace.accounts}
+    in_own_words = {
+        account.source.rpartition(" in ")[2]
+        for account in trace.accounts
+        if account.templates or account.reader.endswith("server-log")
+    }
+    paths = [path for path in files.paths if files.name(path) in in_own_words]
+    texts = {}
+    for path in dict.fromkeys([*filter(files.has_lines, paths), *files.with_other_lines()]):
+        name = files.name(path)
+        texts |= open_texts(path, name, lengths.get(name, 0))
+    return texts
+
+
+def open_texts(path: Path, name: str, length: int = 0) -> dict[str, Text]:
+    """The log in a file, or that of each container in it, by name."""
+    with suppress(TracekitError, OSError):
+        if is_wrapped(head_of(path)) and size_of(path)[0] <= MAX_UNWRAPPED:
+            return _unwrap(path, name)
+    return {name: Text(partial(read_pieces, path), length)}
+
+
+def _unwrap(path: Path, name: str) -> dict[str, Text]:
+    from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
+
+    unwrapped = Unwrapped(path)
+    texts = {}
+    for source in unwrapped.sources:
+        lines = unwrapped.lines.take(unwrapped.rows_of([source]))
+        pieces = [(lines.numbers, lines.texts)]
+        text = Text(pieces.copy, int(lines.numbers.max(initial=0)))
+        if len(unwrapped.sources) == 1:
+            return {name: text}
+        texts[f"{source} in {name}"] = replace(text, file=name)
+    return texts
