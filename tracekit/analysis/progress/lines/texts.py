@@ -95,7 +95,7 @@ def find_texts(trace: Trace) -> dict[str, Text]:
         if account.templates or account.reader.endswith("server-log")
     }
     paths = [path for path in files.paths if files.name(path) in in_own_words]
-    texts = {}
+    texts: dict[str, Text] = {}
     for path in dict.fromkeys([*filter(files.has_lines, paths), *files.with_other_lines()]):
         name = files.name(path)
         texts |= open_texts(path, name, lengths.get(name, 0))
