@@ -34,7 +34,12 @@ inside a family follows the family, unless it has an entry of its own.
 
 WORK_FOR = {
     "leaders.progress": ("raft", "zab"),
+    "paxos.progress": ("paxos",),
+    "pbft.progress": ("pbft",),
     "raft.progress": ("raft", "smr"),
+    "atomic_commit.progress": ("commit",),
+    "lock.progress": ("lock",),
+    "snapshot.progress": ("snapshot",),
     "rules.calls": ("f",),
 }
 """The modules that declare work (`tracekit.checks.rules.work`), each with its topics.

@@ -431,7 +431,7 @@ def termination(transactions: Transactions) -> Finding:
     """AC5: if all failures are repaired and no new ones occur, all processes reach a decision."""
     decisions = transactions.done[DECISION]
     votes = transactions.done[VOTE]
-    yes_votes = votes[votes.value == YES_VOTE].first("txn", "process")
+    yes_votes = transactions.yes_votes
     undecided = yes_votes[~yes_votes.among(decisions, "txn", "process")]
 
     # A process is stuck only if the run is over and it would have recorded its decision.
@@ -516,8 +516,7 @@ def blocking(transactions: Transactions) -> Finding:
     """How long participants were uncertain and blocked, and what they held (measured, never a
     failure).
     """
-    votes = transactions.done[VOTE]
-    yes_votes = votes[votes.value == YES_VOTE].first("txn", "process")
+    yes_votes = transactions.yes_votes
 
     # A participant is uncertain until its pre-commit or decision, and blocked once it has to ask.
     outcomes = transactions.done[PRE_COMMIT] + transactions.done[DECISION]

@@ -179,6 +179,12 @@ class Transactions(Timeline):
         return {act: acts for act, (acts, _) in self._read.items()}
 
     @cached_property
+    def yes_votes(self) -> Acts:
+        """Each process's first yes vote on each transaction, from which it awaits the decision."""
+        votes = self.done[VOTE]
+        return votes[votes.value == YES_VOTE].first("txn", "process")
+
+    @cached_property
     def _read(self) -> Mapping[Act, tuple[Acts, tuple[Statement, ...]]]:
         return {act: self._acts(act) for act in (VOTE, PRE_COMMIT, DECISION)}
 
