@@ -102,6 +102,8 @@ seeds, or with as many as it takes to catch the bug.
 
 A cell counts the runs that violate that check, and a dot means none. The bold cell is the check that is expected to
 catch the mutant, and "first seed" is the first run in which it does. Numbers in parentheses are sections of the paper.
+
+Only the mutants that hang are run with `--check progress`, which no protocol claims.
 """
 
 

@@ -18,6 +18,7 @@ from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 
 from tracekit.protocols import NETWORKS, Protocol, Simulation, protocols
+from tracekit.trace.run import PROGRESS
 
 
 def main() -> int:
@@ -45,7 +46,9 @@ def judge(name: str, simulation: Simulation) -> tuple[int, str, list[str], list[
     from tracekit.analysis.whole import analyze
 
     trace = protocols()[name].simulate(simulation, None)
-    result = analyze(trace)
+    # No protocol claims progress, since a finite run cannot prove it.
+    hanging = [mutant.name for mutant in protocols()[name].mutants if mutant.caught_by == PROGRESS]
+    result = analyze(trace, check=[PROGRESS] if simulation.mutant in hanging else [])
     by_verdict = {
         verdict: [c.check for c in result.required if str(c.verdict) == verdict]
         for verdict in VERDICTS

@@ -292,7 +292,7 @@ class TestListsAndPages:
             assert protocol["claims"]
             for mutant in protocol["mutants"]:
                 assert mutant["name"] and mutant["breaks"]
-                assert mutant["caught_by"] in known
+                assert mutant["caught_by"] in {*known, "progress"}
 
     @pytest.mark.slow
     def test_every_name_has_a_page(self, tracekit: Run) -> None:

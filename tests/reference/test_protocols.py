@@ -78,6 +78,8 @@ def test_a_mutant_claims_what_the_correct_protocol_claims(name: str, mutant: str
     correct = Simulation(protocol.default_nodes, 0, settings=trace.run.other.get("settings", {}))
     assert trace.run.claims == declared(plan_of(designs()[name], correct)).claims
     bug = next(m for m in protocol.mutants if m.name == mutant)
+    if bug.caught_by == "progress":  # It runs only on request.
+        return
     assert bug.caught_by in checks()
     assert any(bug.caught_by in select_checks(claim) for claim in trace.run.claims or ())
 

@@ -128,10 +128,12 @@ SEEDS = {
     "late-configuration": 0, "count-learners": 0, "read-index-without-quorum": 9, "old-snapshot": 6,
 }  # fmt: skip
 """A seed at which each mutant shows in a short run; more seeds and longer runs are the sweep's."""
+UNSAFE = [name for name, bug in BUGS.items() if bug.mutant.caught_by != "progress"]
+"""Those that hang are tested in `tests.analysis.progress.test_reference`."""
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("mutant", BUGS)
+@pytest.mark.parametrize("mutant", UNSAFE)
 def test_every_mutant_breaks_its_rule_and_its_check_finds_it(mutant: str) -> None:
     rule = BUGS[mutant].mutant.caught_by
     trace = simulate(Simulation(5, SEEDS[mutant], mutant=mutant, operations=100))
@@ -144,7 +146,7 @@ def test_every_mutant_breaks_its_rule_and_its_check_finds_it(mutant: str) -> Non
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("mutant", BUGS)
+@pytest.mark.parametrize("mutant", UNSAFE)
 def test_the_conditions_for_a_mutant_break_nothing_with_correct_nodes(mutant: str) -> None:
     """The faults, clients and settings of a mutant, and correct nodes."""
     design = designs()["raft"]

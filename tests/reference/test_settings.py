@@ -26,6 +26,7 @@ def test_the_catalog_is_installed() -> None:
         "commit-older-term", "vote-twice", "forget-vote", "vote-without-log-check", "commit-without-quorum",
         "stale-reads", "truncate-committed", "drop-uncommitted", "joint-one-majority", "change-in-any-term",
         "late-configuration", "count-learners", "read-index-without-quorum", "old-snapshot",
+        "never-back-up", "stop-applying",
     ]  # fmt: skip
 
 

@@ -10,7 +10,12 @@ from random import Random
 from typing import Any
 
 from reference_impls.protocols.multi_paxos.machine import Machine
-from reference_impls.protocols.multi_paxos.messages import ClientRequest, ClientResponse, Pvalue
+from reference_impls.protocols.multi_paxos.messages import (
+    ClientRequest,
+    ClientResponse,
+    Prepare,
+    Pvalue,
+)
 from reference_impls.protocols.multi_paxos.node import MultiPaxosNode
 from reference_impls.runtime.effects import Effect
 from reference_impls.runtime.faults import Ambush
@@ -144,6 +149,14 @@ class LocalReads(MultiPaxosNode):
             super()._on_request(client, message)
 
 
+class PromiseBeforeComparing(MultiPaxosNode):
+    """Raises its promise before it compares the ballot, so every request looks like a duplicate."""
+
+    def _on_prepare(self, sender: str, message: Prepare) -> None:
+        self.promised = max(self.promised, message.ballot)
+        super()._on_prepare(sender, message)
+
+
 RESTARTS = Ambush("smr.apply", chance=0.02, down_ns=20 * MILLISECOND, times=10)
 """Replicas occasionally crash after applying a command."""
 LEADERS = Ambush("paxos.lead", chance=0.7, down_ns=200 * MILLISECOND, times=12)
@@ -233,6 +246,15 @@ BUGS = by_name(
         ),
         LocalReads,
         ("partition", "loss"),
+    ),
+    Bug(
+        Mutant(
+            "promise-before-comparing",
+            "an acceptor responds to a prepare request above all that it has responded to (2.2)",
+            "progress",
+        ),
+        PromiseBeforeComparing,
+        (),
     ),
 )
 """The bugs, by mutant name."""

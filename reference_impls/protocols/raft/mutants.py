@@ -11,7 +11,7 @@ from typing import Any
 
 from reference_impls.protocols.raft.administrator import readers_and_writers
 from reference_impls.protocols.raft.log import Configuration, Entry, Snapshot
-from reference_impls.protocols.raft.messages import PreVote, RequestVote
+from reference_impls.protocols.raft.messages import AppendEntriesResponse, PreVote, RequestVote
 from reference_impls.protocols.raft.node import RaftNode
 from reference_impls.runtime.faults import Ambush
 from reference_impls.runtime.network import MILLISECOND
@@ -146,10 +146,36 @@ class OldSnapshot(RaftNode):
         super()._install(snapshot)
 
 
+class NeverBackUp(RaftNode):
+    """Sends the same entries again after a rejection, instead of earlier ones."""
+
+    def _on_append_entries_response(self, sender: str, message: AppendEntriesResponse) -> None:
+        if message.success:
+            super()._on_append_entries_response(sender, message)
+        else:
+            self._record()
+
+
+class StopApplying(RaftNode):
+    """Pauses its state machine to install a snapshot, and never resumes it."""
+
+    is_paused = False
+
+    def _install(self, snapshot: Snapshot) -> None:
+        self.is_paused = True
+        super()._install(snapshot)
+
+    def _apply(self) -> None:
+        if not self.is_paused:
+            super()._apply()
+
+
 ELECTIONS = Ambush("raft.become_leader", chance=0.9, down_ns=300 * MILLISECOND, times=20)
 """New leaders crash, which causes many elections."""
 FREQUENT_ELECTIONS = Ambush("raft.become_leader", chance=0.5, down_ns=150 * MILLISECOND, times=40)
 """Half of the new leaders crash, so that many requests reach a leader that is still new."""
+SHORT_REIGNS = Ambush("raft.commit", chance=0.2, down_ns=600 * MILLISECOND, times=2)
+"""Two leaders crash in turn, so that the third one finds a follower that is behind."""
 ISOLATED_LEADERS = Ambush(
     "raft.commit", chance=0.03, down_ns=600 * MILLISECOND, times=6, fault="partition"
 )
@@ -289,6 +315,28 @@ BUGS = by_name(
         OldSnapshot,
         ("duplication", "reordering", "partition", "crash"),
         settings={"compaction": "10"},
+    ),
+    Bug(
+        Mutant(
+            "never-back-up",
+            "after a rejection, a leader decrements nextIndex and retries (5.3)",
+            "progress",
+        ),
+        NeverBackUp,
+        (),
+        (SHORT_REIGNS,),
+        settings={"membership": "none", "compaction": "never"},
+    ),
+    Bug(
+        Mutant(
+            "stop-applying",
+            "a server applies each entry that it knows to be committed (5.3)",
+            "progress",
+        ),
+        StopApplying,
+        (),
+        (ISOLATED_LEADERS,),
+        settings={"membership": "none", "compaction": "10"},
     ),
 )
 """The bugs, by mutant name."""

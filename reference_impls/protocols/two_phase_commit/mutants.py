@@ -68,6 +68,13 @@ class AbortAfterRetry(TwoPhaseCommitNode):
         self._decide(t, COMMIT if t.asked == 1 else ABORT)
 
 
+class WaitForVotes(TwoPhaseCommitNode):
+    """The coordinator waits forever for a vote that was lost."""
+
+    def _on_votes_timeout(self, t: Transaction) -> None:
+        pass
+
+
 DECISIONS = Ambush("commit.decide", chance=0.3, down_ns=150 * MILLISECOND, times=10)
 """Coordinators crash right after deciding."""
 VOTES = Ambush("commit.vote_request", chance=0.1, down_ns=150 * MILLISECOND, times=20)
@@ -139,6 +146,15 @@ BUGS = by_name(
         ),
         AbortAfterRetry,
         ("reordering",),
+    ),
+    Bug(
+        Mutant(
+            "wait-for-votes",
+            "a coordinator that times out while it waits for votes decides abort (7.4)",
+            "progress",
+        ),
+        WaitForVotes,
+        ("loss",),
     ),
 )
 """The bugs, by mutant name."""
