@@ -11,7 +11,7 @@ from typing import Any
 
 from reference_impls.protocols.raft.administrator import readers_and_writers
 from reference_impls.protocols.raft.log import Configuration, Entry, Snapshot
-from reference_impls.protocols.raft.messages import AppendEntriesResponse, PreVote, RequestVote
+from reference_impls.protocols.raft.messages import PreVote, RequestVote
 from reference_impls.protocols.raft.node import RaftNode
 from reference_impls.runtime.faults import Ambush
 from reference_impls.runtime.network import MILLISECOND
@@ -149,11 +149,8 @@ class OldSnapshot(RaftNode):
 class NeverBackUp(RaftNode):
     """Sends the same entries again after a rejection, instead of earlier ones."""
 
-    def _on_append_entries_response(self, sender: str, message: AppendEntriesResponse) -> None:
-        if message.success:
-            super()._on_append_entries_response(sender, message)
-        else:
-            self._record()
+    def _back_up(self, other: str, index: int) -> None:
+        self.waiting.add(other)  # until the next heartbeat
 
 
 class StopApplying(RaftNode):

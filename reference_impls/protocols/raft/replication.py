@@ -153,9 +153,13 @@ class Replication(Server):
             # Without a hint, the follower refused the term of a message sent before this election.
             # A hint that does not lead back is a duplicate, and resending for each would multiply
             # the messages.
-            self.next[sender] = message.hint
-            self._append_entries(sender)
+            self._back_up(sender, message.hint)
         self._replicate()
+
+    def _back_up(self, other: str, index: int) -> None:
+        """After a rejection, the leader decrements nextIndex and retries (5.3)."""
+        self.next[other] = index
+        self._append_entries(other)
 
     def _on_acknowledged(self, sender: str, match: int) -> None:
         """Notes that a follower's log matches the leader's up to an index."""

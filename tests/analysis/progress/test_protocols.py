@@ -61,12 +61,6 @@ UNFINISHED = MARKERS.replace("#", "9")
 STUCK = {
     "no decision": (COMMIT, TRANSACTIONS + UNDECIDED, "Nobody decided t9", ("c",)),
     "others pass it": (COMMIT, UNDECIDED + TRANSACTIONS, "Nobody decided t9", ("c",)),
-    "a voter is not told": (
-        COMMIT,
-        TRANSACTIONS + UNDECIDED + "c commits t9; p commits t9;",
-        "q learned no decision on t9",
-        ("c",),
-    ),
     "duel": (PAXOS, CHOICES + DUEL, "in instance 9", ()),
     "no leader": (MULTI_PAXOS, CAMPAIGN, "p and q started 8 ballots", ()),
     "view changes": (
@@ -162,3 +156,10 @@ def test_the_check_names_the_line_that_would_close_the_work(analyze) -> None:
     result = analyze(PBFT[:2], REQUESTS, check="progress")
     assert not result.stall.is_stuck
     assert "=> pbft.execute" in result["progress"].tried[0]
+
+
+def test_one_voter_that_misses_the_decision_is_only_suspected(analyze) -> None:
+    stall = analyze(COMMIT, TRANSACTIONS + UNDECIDED + "c commits t9; p commits t9;").stall
+    assert not stall.is_stuck
+    assert stall.summary.startswith("q learned no decision on t9")
+    assert stall.waits_for == ("c",)
