@@ -46,10 +46,10 @@ def _find_ballots(execution: Execution) -> Int64:
     if len(starts):
         return starts
     prepares = find_named(execution, "paxos.prepare")
-    sends = prepares[trace.kind[prepares] == Kind.SEND]
+    sends: Int64 = prepares[trace.kind[prepares] == Kind.SEND]
     keys = [read_keys(trace, field, sends)[0] for field in (INSTANCE, "paxos.ballot")]
     firsts: Int64 = np.sort(np.unique(combine_codes(*keys), return_index=True)[1])
-    return sends[firsts]
+    return sends.take(firsts)
 
 
 def _find_choices(execution: Execution, ballots: Int64) -> Work:
