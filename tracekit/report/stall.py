@@ -24,7 +24,7 @@ def describe_stall(stall: Stall, width: int, is_required: bool) -> list[str]:
             lines += [
                 f"  {line}"
                 for line in _with_place(
-                    times + shorten(quote.text, MAX_QUOTED), quote.source, width - 2
+                    times + shorten(quote.text, MAX_QUOTED), _span(quote), width - 2
                 )
             ]
     if stall.advice:
@@ -53,6 +53,13 @@ def _introduce(quotes: list[Quote], stall: Stall) -> str:
         "before": "The last line before it:",
         "panic": f"The fatal error{by.replace(' by ', ' of ')}:",
     }[quotes[0].role]
+
+
+def _span(quote: Quote) -> str:
+    """From the quoted line to the last one like it: ``run.log:24-560``."""
+    if quote.last_source == quote.source:
+        return quote.source
+    return f"{quote.source}-{quote.last_source.rpartition(':')[2]}"
 
 
 def _with_place(text: str, place: str, width: int) -> list[str]:

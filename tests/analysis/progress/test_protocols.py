@@ -129,7 +129,7 @@ def test_overdue_work_is_stuck(analyze, name: str) -> None:
     stall = analyze(templates, steps).stall
     assert stall.is_stuck
     assert words in " ".join([stall.summary, *(note.text for note in stall.notes)])
-    assert stall.waits_for == waits_for
+    assert stall.waits_for == tuple(sorted(waits_for))
 
 
 @pytest.mark.slow

@@ -140,6 +140,28 @@ def test_a_failed_test_is_quoted_but_is_no_evidence(analyze):
     assert quoted(result)[-1] == "config.go:9: no agreement"
 
 
+def test_a_failed_test_without_open_work_names_a_server_that_fell_silent(analyze):
+    lines = [*START, *[*HEARTBEAT, "n3 ticks"] * 5, "n3 locks its mutex", *HEARTBEAT * 40]
+    assert analyze(lines).stall is None
+    assert quoted(analyze(lines, FAIL))[0] == "n3 locks its mutex"
+
+
+def test_stopping_all_servers_neither_hides_nor_lengthens_a_wait(analyze):
+    shutdown = ["test stops n1", "test stops n2", "test stops n3"]
+    assert analyze([*NO_COMMIT, *HEARTBEAT * 40, *shutdown]).stall.is_stuck
+    assert analyze([*NO_COMMIT, *shutdown, *HEARTBEAT * 40]).stall is None
+
+
+def test_a_real_server_that_ends_in_an_election_gets_its_errors_quoted(tmp_path):
+    log = tmp_path / "s1.log"
+    stands = '[INFO]  raft: entering candidate state: node="Node at a:1 [Candidate]" term='
+    lines = [f"{stands}2", "[INFO]  raft: election won: term=2 tally=2", f"{stands}3"]
+    for ending, expected in (([], None), (["[ERROR] raft: no route"], ["[ERROR] raft: no route"])):
+        log.write_text("".join(f"2031-03-04T09:00:00.000Z {line}\n" for line in [*lines, *ending]))
+        result = tracekit.analyze(log)
+        assert (result.stall and quoted(result)) == expected
+
+
 def test_the_next_test_in_a_file_does_not_lengthen_a_wait(analyze):
     lines = ["=== RUN A", *NO_COMMIT, "=== RUN B", *HEARTBEAT * 40]
     assert analyze(lines).stall is None

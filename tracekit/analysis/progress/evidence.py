@@ -22,7 +22,6 @@ from tracekit.analysis.progress.lines.quotes import (
 from tracekit.analysis.progress.overdue import MIN_ROUNDS, Overdue
 from tracekit.analysis.stall import Quote
 from tracekit.base.arrays import isin
-from tracekit.inputs.recognize.mentions import token
 
 MAX_SUSPECTS = 9
 MAX_SILENT = 2
@@ -79,6 +78,8 @@ def choose_quotes(root: Overdue, logs: Logs, bystanders: Collection[str]) -> lis
 
 def _quote_complaints(root: Overdue) -> list[Quote]:
     """The failure that others repeat about a silent owner, which may simply log little."""
+    from tracekit.inputs.recognize.mentions import token
+
     stretch, start = root.log.since(root.since)
     is_about_owner = stretch.search(token(root.owner)) & stretch.writers.among(root.wait.waits_for)
     leads = Tally(stretch, start, is_about_owner).find_repeated(())
@@ -119,7 +120,7 @@ def _choose_repeated(leads: Sequence[Lead], root: Overdue, logs: Logs) -> list[L
 
     chosen = choose(filter(is_telling, leads), MAX_REPEATED)
     bad = [lead for lead in chosen if lead.gravity > ROUTINE]
-    return bad if len(bad) > 1 else chosen
+    return bad if len(bad) > 1 or (bad and not root.is_long) else chosen
 
 
 def _find_rare(root: Overdue, log: Log) -> Iterator[Lead]:

@@ -6,11 +6,11 @@ import numpy as np
 
 from tracekit.base.arrays import Int64
 from tracekit.base.words import listed
-from tracekit.checks.rules.work import chronology_of
+from tracekit.checks.rules.work import NO_ROWS, chronology_of
 from tracekit.execution import Execution
 from tracekit.order.episodes import FAULTS, Episode, episodes
 from tracekit.order.fault_periods import CONDITIONS, MOMENTARY, lasting_episodes
-from tracekit.trace.schema import Kind
+from tracekit.trace.schema import NEMESIS, Kind
 
 STOPPED = {
     "crash": "crashed",
@@ -20,6 +20,7 @@ STOPPED = {
 }
 HINDERED = ("slow", "delay")
 """A process with such a fault still owes its work."""
+SHUTDOWN_LINES = 40
 MAX_FAULTS = 2000
 """Only the last events of this many faults are paired."""
 
@@ -80,6 +81,23 @@ class Faults:
         if len(names) > 1:
             verb = verb.replace("was", "were")
         return f"{listed(names)} {verb} and did not come back."
+
+
+def find_shutdown(execution: Execution) -> Int64:
+    """The crashes with which a test stops all that is left of a logged run, in order."""
+    trace = execution.trace
+    line = trace.get("line")
+    is_crash = trace.is_kind(Kind.CRASH)
+    if line is None or not trace.run.is_described or is_crash.all() or not is_crash.any():
+        return NO_ROWS
+    order = execution.derive(chronology_of)
+    crashes = order.sort(np.flatnonzero(is_crash))
+    crashes = crashes[order.are_after(crashes, order.last(np.flatnonzero(~is_crash)))]
+    if not len(crashes) or set(trace.processes) - {NEMESIS} - execution.derive(Faults).stopped:
+        return NO_ROWS
+    if len(trace.accounts) > 1:
+        return crashes
+    return crashes.compress(line.array[crashes] >= line.array[crashes[-1]] - SHUTDOWN_LINES)
 
 
 def _latest(execution: Execution, rows: Int64) -> Int64:

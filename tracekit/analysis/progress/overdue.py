@@ -59,6 +59,7 @@ class Overdue:
     waited: int
     usual: int | None
     rounds: int
+    retries: int
     is_long: bool
 
 
@@ -129,8 +130,10 @@ class _Judge:
         usual = int(np.median(lengths)) if len(lengths) else None
 
         waited = log.measure_rest(stretch, undisturbed)
-        rounds = int((self.order.rank[wait.retries] >= self.order.rank[undisturbed]).sum())
-        is_long = _has_retried(rounds, waited, is_timed)
+        rounds = retries = int(
+            (self.order.rank[wait.retries] >= self.order.rank[undisturbed]).sum()
+        )
+        is_long = _has_retried(retries, waited, is_timed)
         if not is_long:
             echoes = stretch.count_echoes(start, self.work.opened) - self._largest_batch
             rounds = max(echoes, stretch.count_slices(start, usual or 0))
@@ -148,6 +151,7 @@ class _Judge:
             log.measure_rest(stretch, since),
             usual,
             rounds,
+            retries,
             is_long or wait.is_certain,
         )
 

@@ -6,9 +6,11 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from importlib import import_module
+from itertools import starmap
 
 import numpy as np
 
+from tracekit.analysis.progress.faults import find_shutdown
 from tracekit.analysis.progress.lines.logs import Logs
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
 from tracekit.analysis.progress.lines.texts import Text, find_texts
@@ -22,14 +24,18 @@ from tracekit.analysis.progress.symptoms import (
     find_missed_target,
     has_passed_test,
     quote_failed_test,
+    quote_silent_servers,
 )
 from tracekit.analysis.stall import Note, Quote, Stall, State
+from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable
 from tracekit.checks import WORK_FOR
 from tracekit.checks.rules.work import OPEN, Work, chronology_of
 from tracekit.execution import Execution
 from tracekit.trace.accounts import joint_uses
 from tracekit.trace.trace import Trace
+
+Waits = list[tuple[Doubt, Overdue]]
 
 
 @immutable
@@ -60,41 +66,35 @@ def search(
     is_judged: the checks have reached a verdict. If not, the log's errors are all the help there is.
     texts: the lines of the run's logs, by the name in `source`. By default its files are read again.
     """
-    logs = Logs(execution, find_texts(execution.trace) if texts is None else texts)
-    failed_test = quote_failed_test(logs)
+    whole = Logs(execution, find_texts(execution.trace) if texts is None else texts)
+    failed_test = quote_failed_test(whole)
     is_judged = is_judged and not _has_unused_template(execution.trace)
-    needs_lead = bool(failed_test) or not is_judged
-    death = find_death(logs, with_events=True)
-    if death and death.source and not death.waits_for:
-        logs.end_at(death.source)  # A dump of all stacks is not the run going on.
+    needs_lead = bool(whole.texts) and (bool(failed_test) or not is_judged)
+    death = find_death(whole, with_events=True)
+    logs = _cut_at_end(whole, death)
+    progress, waits = _survey(logs, needs_lead)
 
-    finished: Counter[str] = Counter()
-    undescribed = []
-    waits: list[tuple[Doubt, Overdue]] = []
-    for work in find_work(execution):
-        if work.undescribed and (work.closed == OPEN).any():
-            undescribed.append(work.undescribed)
-        finished |= Counter({work.pieces: int((work.closed != OPEN).sum())})
-        waits += [
-            (find_doubt(overdue, logs), overdue)
-            for overdue in find_overdue(work, logs, with_short=needs_lead and bool(logs.texts))
-            if overdue.is_long or failed_test or overdue.rounds >= MIN_REPEATS
-        ]
+    def is_told(doubt: Doubt, overdue: Overdue) -> bool:
+        if doubt <= Doubt.SILENT or failed_test:
+            return True
+        if overdue.is_long:
+            return is_asked or not is_judged
+        if doubt is Doubt.SHORT and overdue.retries > MIN_REPEATS:
+            return True
+        return not is_judged and overdue.rounds >= MIN_REPEATS
 
-    stall = None
-    if any(doubt <= Doubt.SILENT or is_asked or needs_lead for doubt, _ in waits):
-        stall = tell_story(waits, logs)
+    stall = tell_story(waits, logs) if any(starmap(is_told, waits)) else None
     if death is None and (stall or needs_lead):
         death = find_death(logs, with_events=False)
     stall = _combine(stall, death)
     stall = _combine(stall, find_missed_target(execution))
     if stall is None or stall.state is State.NOTED:
-        stall = find_churn(logs) or _add_errors(stall, logs, is_judged)
+        stall = find_churn(logs) or _add_errors(stall, waits, logs, is_judged)
     if failed_test:
         stall = _add_test_failure(stall, failed_test, logs)
-    elif stall and not (stall.is_stuck or is_asked) and has_passed_test(logs):
+    elif stall and not (stall.is_stuck or is_asked) and has_passed_test(whole):
         stall = None  # Tests often end with a server that they have cut off.
-    return Progress(stall, finished, list(dict.fromkeys(undescribed)))
+    return replace(progress, stall=stall)
 
 
 def _has_unused_template(trace: Trace) -> bool:
@@ -102,16 +102,52 @@ def _has_unused_template(trace: Trace) -> bool:
     return any(not use.count and "?" not in use.line.rpartition("=>")[2] for use in uses)
 
 
-def _add_errors(stall: Stall | None, logs: Logs, is_judged: bool) -> Stall | None:
+def _cut_at_end(whole: Logs, death: Stall | None) -> Logs:
+    """Leaves out a test's shutdown, or the stacks of a program that has died."""
+    execution = whole.execution
+    shutdown = find_shutdown(execution)
+    ends = [whole.trace.source(row) for row in shutdown.tolist()]
+    if ends:
+        is_kept = ~isin(np.arange(len(whole.trace)), shutdown)
+        execution = Execution(whole.trace.select(is_kept), execution.options)
+    if death and not death.waits_for:
+        ends.append(death.source)
+    logs = Logs(execution, whole.texts) if ends else whole
+    for place in filter(None, ends):
+        logs.end_at(place)
+    return logs
+
+
+def _survey(logs: Logs, needs_lead: bool) -> tuple[Progress, Waits]:
+    """Counts the finished work, and measures the open work. A logged election is always measured."""
+    finished: Counter[str] = Counter()
+    undescribed = []
+    waits: Waits = []
+    for work in find_work(logs.execution):
+        if work.undescribed and (work.closed == OPEN).any():
+            undescribed.append(work.undescribed)
+        finished |= Counter({work.pieces: int((work.closed != OPEN).sum())})
+        with_short = needs_lead or (work.kind == "election" and bool(logs.texts))
+        waits += [(find_doubt(one, logs), one) for one in find_overdue(work, logs, with_short)]
+    return Progress(None, finished, list(dict.fromkeys(undescribed))), waits
+
+
+def _add_errors(stall: Stall | None, waits: Waits, logs: Logs, is_judged: bool) -> Stall | None:
     """Falls back on the errors in the logs, unless a remark has lines of its own."""
     if stall and stall.quotes:
         return stall
-    if not is_judged:
-        return find_last_errors(logs) or stall
-    is_of_real_servers = logs.trace.run.system and not logs.trace.run.is_described
-    if is_of_real_servers and "f" not in logs.trace:
-        return find_error_loop(logs) or stall
-    return stall
+    run = logs.trace.run
+    is_of_real_servers = bool(run.system) and not run.is_described and "f" not in logs.trace
+    errors = None
+    if not is_judged or (is_of_real_servers and waits):
+        errors = find_last_errors(logs)
+    elif is_of_real_servers:
+        errors = find_error_loop(logs)
+    if errors is None or not waits:
+        return errors or stall
+    story = stall or tell_story(waits, logs)
+    notes = (Note(story.summary), *story.notes)
+    return replace(errors, event=story.event, notes=notes)
 
 
 def find_work(execution: Execution) -> Iterator[Work]:
@@ -144,6 +180,8 @@ def _add_test_failure(stall: Stall | None, verdict: Sequence[Quote], logs: Logs)
         (note,) = as_notes([(f"The last event is: {event}.", last)], trace)
         summary = "The test failed, but the lines that were read show no unfinished work."
         stall = Stall(State.NOTED, "test-failed", summary, note.event, note.source, (note,))
-    # The story of a stuck run needs only the reason, which may come first or last.
-    reasons = [line for line in verdict if "FAIL" not in line.text]
-    return replace(stall, quotes=(*stall.quotes, *(reasons if stall.is_stuck else verdict)))
+    if stall.is_stuck:  # Its story needs only the tester's reason.
+        verdict = [line for line in verdict if "FAIL" not in line.text]
+    elif all(line.role != "last" for line in stall.quotes):
+        verdict = [*quote_silent_servers(logs), *verdict]
+    return replace(stall, quotes=(*stall.quotes, *verdict))

@@ -20,6 +20,7 @@ from tracekit.analysis.progress.lines.quotes import (
     choose,
     find_errors,
     find_test_failure,
+    quote,
 )
 from tracekit.analysis.progress.overdue import TIMES_SLOW
 from tracekit.analysis.progress.story import rough_duration
@@ -150,6 +151,22 @@ def quote_failed_test(logs: Logs) -> list[Quote]:
         ):
             return find_test_failure(log.around(line))
     return []
+
+
+def quote_silent_servers(logs: Logs) -> list[Quote]:
+    """The last lines of the running servers that stopped logging while the others went on."""
+    stopped = logs.execution.derive(Faults).stopped
+    quotes = []
+    for log in map(logs.named, list(logs.texts)[:MAX_LOGS]):
+        stretch = log.around(log.length)
+        end = int(np.flatnonzero(stretch.writers.present).max(initial=0))
+        for name in sorted(set(stretch.writers.labels) - stopped)[:MAX_LOGS]:
+            own = np.flatnonzero(stretch.writers.among([name]))
+            if len(own) < MIN_RETRIES or stretch.is_running(name, int(own[-1])):
+                continue
+            if end - own[-1] > max(NEARBY, TIMES_SLOW * int(np.diff(own).max())):
+                quotes.append(quote(stretch, "last", int(own[-1])))
+    return quotes[:MAX_REPEATED]
 
 
 def has_passed_test(logs: Logs) -> bool:

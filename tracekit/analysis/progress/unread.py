@@ -7,9 +7,9 @@ from contextlib import suppress
 from itertools import islice
 from pathlib import Path
 
-from tracekit.analysis.progress.lines.logs import read_stretch
 from tracekit.analysis.progress.lines.panics import find_panic
 from tracekit.analysis.progress.lines.quotes import find_errors
+from tracekit.analysis.progress.lines.reading import read_stretch
 from tracekit.analysis.progress.lines.texts import open_texts
 from tracekit.analysis.progress.symptoms import MAX_LOGS
 from tracekit.analysis.stall import Stall

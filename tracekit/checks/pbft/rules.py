@@ -44,7 +44,7 @@ def resilience(p: Pbft) -> Finding:
         faulty = f"faulty ({details})"
 
     broken = []
-    if len(faults) > p.f:
+    if faults and len(faults) > p.f:
         what = faulty if CRASHED in faults.values() else "Byzantine"
         broken.append(f"{how_many} {what}, but PBFT tolerates {p.f}.")
     needed = 3 * p.f + 1

@@ -3,59 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
-from functools import cached_property, partial
+from functools import cached_property
 
 import numpy as np
-import pyarrow as pa
-import pyarrow.compute as pc
 
-from tracekit.analysis.causes.lines import read_times
-from tracekit.analysis.causes.log_files import as_quoted
 from tracekit.analysis.progress.lines.stretch import Stretch
-from tracekit.analysis.progress.lines.texts import REACH, Text, is_near
-from tracekit.analysis.progress.lines.writers import find_writers
-from tracekit.base.arrays import Int64, combine_codes, factorize, isin, order_by, unique
+from tracekit.analysis.progress.lines.texts import REACH, Text
+from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
-from tracekit.inputs.parse.times.rollovers import DAY
-from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.accounts.leftovers import mask
-from tracekit.order.episodes import FAULTS
-from tracekit.trace.columns import Column, matching
-
-SHAPE_LENGTH = 240
-_CLOCK = r"\d\d?:\d\d:\d\d(?:[.,:]\d+)?(?:Z| ?[+-]\d\d:?\d\d\b| UTC)?"
-_DATE = r"\d{2,4}[-/]\d\d[-/]\d{2,4}|(?:\d\d )?[A-Z][a-z]{2} +\d{1,4}"
-STAMP = (
-    rf'"(?:ts|time|@?timestamp)": ?(?:"[^"]*"|[\d.e+]+),? ?'
-    rf"|\[(?:(?:{_DATE})[T ])?{_CLOCK}\] *|(?:(?:{_DATE})[T ])?{_CLOCK} *"
-    r"|^\s*\[? *(?:\d{3,}|\d+\.\d+)(?: ?[mu]?s)?\]?:? +"
-)
-"""Matches a timestamp, or a counter at the start of a line."""
-BOOKKEEPING = {"index", "time_ns", "true_time_ns", "lamport", "message", "source", "line", "op"}
-"""The fields in which two events differ even if they say the same."""
-
-
-def read_stretch(name: str, numbers: Int64, texts: pa.Array) -> tuple[Stretch, pa.Array]:
-    """Returns some lines of which nothing else is known, and their messages."""
-    messages = pc.replace_substring_regex(texts, STAMP, " ", max_replacements=2)
-    masked = mask(messages)
-    words = pc.utf8_trim_whitespace(pc.replace_substring_regex(masked.distinct, r"\PL+", " "))
-    nobody = Values.absent(len(numbers))
-    stretch = Stretch(
-        numbers,
-        np.full(len(numbers), -1),
-        nobody,
-        nobody,
-        Values.of_texts(pc.utf8_slice_codeunits(words, 0, SHAPE_LENGTH)).take(masked.codes),
-        Values.of_texts(messages).codes.astype(np.int64),
-        None,
-        lambda at: as_quoted(" ".join(messages[at].as_py().split())),
-        lambda at: f"{name}:{numbers[at]}",
-        partial(matching, texts),
-    )
-    return stretch, messages
 
 
 class Log:
@@ -119,82 +75,13 @@ class Log:
     def around(self, line: int) -> Stretch:
         """The lines near a line number, and the last ones."""
         if line // REACH not in self._stretches:
-            stretch = self._of_lines(self.text, line) if self.text else self._of_events(line)
+            # Most runs need no stretch, and do not pay for these imports.
+            from tracekit.analysis.progress.lines.reading import Reader
+
+            reader = Reader(self.execution, self.name, self.rows, self.numbers)
+            stretch = reader.read_lines(self.text, line) if self.text else reader.read_events(line)
             self._stretches[line // REACH] = stretch
         return self._stretches[line // REACH]
-
-    def _of_lines(self, text: Text, line: int) -> Stretch:
-        numbers, texts = text.take(line)
-        stretch, messages = read_stretch(text.file or self.name, numbers, texts)
-        rows = np.full(len(numbers), -1)
-        is_first_of_line = np.diff(self.numbers, prepend=0) != 0
-        is_present = isin(self.numbers, numbers) & is_first_of_line
-        rows[np.searchsorted(numbers, self.numbers[is_present])] = self.rows[is_present]
-        writers, subjects = self._find_writers(messages, rows)
-        times = self._find_times(texts, rows)
-        return replace(stretch, rows=rows, writers=writers, subjects=subjects, times=times)
-
-    def _find_writers(self, messages: pa.Array, rows: Int64) -> tuple[Values, Values]:
-        trace = self.trace
-        is_own = ~trace.is_kind(*FAULTS)  # A tester may log these for a server.
-        names = [
-            trace.processes[code] for code in unique(trace.process[self.rows[is_own[self.rows]]])
-        ]
-        known = np.flatnonzero((rows >= 0) & is_own[rows])
-        known_names = np.array(trace.processes, object)[trace.process[rows[known]]].tolist()
-        writers, subjects = find_writers(messages, names, known, known_names)
-        is_shared = (
-            len(writers.distinct) > 1 and len(trace.accounts) == 1 and trace.run.is_described
-        )
-        if len(names) == 1 and not is_shared:
-            writers = subjects = Values.constant(names[0], len(rows))
-        return writers, subjects
-
-    def _find_times(self, texts: pa.Array, rows: Int64) -> Int64 | None:
-        """Each line gets the time of the event above it, plus what the timestamps have added."""
-        written = (
-            read_times(texts) if self.order.time is not None else np.zeros(len(rows), np.int64)
-        )
-        is_anchor = (rows >= 0) & (written != 0)
-        if self.order.time is None or not is_anchor.any():
-            return None
-        positions = np.arange(len(rows))
-        stamped = np.maximum.accumulate(np.where(written != 0, positions, np.argmax(written != 0)))
-        anchors = np.maximum.accumulate(np.where(is_anchor, positions, np.argmax(is_anchor)))
-        added = written[stamped] - written[anchors]
-        has_passed_midnight = (added < -DAY // 2) & (positions > anchors)
-        times: Int64 = self.order.time[rows[anchors]] + added + DAY * has_passed_midnight
-        return times
-
-    def _of_events(self, line: int) -> Stretch:
-        is_kept = is_near(self.numbers, line)
-        rows = self.rows[is_kept]
-        events = self.trace.select(rows)
-        codes = {
-            name: np.where(column.filled, factorize(column.array)[1], -1)
-            for name, column in events.columns.items()
-            if isinstance(column, Column) and name not in BOOKKEEPING
-        }
-        telling = [codes[name] for name in ("name", "f", "raft.message_reject") if name in codes]
-        sorts = combine_codes(events.kind, *telling)
-        _, firsts, shapes = np.unique(sorts, return_index=True, return_inverse=True)
-        writers = Values.of(events.process, list(events.processes))
-
-        def text(at: int) -> str:
-            return f"{events.processes[events.process[at]]} {self.execution.text(int(rows[at]))}"
-
-        return Stretch(
-            self.numbers[is_kept],
-            rows,
-            writers,
-            writers,
-            Values.of(shapes.astype(np.int32), [self.execution.text(row) for row in rows[firsts]]),
-            factorize(combine_codes(events.process, events.kind, *codes.values()))[1],
-            None if self.order.time is None else self.order.time[rows],
-            text,
-            lambda at: self.trace.source(rows[at]) or self.trace.event(rows[at]),
-            lambda pattern: np.zeros(len(rows), np.bool_),
-        )
 
 
 class Logs:
@@ -246,7 +133,7 @@ class Logs:
         """Leaves out a log's lines from a ``file:line`` on, unless they have events."""
         name, _, line = place.rpartition(":")
         log = self.named(name)
-        if log.text and log.numbers.max(initial=0) < int(line) <= log.length:
+        if log.text and line.isdecimal() and log.numbers.max(initial=0) < int(line) <= log.length:
             self._logs[name] = Log(self.execution, name, log.rows, log.text.between(0, int(line)))
 
     def _cut(self, name: str, end: int) -> Text | None:

@@ -6,9 +6,8 @@ import re
 
 import numpy as np
 
-from tracekit.analysis.progress.lines.logs import STAMP
 from tracekit.analysis.progress.lines.quotes import quote
-from tracekit.analysis.progress.lines.stretch import Stretch
+from tracekit.analysis.progress.lines.stretch import STAMP, Stretch
 from tracekit.analysis.stall import Quote
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable

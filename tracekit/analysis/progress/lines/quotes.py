@@ -32,7 +32,7 @@ ROUTINE, NEGATIVE, FAILURE, ERROR = range(4)
 WORDS = {
     ERROR: r"\b(?:ERR|ERRO|ERROR|FATAL|PANIC|SEVERE|CRITICAL)\b|level (?:error|fatal|panic)"
     r"|^[EC] |\w(?:Exception|Error)\b",
-    FAILURE: r"(?i)\b(?:fail|error(?! nil| null)|reject|refus|den[yi]|cannot|can t\b|could ?n|unable"
+    FAILURE: r"(?i)\b(?:fail(?!over)|abort|error(?! nil| null)|reject|refus|den[yi]|cannot|can t\b|could ?n|unable"
     r"|mismatch|conflict(?!\w*(?:index|term))|invalid|unreach|unavail|corrupt|inconsisten|exceed)",
     NEGATIVE: r"(?i)\b(?:not|no|false|still|stale|timed? out|retry\w*|lost|ignor\w+|drop\w*)\b"
     r"|(?-i:n t\b)|\bwarn",
@@ -141,9 +141,15 @@ def choose(leads: Iterable[Lead], number: int) -> list[Lead]:
 
 def _merge(leads: Sequence[Lead]) -> Lead:
     quotes = [lead.quote for lead in leads]
+    if quotes[0].role == "rare":  # The latest was preferred, but the earliest is the place to look.
+        quotes.reverse()
     processes = sorted({name for one in quotes for name in one.processes})
     total = sum(one.count for one in quotes)
-    return replace(leads[0], quote=replace(quotes[0], count=total, processes=tuple(processes)))
+    log = quotes[0].source.rpartition(":")[0]
+    ends = [one.last_source for one in quotes if one.last_source.startswith(f"{log}:")]
+    last = max(ends, key=lambda place: (len(place), place), default=quotes[0].last_source)
+    merged = replace(quotes[0], last_source=last, count=total, processes=tuple(processes))
+    return replace(leads[0], quote=merged)
 
 
 def find_errors(stretches: Iterable[Stretch]) -> list[Quote]:

@@ -4,13 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import cached_property
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
-from tracekit.inputs.parse.values import Values
 
+if TYPE_CHECKING:
+    from tracekit.inputs.parse.values import Values
+
+_CLOCK = r"\d\d?:\d\d:\d\d(?:[.,:]\d+)?(?:Z| ?[+-]\d\d:?\d\d\b| UTC)?"
+_DATE = r"\d{2,4}[-/]\d\d[-/]\d{2,4}|(?:\d\d )?[A-Z][a-z]{2} +\d{1,4}"
+STAMP = (
+    rf'"(?:ts|time|@?timestamp)": ?(?:"[^"]*"|[\d.e+]+),? ?'
+    rf"|\[(?:(?:{_DATE})[T ])?{_CLOCK}\] *|(?:(?:{_DATE})[T ])?{_CLOCK} *"
+    r"|^\s*\[? *(?:\d{3,}|\d+\.\d+)(?: ?[mu]?s)?\]?:? +"
+)
+"""Matches a timestamp, or a counter at the start of a line."""
 SLICES = 100
 """A wait is cut into this many slices of time. What repeats within one is a burst, not a round."""
 

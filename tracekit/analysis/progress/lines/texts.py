@@ -10,7 +10,6 @@ from pathlib import Path
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
 from tracekit.analysis.causes.log_files import LogFiles, read_pieces
 from tracekit.base.arrays import Bool, Int64
@@ -19,7 +18,6 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.open.files import size_of
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
-from tracekit.inputs.read.accounts.leftovers import MAX_LINE
 from tracekit.trace.columns import matching
 from tracekit.trace.trace import Trace
 
@@ -75,7 +73,7 @@ class Text:
             is_kept = is_near(numbers, around)
             numbers = numbers[is_kept]
             texts = texts.filter(is_kept)
-        return numbers, pc.utf8_slice_codeunits(texts, 0, MAX_LINE)
+        return numbers, texts
 
 
 def is_near(numbers: Int64, around: int) -> Bool:
