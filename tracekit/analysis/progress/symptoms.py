@@ -172,7 +172,7 @@ def quote_silent_servers(logs: Logs) -> list[Quote]:
 def has_passed_test(logs: Logs) -> bool:
     """Whether a tester is content with the end of the run."""
     return any(
-        log.text and len(log.rows) and log.text.find_last(TEST_PASSED, log.numbers[-1])
+        log.text and len(log.rows) and log.text.find_last(TEST_PASSED, log.numbers[-1] - MIN_RETRIES)
         for log in map(logs.named, logs.texts)
     )
 

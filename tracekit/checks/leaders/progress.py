@@ -153,7 +153,7 @@ class _Elections:
         elections = count(len(attempts), "election")
         stood = f"{listed(candidates)} stood in {elections} without winning."
         if len(attempts) == 1:
-            stood = f"{listed(candidates)} began an election, and neither won it nor began another."
+            stood = f"{listed(candidates)} began one election, and had not won it by the end."
         notes = [(stood, int(self.rows[owed[0]]))]
 
         unanswering, request = self._find_unanswering(int(owed[0]))

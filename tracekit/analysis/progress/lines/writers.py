@@ -47,7 +47,7 @@ def find_writers(
 
 def _generalize(name: str) -> str:
     """Next to ``S1``, ``S2`` is a process too, even if it has no event."""
-    numbered = re.fullmatch(r"(\D+)\d{1,3}", name)
+    numbered = re.fullmatch(r"(\D*)\d{1,3}", name)
     return rf"{_escape(numbered[1])}\d{{1,3}}" if numbered else _escape(name)
 
 
