@@ -36,7 +36,8 @@ class Quote:
     Attributes
     ----------
     role: ``repeated`` since progress stopped, ``rare`` and logged there, the ``last`` of a silent
-        process, the one ``before`` a panic, part of a ``panic``, or the ``tester``'s verdict.
+        process, the one ``before`` a panic, part of a ``panic``, a frame at which
+        goroutines are ``blocked``, or the ``tester``'s verdict.
     source, last_source: the places of this line and of the last one like it.
     processes: who logged them, as far as that is known.
     """

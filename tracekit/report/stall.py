@@ -49,6 +49,7 @@ def _introduce(quotes: list[Quote], stall: Stall) -> str:
         "last": f"Nothing more was logged{by} after:",
         "rare": f"Logged{by} at that point, and not again:" if has_point else "Near the end:",
         "repeated": f"Repeated{by} since:" if has_point else f"Repeated{by} up to the end:",
+        "blocked": "Goroutines are blocked at:",
         "tester": "The test says:",
         "before": "The last line before it:",
         "panic": f"The fatal error{by.replace(' by ', ' of ')}:",

@@ -197,6 +197,13 @@ def test_a_panic_counts_unless_the_process_comes_back(analyze, panic, message):
     assert analyze(START, [*panic, *agree(4)]).stall is None
 
 
+def test_a_test_that_timed_out_shows_where_goroutines_are_blocked(analyze):
+    idle = ["goroutine 2 [chan receive, 9 minutes]:", "\t/src/kv/loop.go:5"]
+    locked = ["goroutine 3 [semacquire, 9 minutes]:", "\t/go/sync/mutex.go:8", "\t/src/kv/put.go:7"]
+    result = analyze(START, ["panic: test timed out after 10m0s", *idle * 3, *locked])
+    assert quoted(result)[1:] == ["/src/kv/put.go:7 (waits for a lock)"]
+
+
 def test_ctrl_c_is_no_panic(analyze):
     assert analyze(START, [*TRACEBACK[:2], "KeyboardInterrupt"]).stall is None
 

@@ -137,10 +137,11 @@ def _add_errors(stall: Stall | None, waits: Waits, logs: Logs, is_judged: bool) 
     if stall and stall.quotes:
         return stall
     run = logs.trace.run
+    waits = [(doubt, one) for doubt, one in waits if stall or one.work.kind == "election"]
     is_of_real_servers = bool(run.system) and not run.is_described and "f" not in logs.trace
     errors = None
     if not is_judged or (is_of_real_servers and waits):
-        errors = find_last_errors(logs)
+        errors = find_last_errors(logs, has_recovered=not waits)
     elif is_of_real_servers:
         errors = find_error_loop(logs)
     if errors is None or not waits:
@@ -165,7 +166,7 @@ def _combine(stall: Stall | None, certain: Stall | None) -> Stall | None:
         return certain or stall
     if not certain.quotes:
         return replace(stall, notes=(*stall.notes, Note(certain.summary)))
-    panic = [line for line in certain.quotes if line.role == "panic"]
+    panic = [line for line in certain.quotes if line.role != "before"]
     places = {line.source for line in panic}
     return replace(
         stall, quotes=(*(one for one in stall.quotes if one.source not in places), *panic)

@@ -122,7 +122,9 @@ def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
         as_notes(notes, trace),
         tuple(choose_quotes(root, logs, bystanders - set(wait.waiting))),
         tuple(wait.waiting),
-        () if wait.is_local and is_silent(root.owner, root, logs) else tuple(sorted(wait.waits_for)),
+        ()
+        if wait.is_local and is_silent(root.owner, root, logs)
+        else tuple(sorted(wait.waits_for)),
         root.waited if root.is_timed else None,
         root.usual if root.is_timed else None,
         root.rounds,

@@ -36,6 +36,7 @@ from tracekit.trace.run import AVAILABILITY
 
 MAX_LOGS = 20
 """Errors are quoted from at most this many logs."""
+SHOWS_LEADER = ("raft.become_leader", "raft.learn_leader", "zab.lead", "zab.follow")
 TESTER_FAULT = r"(?i)\b(?:(?:dis|re)connect|crash|kill|partition|restart)"
 
 
@@ -66,6 +67,8 @@ def _find_death_in(log: Log) -> Stall | None:
     stretch = log.around(line)
     earlier = log.rows[log.numbers <= stretch.numbers[panic.at]]
     summary = f"{panic.process or 'The program'} hit a fatal error and did not come back."
+    if panic.is_hang:
+        summary = "The program hung until its runtime stopped it."
     return Stall(
         State.STUCK if len(log.rows) else State.SUSPECTED,
         "panic",
@@ -172,15 +175,25 @@ def quote_silent_servers(logs: Logs) -> list[Quote]:
 def has_passed_test(logs: Logs) -> bool:
     """Whether a tester is content with the end of the run."""
     return any(
-        log.text and len(log.rows) and log.text.find_last(TEST_PASSED, log.numbers[-1] - MIN_RETRIES)
+        log.text
+        and len(log.rows)
+        and log.text.find_last(TEST_PASSED, log.numbers[-1] - MIN_RETRIES)
         for log in map(logs.named, logs.texts)
     )
 
 
-def find_last_errors(logs: Logs) -> Stall | None:
-    """The errors at the end of a run that has nothing better to show."""
-    chosen = [logs.named(name) for name in list(logs.texts)[:MAX_LOGS]]
-    return _remark_on(find_errors(log.around(log.length) for log in chosen))
+def find_last_errors(logs: Logs, has_recovered: bool) -> Stall | None:
+    """The errors at the end of a run that has nothing better to show.
+
+    has_recovered: no election is open, so errors that ended with the last one do not count.
+    """
+    shows_leader = logs.trace.named(*SHOWS_LEADER) & has_recovered
+    ends = []
+    for log in map(logs.named, list(logs.texts)[:MAX_LOGS]):
+        stretch = log.around(log.length)
+        recovered = log.numbers[shows_leader[log.rows]].max(initial=0)
+        ends.append((stretch, int(np.searchsorted(stretch.numbers, recovered))))
+    return _remark_on(find_errors(ends))
 
 
 def find_error_loop(logs: Logs) -> Stall | None:
@@ -188,6 +201,9 @@ def find_error_loop(logs: Logs) -> Stall | None:
 
     The log of a real server shows its elections, but not whether it gets any work done.
     """
+    if sum(text.length for text in logs.texts.values()) <= NEARBY:  # An excerpt has no long loop.
+        errors = find_last_errors(logs, has_recovered=True)
+        return errors if errors and any(line.count > 1 for line in errors.quotes) else None
     leads: list[Lead] = []
     for log in map(logs.named, list(logs.texts)[:MAX_LOGS]):
         if len(log.rows) and log.length - log.numbers[-1] >= MIN_RETRIES:

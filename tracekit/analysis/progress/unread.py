@@ -31,7 +31,7 @@ def add_lines(error: TracekitError, paths: Iterable[Path], stall: Stall | None =
                     texts = open_texts(path, path.name).values()
                     stretches += [read_stretch(path.name, *text.take(0))[0] for text in texts]
         panic = next(filter(None, map(find_panic, stretches)), None)
-        quotes = list(panic.quotes) if panic else find_errors(stretches)
+        quotes = list(panic.quotes) if panic else find_errors((one, 0) for one in stretches)
 
     lines = []
     if stall and stall.notes:

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import replace
 
 import numpy as np
 
@@ -27,8 +30,11 @@ ANY_PANIC = f"{ABORT}|{EXCEPTION}"
 STOPPED_BY_USER = re.compile(r"KeyboardInterrupt|SystemExit|CancelledError")
 FRAME = re.compile(r'\.(?:go|rs|java|scala|kt|cc?|cpp):\d+|File ".*", line \d+')
 LIBRARY = re.compile(
-    r"/(?:runtime|testing|sync|time|log|rustc)/|zap|capnslog|logrus|logger|at java\."
+    r"/(?:runtime|testing|sync|time|log|labrpc|rustc)/|zap|capnslog|logrus|logger|at java\."
 )
+HANG = re.compile("test timed out after|all goroutines are asleep")
+BLOCKED = {"a lock": r"semacquire|sync\.(?:RW)?Mutex", "a send": "chan send"}
+"""What a goroutine should never wait long for, with the states that Go prints for it."""
 MAX_STACK = 200
 LAST_WORDS = 20
 """While a runtime prints a panic, other threads may still log this many lines."""
@@ -41,6 +47,7 @@ class Panic:
     process: str
     at: int
     quotes: tuple[Quote, ...]
+    is_hang: bool = False
 
 
 def find_panic(stretch: Stretch) -> Panic | None:
@@ -72,10 +79,38 @@ def find_panic(stretch: Stretch) -> Panic | None:
         if is_back and not is_abort[at]:
             survived.add(shape)
         elif not is_back and not is_harmless:
+            if HANG.search(stretch.text(at)):
+                blocked = _find_blocked(stretch, at)
+                return Panic("", at, (quote(stretch, "panic", at), *blocked), is_hang=True)
             before = [quote(stretch, "before", at - 1)] if at else []
             quotes = (*before, *(quote(stretch, "panic", line) for line in lines))
             return Panic(stretch.writer(at), at, quotes)
     return None
+
+
+def _find_blocked(stretch: Stretch, at: int) -> Iterator[Quote]:
+    """In a dump of all goroutines, the frames at which most of the blocked ones wait."""
+    for_long = r"\d+ minutes" if "timed out" in stretch.text(at) else ""
+    for what, state in BLOCKED.items():
+        heads = np.flatnonzero(stretch.search(rf"goroutine \d+ \[(?:{state}).*{for_long}"))
+        by_frame = defaultdict(list)
+        for head in heads[heads > at][-MAX_STACK:].tolist():
+            for line in _find_own_frame(stretch, head):
+                by_frame[stretch.text(line)].append(line)
+        if lines := max(by_frame.values(), key=len, default=[]):
+            frame = quote(stretch, "blocked", lines[0])
+            yield replace(frame, text=f"{frame.text} (waits for {what})", count=len(lines))
+
+
+def _find_own_frame(stretch: Stretch, at: int) -> list[int]:
+    """The first frame below a line that is not in a library, if its stack has one."""
+    for line in range(at + 1, min(at + MAX_STACK, len(stretch))):
+        text = stretch.text(line)
+        if text.startswith("created by "):
+            break
+        if FRAME.search(text) and not LIBRARY.search(text):
+            return [line]
+    return []
 
 
 def _read_stack(stretch: Stretch, at: int) -> list[int]:
@@ -91,4 +126,4 @@ def _read_stack(stretch: Stretch, at: int) -> list[int]:
         return [message, *[line for line in frames if line < message][-1:]]
     if head.endswith(":"):  # Rust prints the message below the place.
         return [at, *below[:1]]
-    return [at, *[line for line in frames if not LIBRARY.search(stretch.text(line))][:1]]
+    return [at, *_find_own_frame(stretch, at)]

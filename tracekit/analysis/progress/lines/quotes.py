@@ -14,7 +14,7 @@ import numpy as np
 
 from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.stall import Quote
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.immutable import immutable
 
 MIN_REPEATS = 3
@@ -55,6 +55,7 @@ class Lead:
     gravity: int
     is_new: bool
     is_event: bool
+    at: int
     merit: tuple[int, ...]
 
 
@@ -119,7 +120,7 @@ class Tally:
                 )
                 is_new = not self.before[group]
                 is_event = bool(stretch.rows[example] >= 0)
-                yield group, Lead(quoted, shape, rate_words(shape), is_new, is_event, ())
+                yield group, Lead(quoted, shape, rate_words(shape), is_new, is_event, example, ())
 
     def _find_typical(self, group: int) -> int:
         """The first of a group's lines, unless that is a straggler with other numbers."""
@@ -152,23 +153,27 @@ def _merge(leads: Sequence[Lead]) -> Lead:
     return replace(leads[0], quote=merged)
 
 
-def find_errors(stretches: Iterable[Stretch]) -> list[Quote]:
-    """For logs whose work is not known: the failures that go on to the end, and the last ones."""
+def find_errors(ends: Iterable[tuple[Stretch, int]]) -> list[Quote]:
+    """For logs whose work is not known: the failures that go on to the end, and the last ones.
+
+    ends: the end of each log, and the position at or after which a shape must occur.
+    """
     repeated: list[Lead] = []
     rare: list[Lead] = []
-    for stretch in stretches:
-        is_wanted = stretch.rows < 0
+    for stretch, start in ends:
+        is_wanted = (stretch.rows < 0) & isin(stretch.groups, stretch.groups[start:])
         repeated += Tally(stretch, 0, is_wanted).find_repeated(())
         rare += Tally(stretch, max(len(stretch) - NEARBY, 0), is_wanted).find_rare(len(stretch))
     failures = choose((lead for lead in repeated if lead.gravity >= FAILURE), MAX_REPEATED)
 
     # Of several errors in a row, the first tends to say why.
-    least = ERROR if failures else FAILURE
+    loop_start = min((lead.at for lead in failures), default=np.inf)
     shown = {lead.shape for lead in failures}
     single = [
-        replace(lead, merit=(lead.gravity, -lead.merit[-1]))
+        replace(lead, merit=(lead.gravity, -lead.at))
         for lead in rare
-        if lead.is_new and lead.gravity >= least and lead.shape not in shown
+        if lead.is_new and lead.shape not in shown
+        if lead.gravity >= (FAILURE if lead.at < loop_start else ERROR)
     ]
     by_ending: dict[str, Quote] = {}  # Many layers pass on one error, each with its own prefix.
     for lead in (*failures, *choose(single, NEARBY)):
