@@ -111,6 +111,22 @@ def test_a_deposed_leader_owes_no_commit(analyze):
     )
 
 
+def test_the_entry_of_a_deposed_leader_is_a_lead_for_a_failed_test(analyze):
+    stall = analyze([*NO_COMMIT, "n2 leads term 2", *HEARTBEAT * 40], FAIL).stall
+    assert not stall.is_stuck
+    assert stall.notes[0].text.startswith("n1 led term 1 and took entry 4")
+
+
+def test_a_test_that_passes_may_end_without_a_majority_on_purpose(analyze):
+    lines = [*NO_COMMIT, *HEARTBEAT * 40]
+    assert analyze(lines, ["  ... Passed --"]).stall is None
+    assert analyze(lines, ["  ... Passed --"], checks="progress").exit_code == 3
+
+
+def test_a_log_without_any_event_gets_its_panic_quoted(analyze):
+    assert "panic: boom" in quoted(analyze(HEARTBEAT, GO_PANIC))
+
+
 def test_the_messages_of_one_batch_are_no_rounds(analyze):
     burst = ["n1 gets an ack", "n3 accepts entries"] * 30
     assert analyze([*START, *agree(33, ("n1", "n2"))], burst).stall is None
@@ -185,6 +201,7 @@ def test_leaders_that_depose_each_other_are_a_remark(analyze):
     ("panic", "message"),
     [
         (GO_PANIC, "panic: boom"),
+        (["ERROR hit a fatal fault", "kv.BadRecordException: 0"], "kv.BadRecordException: 0"),
         (TRACEBACK, "KeyError: 4"),
         (["thread 'main' panicked at src/kv.rs:3:9:", "no such key"], "no such key"),
         (['Exception in thread "main" Boom', "\tat Kv.run(Kv.java:3)"], "at Kv.run(Kv.java:3)"),

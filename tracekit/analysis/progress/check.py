@@ -25,6 +25,11 @@ FEW_EVENTS = 5
 
 def with_progress(result: RunResult, execution: Execution, is_asked: bool) -> RunResult:
     """Searches a whole run. An excerpt lacks most of its events, so it shows nothing."""
+    if not len(execution.trace):
+        from tracekit.analysis.progress.symptoms import remark_on
+        from tracekit.analysis.progress.unread import quote_ends
+
+        result = replace(result, stall=remark_on(quote_ends(execution.trace.files)))
     if execution.excerpt is not None or not len(execution.trace):
         sentence = "this is an excerpt" if execution.excerpt else "the run has no events"
         why = Statement(Why.EVENTS_MISSING, sentence)

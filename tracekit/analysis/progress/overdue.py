@@ -122,6 +122,8 @@ class _Judge:
             return None
 
         wait = self.work.describe(piece)
+        if wait.has_lapsed and not with_short:
+            return None
         stretch, start = log.since(undisturbed)
         if wait.done_if and (stretch.search(wait.done_if) & stretch.writers.among([owner])).any():
             return None
@@ -152,7 +154,7 @@ class _Judge:
             usual,
             rounds,
             retries,
-            is_long or wait.is_certain,
+            (is_long or wait.is_certain) and not wait.has_lapsed,
         )
 
     def _skip_repairs(self, since: int, owner: str) -> int:

@@ -35,6 +35,7 @@ from tracekit.execution import Execution
 from tracekit.trace.accounts import joint_uses
 from tracekit.trace.trace import Trace
 
+MAY_BE_INTENDED = "The test passed. If it cut off servers, describe those lines (=> disconnect)."
 Waits = list[tuple[Doubt, Overdue]]
 
 
@@ -81,7 +82,7 @@ def search(
             return is_asked or not is_judged
         if doubt is Doubt.SHORT and overdue.retries > MIN_REPEATS:
             return True
-        return not is_judged and overdue.rounds >= MIN_REPEATS
+        return not is_judged and doubt is Doubt.SHORT and overdue.rounds >= MIN_REPEATS
 
     stall = tell_story(waits, logs) if any(starmap(is_told, waits)) else None
     if death is None and (stall or needs_lead):
@@ -92,8 +93,11 @@ def search(
         stall = find_churn(logs) or _add_errors(stall, waits, logs, is_judged)
     if failed_test:
         stall = _add_test_failure(stall, failed_test, logs)
-    elif stall and not (stall.is_stuck or is_asked) and has_passed_test(whole):
-        stall = None  # Tests often end with a server that they have cut off.
+    elif stall and not death and has_passed_test(whole):
+        # Tests often end with servers that they have cut off, even a majority.
+        if stall.is_stuck:
+            stall = replace(stall, state=State.SUSPECTED, advice=MAY_BE_INTENDED)
+        stall = stall if is_asked else None
     return replace(progress, stall=stall)
 
 

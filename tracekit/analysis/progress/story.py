@@ -36,12 +36,15 @@ class Doubt(IntEnum):
     """A server logs nothing, or no message, and a test may have stopped it without saying so."""
     UNDESCRIBED = 3
     SHORT = 4
-    CUT_OFF = 5
+    LAPSED = 5
+    CUT_OFF = 6
     """A minority cannot reach the others, which go on."""
 
 
 def find_doubt(overdue: Overdue, logs: Logs) -> Doubt:
     """Decides whether a wait that is too long means that the run is stuck."""
+    if overdue.wait.has_lapsed:
+        return Doubt.LAPSED
     if overdue.work.undescribed:
         return Doubt.UNDESCRIBED if overdue.is_long else Doubt.SHORT
     doubt = _find_other_explanation(overdue, logs)
@@ -86,10 +89,10 @@ def _receives(overdue: Overdue) -> bool:
 
 
 def _find_late_lines(overdue: Overdue) -> tuple[Stretch, Bool]:
-    """The owner's lines in the later half of its wait."""
+    """The lines by or about the owner in the later half of its wait."""
     stretch, start = overdue.log.since(overdue.undisturbed)
     is_late = np.arange(len(stretch)) >= (start + len(stretch)) // 2
-    return stretch, is_late & stretch.writers.among([overdue.owner])
+    return stretch, is_late & stretch.subjects.among([overdue.owner])
 
 
 def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
@@ -164,6 +167,8 @@ def _conclude(doubt: Doubt, root: Overdue) -> tuple[State, str]:
             )
         case Doubt.SHORT:
             return State.NOTED, "The log ends too soon to say that the run is stuck."
+        case Doubt.LAPSED:
+            return State.NOTED, "That leader was replaced, so the protocol may drop its work."
         case Doubt.CUT_OFF:
             return (
                 State.NOTED,

@@ -193,7 +193,7 @@ def find_last_errors(logs: Logs, has_recovered: bool) -> Stall | None:
         stretch = log.around(log.length)
         recovered = log.numbers[shows_leader[log.rows]].max(initial=0)
         ends.append((stretch, int(np.searchsorted(stretch.numbers, recovered))))
-    return _remark_on(find_errors(ends))
+    return remark_on(find_errors(ends))
 
 
 def find_error_loop(logs: Logs) -> Stall | None:
@@ -211,10 +211,11 @@ def find_error_loop(logs: Logs) -> Stall | None:
             is_current = isin(stretch.groups, stretch.groups[-MIN_RETRIES:])
             leads += Tally(stretch, start, is_current).find_repeated(())
     lasting = (one for one in leads if one.gravity >= FAILURE and one.quote.count >= MIN_RETRIES)
-    return _remark_on([lead.quote for lead in choose(lasting, MAX_REPEATED)])
+    return remark_on([lead.quote for lead in choose(lasting, MAX_REPEATED)])
 
 
-def _remark_on(errors: Sequence[Quote]) -> Stall | None:
+def remark_on(errors: Sequence[Quote]) -> Stall | None:
+    """Presents some errors, without claiming that they explain anything."""
     if not errors:
         return None
     summary = "The log ends with errors, which may or may not matter."

@@ -133,9 +133,14 @@ class _Log:
         raft = self.raft
         members = np.append(raft.members, self.applies.process)
         ends = self.cluster.ends
-        if "raft.voters" in raft.trace and len(self.decided.at):
+        if len(self.decided.at) and raft.trace.lists("raft.voters") is not None:
             furthest = self.decided.process[np.argmax(self.decided.index)]
-            members = np.array(raft.voters.at(int(ends[raft.process[ends] == furthest][0])).members)
+            configured = np.flatnonzero(raft.present("raft.voters") & (raft.process == furthest))
+            if len(configured):
+                voters = [
+                    name for name in raft.value("raft.voters", configured[-1]) if name in raft.codes
+                ]
+                members = np.array(raft.group(voters), np.int64)
         return ends[isin(raft.process[ends], members)]
 
     # A proposed entry is committed
@@ -178,12 +183,17 @@ class _Log:
                 is_owed &= is_by_leader & (self.lead >= 0)
         elif len(at):
             is_owed &= raft.process[at] == raft.process[at[-1]]
+        has_lapsed = not is_owed.any()
+        if has_lapsed:
+            is_owed[-1:] = (closed[-1:] == OPEN) & (raft.role[at[-1:]] == LEADER)
         pieces = np.flatnonzero(is_owed | (closed != OPEN))
 
         def describe(piece: int) -> Wait:
             owed = np.flatnonzero(is_owed)
             latest = owed[raft.term[at[owed]] == raft.term[at[owed[-1]]]][0]
-            return replace(self._describe_commit(int(latest)), retries=retries)
+            return replace(
+                self._describe_commit(int(latest)), retries=retries, has_lapsed=has_lapsed
+            )
 
         verbs = ("commit", "raft.commit", "apply")
         return Work(
@@ -203,7 +213,9 @@ class _Log:
         index = int(self.proposed[proposal])
         leader = raft.name(at)
         entry = f"entry {index}" if index >= 0 else "a new entry"
-        role = f" leads term {raft.term[at]} and" if raft.leads[at] else ""
+        is_current = self.lead >= 0 and raft.term[self.lead] == raft.term[at]
+        verb = "leads" if is_current else "led"
+        role = f" {verb} term {raft.term[at]} and" if raft.leads[at] else ""
         row = int(self.cluster.rows[at])
         notes = [(f"{leader}{role} took {entry}, but has not {self.decided.verb} it.", row)]
 

@@ -41,6 +41,7 @@ class Wait:
     waiting, waits_for: the processes that cannot go on, and those that must act for them.
     retries: one event for each attempt at this work, if the protocol has attempts.
     is_certain: nothing can end the wait, as in a deadlock, so its length does not matter.
+    has_lapsed: the protocol may drop this work. It is only a lead for a test that has failed.
     is_local: the others get on without the owner, so a test may have stopped it on purpose.
     is_cut_off: the owner also acts as if it could not reach the others.
     done_by: the process that did this work last, and may still be doing it for the others.
@@ -54,6 +55,7 @@ class Wait:
     waits_for: Sequence[str] = ()
     retries: Int64 = field(default_factory=lambda: NO_ROWS)
     is_certain: bool = False
+    has_lapsed: bool = False
     is_local: bool = False
     is_cut_off: bool = False
     done_by: str = ""

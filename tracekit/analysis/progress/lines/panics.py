@@ -23,6 +23,7 @@ ABORT = (
 """Matches what a runtime prints when it ends a program."""
 EXCEPTION = (
     r"Traceback \(most recent call last\)|Exception in thread \"|thread '.*' panicked at"
+    r"|ERROR\b.{0,80}[^-]\b[Ff]atal (?:error|fault|exception)"
     r"|(?:^|[\s\[])(?:FATAL|PANIC)[\s\]:]|level(?:=|\": ?\")(?:fatal|panic)|^F\d{4,6} \d\d:|\d C \| "
 )
 """Matches a failure that a program may survive."""
@@ -124,6 +125,9 @@ def _read_stack(stretch: Stretch, at: int) -> list[int]:
         ).search
         message = next((line for line in below if is_message(stretch.text(line))), at)
         return [message, *[line for line in frames if line < message][-1:]]
-    if head.endswith(":"):  # Rust prints the message below the place.
+    has_exception = any(
+        re.match(r"[\w.]+(?:Exception|Error)\b", stretch.text(one)) for one in below[:1]
+    )
+    if head.endswith(":") or has_exception:  # Rust and Java's loggers print the message below.
         return [at, *below[:1]]
     return [at, *_find_own_frame(stretch, at)]
