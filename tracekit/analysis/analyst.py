@@ -154,7 +154,7 @@ class Analyst:
     def _quote_logs(
         self, error: TracekitError, paths: Iterable[str], stall: Stall | None = None
     ) -> bool:
-        """Adds the telling lines of some logs to an error that says that they were not understood."""
+        """Adds the telling lines of some logs to an error about not understanding them."""
         if error.code not in NOT_UNDERSTOOD:
             return False
         from tracekit.analysis.progress.unread import add_lines

@@ -46,7 +46,7 @@ def _introduce(quotes: list[Quote], stall: Stall) -> str:
     by = f" by {listed(names)}" if is_named else ""
     has_point = bool(stall.waiting)
     return {
-        "last": f"Nothing more was logged{by} after:",
+        "last": f"No more lines{by} were found after:",
         "rare": f"Logged{by} at that point, and not again:" if has_point else "Near the end:",
         "repeated": f"Repeated{by} since:" if has_point else f"Repeated{by} up to the end:",
         "blocked": "Goroutines are blocked at:",

@@ -159,7 +159,8 @@ def test_the_check_names_the_line_that_would_close_the_work(analyze) -> None:
 
 
 def test_one_voter_that_misses_the_decision_is_only_suspected(analyze) -> None:
-    stall = analyze(COMMIT, TRANSACTIONS + UNDECIDED + "c commits t9; p commits t9;").stall
+    steps = TRANSACTIONS + UNDECIDED + "c commits t9; p commits t9;"
+    stall = analyze(COMMIT, steps, checks="progress").stall
     assert not stall.is_stuck
     assert stall.summary.startswith("q learned no decision on t9")
     assert stall.waits_for == ("c",)

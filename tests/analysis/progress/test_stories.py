@@ -95,7 +95,9 @@ def test_a_silent_server_is_named_with_its_own_last_line(analyze):
 
 
 def test_a_follower_that_only_ticks_may_be_cut_off(analyze):
-    assert analyze([*WITHOUT_N3, *[*HEARTBEAT, "n3 ticks"] * 40]).stall.state == "suspected"
+    lines = [*WITHOUT_N3, *[*HEARTBEAT, "n3 ticks"] * 40]
+    assert analyze(lines).stall is None
+    assert analyze(lines, checks="progress").exit_code == 3
 
 
 def test_a_follower_may_catch_up_by_a_snapshot_that_is_not_described(analyze):
@@ -176,6 +178,20 @@ def test_a_real_server_that_ends_in_an_election_gets_its_errors_quoted(tmp_path)
         log.write_text("".join(f"2031-03-04T09:00:00.000Z {line}\n" for line in [*lines, *ending]))
         result = tracekit.analyze(log)
         assert (result.stall and quoted(result)) == expected
+
+
+@pytest.mark.parametrize(("seconds", "is_stuck"), [(10, False), (50, True)])
+def test_the_last_server_to_be_shut_down_may_campaign_for_a_while(tmp_path, seconds, is_stuck):
+    stands = 'raft: entering candidate state: node="Node at a:1 [Candidate]" term='
+    lines = [*(f"{stands}{term}" for term in range(2, seconds)), "agent: Caught signal: terminated"]
+    stamped = (f"2031-03-04T09:00:{k:02}.000Z [INFO]  {line}\n" for k, line in enumerate(lines))
+    (tmp_path / "s1.log").write_text("".join(stamped))
+    assert (tracekit.analyze(tmp_path / "s1.log").stall is not None) == is_stuck
+
+
+def test_a_candidate_that_commits_again_is_not_cut_off(analyze):
+    lines = [*WITHOUT_N3, "n3 stands in term 2", *[*HEARTBEAT, REJECTION, "n3 commits 3"] * 30]
+    assert analyze(lines).stall.is_stuck
 
 
 def test_the_next_test_in_a_file_does_not_lengthen_a_wait(analyze):

@@ -300,7 +300,7 @@ class StallWatch:
         return (stall.kind, stall.event) == (self.current.kind, self.current.event)
 
     def _tell_beginning(self, view: _View, stall: Stall | None) -> None:
-        """Until it ends, a stall is told again only if it concerns other work or becomes certain."""
+        """A lasting stall is told again only if it concerns other work or becomes certain."""
         if stall is None or stall.state is State.NOTED:
             return
         self.current = stall

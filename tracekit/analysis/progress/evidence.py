@@ -77,12 +77,12 @@ def choose_quotes(root: Overdue, logs: Logs, bystanders: Collection[str]) -> lis
 
 
 def _quote_complaints(root: Overdue) -> list[Quote]:
-    """The failure that others repeat about a silent owner, which may simply log little."""
+    """A repeated failure about a silent owner, or one without a name, which may be its own."""
     from tracekit.inputs.recognize.mentions import token
 
     stretch, start = root.log.since(root.since)
     is_about_owner = stretch.search(token(root.owner)) & stretch.writers.among(root.wait.waits_for)
-    leads = Tally(stretch, start, is_about_owner).find_repeated(())
+    leads = Tally(stretch, start, is_about_owner | ~stretch.writers.present).find_repeated(())
     return [lead.quote for lead in choose(leads, 1) if lead.gravity >= FAILURE]
 
 

@@ -77,7 +77,7 @@ class Faults:
         names = sorted({episode.process for episode in alike} - {""})
         verb = STOPPED.get(alike[0].state)
         if not names or not verb:
-            return f"This fault was never repaired: {self.execution.text(alike[-1].start)}."
+            return f"A fault lasted to the end ({self.execution.text(alike[-1].start)})."
         if len(names) > 1:
             verb = verb.replace("was", "were")
         return f"{listed(names)} {verb} and did not come back."

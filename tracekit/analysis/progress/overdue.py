@@ -127,6 +127,8 @@ class _Judge:
         stretch, start = log.since(undisturbed)
         if wait.done_if and (stretch.search(wait.done_if) & stretch.writers.among([owner])).any():
             return None
+        if log.is_shut_down(since):
+            return None
         is_timed = stretch.times is not None
         lengths = self._durations if is_timed else self._count_lines(log)
         usual = int(np.median(lengths)) if len(lengths) else None

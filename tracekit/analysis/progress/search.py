@@ -30,7 +30,7 @@ from tracekit.analysis.stall import Note, Quote, Stall, State
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable
 from tracekit.checks import WORK_FOR
-from tracekit.checks.rules.work import OPEN, Work, chronology_of
+from tracekit.checks.rules.work import MIN_RETRIES, OPEN, Work, chronology_of
 from tracekit.execution import Execution
 from tracekit.trace.accounts import joint_uses
 from tracekit.trace.trace import Trace
@@ -64,8 +64,8 @@ def search(
     """Searches a run for overdue work, a panic, a missed target and leaders that do not last.
 
     is_asked: the user wants to know about progress, even if there is little to say.
-    is_judged: the checks have reached a verdict. If not, the log's errors are all the help there is.
-    texts: the lines of the run's logs, by the name in `source`. By default its files are read again.
+    is_judged: the checks have reached a verdict. If not, any error in the logs may help.
+    texts: the lines of the run's logs, by the name in `source`. By default, those of its files.
     """
     whole = Logs(execution, find_texts(execution.trace) if texts is None else texts)
     failed_test = quote_failed_test(whole)
@@ -80,7 +80,7 @@ def search(
             return True
         if overdue.is_long:
             return is_asked or not is_judged
-        if doubt is Doubt.SHORT and overdue.retries > MIN_REPEATS:
+        if doubt is Doubt.SHORT and overdue.retries >= MIN_RETRIES:
             return True
         return not is_judged and doubt is Doubt.SHORT and overdue.rounds >= MIN_REPEATS
 
@@ -123,7 +123,7 @@ def _cut_at_end(whole: Logs, death: Stall | None) -> Logs:
 
 
 def _survey(logs: Logs, needs_lead: bool) -> tuple[Progress, Waits]:
-    """Counts the finished work, and measures the open work. A logged election is always measured."""
+    """Counts the finished work, and measures the open work."""
     finished: Counter[str] = Counter()
     undescribed = []
     waits: Waits = []
@@ -133,6 +133,8 @@ def _survey(logs: Logs, needs_lead: bool) -> tuple[Progress, Waits]:
         finished |= Counter({work.pieces: int((work.closed != OPEN).sum())})
         with_short = needs_lead or (work.kind == "election" and bool(logs.texts))
         waits += [(find_doubt(one, logs), one) for one in find_overdue(work, logs, with_short)]
+    if any(doubt is Doubt.UNREACHED for doubt, _ in waits):
+        undescribed.append("the test cuts off a server (=> disconnect), or a server gets a message")
     return Progress(None, finished, list(dict.fromkeys(undescribed))), waits
 
 

@@ -33,11 +33,13 @@ class Doubt(IntEnum):
     NONE = 0
     MISREAD = 1
     SILENT = 2
-    """A server logs nothing, or no message, and a test may have stopped it without saying so."""
+    """A server has stopped logging, and a test may have stopped it without saying so."""
     UNDESCRIBED = 3
     SHORT = 4
     LAPSED = 5
-    CUT_OFF = 6
+    UNREACHED = 6
+    """A server runs, but logs no message from the others."""
+    CUT_OFF = 7
     """A minority cannot reach the others, which go on."""
 
 
@@ -64,7 +66,7 @@ def _find_other_explanation(overdue: Overdue, logs: Logs) -> Doubt:
         if wait.is_cut_off or _campaigns(overdue):
             return Doubt.CUT_OFF
         if not _receives(overdue):
-            return Doubt.SILENT
+            return Doubt.UNREACHED
     for account in logs.trace.accounts:
         has_near_misses = account.is_described and any(shape.fields for shape in account.shapes)
         if has_near_misses or account.reader == DRAFTED:
@@ -96,7 +98,7 @@ def _find_late_lines(overdue: Overdue) -> tuple[Stretch, Bool]:
 
 
 def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
-    """Tells the first wait with the least doubt. Each kind of work comes after those that it needs."""
+    """Tells the first wait with the least doubt. Work is listed after the work that it needs."""
     doubt, root = min(waits, key=lambda pair: pair[0])
     trace = logs.trace
     faults = logs.execution.derive(Faults)
@@ -156,7 +158,7 @@ def _conclude(doubt: Doubt, root: Overdue) -> tuple[State, str]:
                 State.SUSPECTED,
                 "Some lines may have been misread. Say what they mean with --line.",
             )
-        case Doubt.SILENT:
+        case Doubt.SILENT | Doubt.UNREACHED:
             name = root.wait.done_by or root.owner
             advice = f"If the test stopped {name}, describe that line (=> crash or => disconnect)."
             return State.SUSPECTED, advice

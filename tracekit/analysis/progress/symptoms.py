@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 import numpy as np
 
 from tracekit.analysis.progress.faults import Faults
-from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.analysis.progress.lines.logs import SIGNAL, Log, Logs
 from tracekit.analysis.progress.lines.panics import ANY_PANIC, find_panic
 from tracekit.analysis.progress.lines.quotes import (
     FAILURE,
@@ -32,7 +33,9 @@ from tracekit.checks.rules.work import MIN_RETRIES, chronology_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.order.fault_periods import CONDITIONS
+from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.run import AVAILABILITY
+from tracekit.trace.schema import Kind
 
 MAX_LOGS = 20
 """Errors are quoted from at most this many logs."""
@@ -188,9 +191,13 @@ def find_last_errors(logs: Logs, has_recovered: bool) -> Stall | None:
     has_recovered: no election is open, so errors that ended with the last one do not count.
     """
     shows_leader = logs.trace.named(*SHOWS_LEADER) & has_recovered
+    readers = {account.reader for account in logs.trace.accounts}
+    is_drafted = DRAFTED in readers and not logs.trace.is_kind(Kind.OK).any()
     ends = []
     for log in map(logs.named, list(logs.texts)[:MAX_LOGS]):
         stretch = log.around(log.length)
+        if is_drafted:  # A draft may have taken the errors for events.
+            stretch = replace(stretch, rows=np.full(len(stretch), -1))
         recovered = log.numbers[shows_leader[log.rows]].max(initial=0)
         ends.append((stretch, int(np.searchsorted(stretch.numbers, recovered))))
     return remark_on(find_errors(ends))
@@ -208,6 +215,8 @@ def find_error_loop(logs: Logs) -> Stall | None:
     for log in map(logs.named, list(logs.texts)[:MAX_LOGS]):
         if len(log.rows) and log.length - log.numbers[-1] >= MIN_RETRIES:
             stretch, start = log.since(int(log.rows[-1]))
+            if stretch.search(SIGNAL)[start:].any() or log.is_shut_down(int(log.rows[-1])):
+                continue
             is_current = isin(stretch.groups, stretch.groups[-MIN_RETRIES:])
             leads += Tally(stretch, start, is_current).find_repeated(())
     lasting = (one for one in leads if one.gravity >= FAILURE and one.quote.count >= MIN_RETRIES)

@@ -197,7 +197,7 @@ class _Elections:
         return bool(votes and candidates > 1 and len(per_term) and (per_term == candidates).all())
 
     def _find_unanswering(self, first: int) -> tuple[list[str], int]:
-        """The peers that were asked since a candidacy and never responded, and the first request."""
+        """The peers that were asked in vain since a candidacy, and the first request."""
         view = self.view
         is_response = view.named(*RESPONSES) & view.kind(Kind.RECEIVE)
         if not (is_response & view.flags("raft.message_reject")).any():

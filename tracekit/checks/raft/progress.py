@@ -337,6 +337,8 @@ class _Log:
             return bool(
                 raft.named("raft.become_follower").any()
             )  # It would say if it stepped down.
+        if raft.named("raft.commit", "raft.store", "smr.apply")[end]:
+            return False  # It follows a leader, even if no line says so.
         if raft.role[end] == CANDIDATE and self.lead >= 0:
             return bool(raft.term[end] > raft.term[self.lead])
         return raft.role[end] in (PRE_CANDIDATE, CANDIDATE)

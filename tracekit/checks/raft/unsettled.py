@@ -66,7 +66,7 @@ class Cluster:
 
 @transient
 def unsettled_clusters(execution: Execution) -> list[Cluster]:
-    """The run's only group, or else its latest one and those that end in the middle of something."""
+    """The run's only group, or else its latest one and those that may owe work."""
     batches = execution.derive(Batches)
     if not batches.groups:
         raft = execution.derive(Raft)

@@ -13,6 +13,10 @@ from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
 
+SIGNAL = r"(?i)(?:received|caught) (?:\w+ )?sig(?:nal|term|int)|graceful\w* shut"
+SHUTDOWN_NS = 30 * 10**9
+"""A cluster that is stopped server by server may lack a majority for this long."""
+
 
 class Log:
     """One log of a run.
@@ -72,6 +76,15 @@ class Log:
             return self.length - int(self.locate(np.array([row]))[0])
         return max(int(stretch.times[-1] - self.order.time[row]), 0)
 
+    def is_shut_down(self, row: int) -> bool:
+        """Whether a real server is told to stop at about the time of an event, and soon does."""
+        stretch, _ = self.since(row)
+        time = self.order.time
+        if self.trace.run.is_described or stretch.times is None or time is None:
+            return False
+        signals = stretch.times[stretch.search(SIGNAL)]
+        return bool(len(signals) and stretch.times[-1] - min(signals[-1], time[row]) < SHUTDOWN_NS)
+
     def around(self, line: int) -> Stretch:
         """The lines near a line number, and the last ones."""
         if line // REACH not in self._stretches:
@@ -85,7 +98,7 @@ class Log:
 
 
 class Logs:
-    """All logs of a run. `texts` has the lines of those that say more than their events, by name."""
+    """All logs of a run. `texts` has the lines of those that say more than their events."""
 
     def __init__(self, execution: Execution, texts: Mapping[str, Text]) -> None:
         self.execution = execution

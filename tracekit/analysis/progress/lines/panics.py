@@ -24,7 +24,8 @@ ABORT = (
 EXCEPTION = (
     r"Traceback \(most recent call last\)|Exception in thread \"|thread '.*' panicked at"
     r"|ERROR\b.{0,80}[^-]\b[Ff]atal (?:error|fault|exception)"
-    r"|(?:^|[\s\[])(?:FATAL|PANIC)[\s\]:]|level(?:=|\": ?\")(?:fatal|panic)|^F\d{4,6} \d\d:|\d C \| "
+    r"|(?:^|[\s\[])(?:FATAL|PANIC)[\s\]:]|level(?:=|\": ?\")(?:fatal|panic)"
+    r"|^F\d{4,6} \d\d:|\d C \| "
 )
 """Matches a failure that a program may survive."""
 ANY_PANIC = f"{ABORT}|{EXCEPTION}"

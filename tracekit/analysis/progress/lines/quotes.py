@@ -31,10 +31,12 @@ MAX_REPEATED = 3
 ROUTINE, NEGATIVE, FAILURE, ERROR = range(4)
 WORDS = {
     ERROR: r"\b(?:ERR|ERRO|ERROR|FATAL|PANIC|SEVERE|CRITICAL)\b|level (?:error|fatal|panic)"
-    r"|^[EC] |\w(?:Exception|Error)\b",
-    FAILURE: r"(?i)\b(?:fail(?!over)|abort|error(?! nil| null)|reject|refus|den[yi]|cannot|can t\b|could ?n|unable"
+    r"|^E |\w(?:Exception|Error)\b",
+    FAILURE: r"(?i)\b(?:fail(?!over)|abort|error(?! nil| null)|reject|refus|den[yi]"
+    r"|cannot|can t\b|could ?n|unable"
     r"|mismatch|conflict(?!\w*(?:index|term))|invalid|unreach|unavail|corrupt|inconsisten|exceed)",
-    NEGATIVE: r"(?i)\b(?:not|no|false|still|stale|timed? out|retry\w*|lost|ignor\w+|drop\w*)\b"
+    NEGATIVE: r"(?i)\b(?:not|no|(?:success|ok|result|\w*granted) false"
+    r"|still|stale|timed? out|retry\w*|lost|ignor\w+|drop\w*)\b"
     r"|(?-i:n t\b)|\bwarn",
 }
 """By how bad they sound, the words of a shape. They only rank lines, and decide nothing."""

@@ -96,7 +96,7 @@ class Stretch:
         return int(np.bincount(pairs // SLICES).max())
 
     def is_running(self, name: str, start: int) -> bool:
-        """Whether a process may still be logging in the later half of the lines since a position."""
+        """Whether a process may still log in the later half of the lines since a position."""
         late = slice((start + len(self)) // 2, None)
         if not self.writers.present.any():
             return True

@@ -55,7 +55,7 @@ class Text:
         return Text(read, stop - 1, self.file)
 
     def find_last(self, pattern: str, after: int) -> int:
-        """The number of the last line that matches an RE2 expression, or 0 if none after a line does."""
+        """The number of the last line, `after` another, that matches an RE2 expression; else 0."""
         last = 0
         for numbers, texts in self.read():
             first = int(np.searchsorted(numbers, after, "right"))
