@@ -129,6 +129,14 @@ class Account:
         }
 
 
+def has_other_lines(accounts: Iterable[Account]) -> bool:
+    """Whether the system's own logs have lines that gave no event. Jepsen's log is a tester's."""
+    return any(
+        account.unit == "line" and account.used < account.total and account.reader != "jepsen-log"
+        for account in accounts
+    )
+
+
 def joint_uses(accounts: Iterable[Account]) -> list[TemplateUse]:
     """Adds up the uses of each template. The example is its first match."""
     uses: dict[str, TemplateUse] = {}

@@ -8,6 +8,7 @@ import pytest
 
 import tracekit
 from tracekit.analysis.progress.lines import logs, texts
+from tracekit.trace.parquet import write_parquet
 
 LINES = [
     "{process} stands in term {term} => candidate?",
@@ -235,6 +236,11 @@ def test_a_test_that_timed_out_shows_where_goroutines_are_blocked(analyze):
     locked = ["goroutine 3 [semacquire, 9 minutes]:", "\t/go/sync/mutex.go:8", "\t/src/kv/put.go:7"]
     result = analyze(START, ["panic: test timed out after 10m0s", *idle * 3, *locked])
     assert quoted(result)[1:] == ["/src/kv/put.go:7 (waits for a lock)"]
+
+
+def test_a_converted_log_does_not_pass_without_its_other_lines(analyze, tmp_path):
+    write_parquet(analyze(START, GO_PANIC).execution.trace, tmp_path / "run.parquet")
+    assert tracekit.analyze(tmp_path / "run.parquet", checks="progress").exit_code == 3
 
 
 def test_ctrl_c_is_no_panic(analyze):

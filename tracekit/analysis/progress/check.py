@@ -14,6 +14,7 @@ from tracekit.checks import WORK_FOR
 from tracekit.execution import Execution
 from tracekit.order.real_time import ordering_clock
 from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
+from tracekit.trace.accounts import has_other_lines
 from tracekit.trace.run import AVAILABILITY, PROGRESS
 from tracekit.trace.schema import Kind
 
@@ -66,11 +67,8 @@ def _ends_well(execution: Execution) -> bool:
     """Whether a run plainly has nothing to find, so that it need not pay for the search."""
     trace = execution.trace
     protocols = {topic for topics in WORK_FOR.values() for topic in topics} - {"f"}
-    has_other_lines = any(
-        account.used < account.total and account.reader != "jepsen-log"
-        for account in trace.accounts
-    )
-    if has_other_lines or AVAILABILITY in trace.run.other or protocols & execution.topics:
+    has_target = AVAILABILITY in trace.run.other
+    if has_other_lines(trace.accounts) or has_target or protocols & execution.topics:
         return False
     is_success = trace.is_kind(Kind.OK)
     if not is_success.any():
@@ -103,6 +101,11 @@ def _judge(progress: Progress) -> CheckResult:
             Why.EVENTS_MISSING, "the run may be stuck, but the recording does not prove it"
         )
         return replace(result, reasons=(why,), suspected=(_as_violation(stall),))
+    if progress.lacks_lines:
+        why = Statement(
+            Why.INPUT_SKIPPED, "the lines that gave no events could show a stall or a panic"
+        )
+        return replace(result, reasons=(why,), tried=("analyze the original logs",))
     if not progress.finished:
         why = Statement(
             Why.NOTHING_EXAMINED, "the run shows no work that was begun and finished", asked=True

@@ -32,7 +32,7 @@ from tracekit.base.immutable import immutable
 from tracekit.checks import WORK_FOR
 from tracekit.checks.rules.work import MIN_RETRIES, OPEN, Work, chronology_of
 from tracekit.execution import Execution
-from tracekit.trace.accounts import joint_uses
+from tracekit.trace.accounts import has_other_lines, joint_uses
 from tracekit.trace.trace import Trace
 
 MAY_BE_INTENDED = "The test passed. If it cut off servers, describe those lines (=> disconnect)."
@@ -47,11 +47,13 @@ class Progress:
     ----------
     finished: how many pieces of work were done, by their name.
     undescribed: the lines that would show whether other work was done.
+    lacks_lines: whether the run was converted from logs whose other lines are not at hand.
     """
 
     stall: Stall | None
     finished: Mapping[str, int]
     undescribed: Sequence[str]
+    lacks_lines: bool = False
 
 
 def search(
@@ -98,7 +100,8 @@ def search(
         if stall.is_stuck:
             stall = replace(stall, state=State.SUSPECTED, advice=MAY_BE_INTENDED)
         stall = stall if is_asked else None
-    return replace(progress, stall=stall)
+    lacks_lines = not whole.texts and has_other_lines(execution.trace.accounts)
+    return replace(progress, stall=stall, lacks_lines=lacks_lines)
 
 
 def _has_unused_template(trace: Trace) -> bool:
