@@ -59,6 +59,10 @@ def command(name: str | None) -> None:
         hints = (f"see also: {shell.command('explain', page)}" for page in namesakes)
         emit("\n".join([text, *hints, next_step]) if namesakes else entry)
     elif namesakes:
+        if name == "progress":  # This check has a guide in place of an entry.
+            from tracekit.report.headline import PROGRESS_RULE
+
+            emit(f"{name}: {PROGRESS_RULE}\n")
         emit(_with_links(read_page(namesakes[0]), manual()[namesakes[0]]))
     else:
         raise TracekitError(

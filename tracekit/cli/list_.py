@@ -76,12 +76,12 @@ def _print_entries(entries: list[dict[str, Any]], indent: str) -> None:
 
 def _checks() -> list[dict[str, Any]]:
     from tracekit.registry import checks
-    from tracekit.report.progress import RULE
+    from tracekit.report.headline import PROGRESS_RULE
     from tracekit.trace.run import PROGRESS
 
     progress = {
         "name": PROGRESS,
-        "summary": RULE,
+        "summary": PROGRESS_RULE,
         "requires": [],
         "needs": "Events that begin and finish some work, such as calls and their responses.",
         "reference": "",

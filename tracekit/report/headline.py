@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from itertools import groupby
 
 from tracekit.analysis.result import RunResult
+from tracekit.analysis.stall import State
 from tracekit.analysis.strength import OperationCount, RuleCount
 from tracekit.base.words import count
 from tracekit.checks.consistency.ladder import FAMILIES, implied
@@ -32,6 +33,8 @@ CHECK_NAMES = {
 }  # fmt: skip
 BACKGROUND = ("clock", "channel")
 """Families that nearly every run has. They are named last."""
+PROGRESS_RULE = "The run does not get stuck, and no process dies for good."
+"""The summary of ``--check progress``, which is not in the registry."""
 NAMED_MONITORS = 4
 TELLING_UNITS = ("operations", "keys", "transactions", "elections", "commits")
 
@@ -55,6 +58,13 @@ def about_stall(result: RunResult) -> str:
         return ""
     phrases = {"panic": "a process died", "availability": "the availability target was missed"}
     return phrases.get(result.stall.kind, "the run is stuck")
+
+
+def warn_of_stall(result: RunResult) -> str:
+    """Says that a run is stuck or may be. It says nothing about a mere remark."""
+    if result.stall and result.stall.state is State.SUSPECTED:
+        return "the run may be stuck"
+    return about_stall(result)
 
 
 def name_held(result: RunResult, *, with_sizes: bool) -> str:

@@ -9,8 +9,8 @@ from tracekit.analysis.blame import causes_first
 from tracekit.analysis.result import RunResult
 from tracekit.base.immutable import immutable_value
 from tracekit.execution import Execution
+from tracekit.report.headline import warn_of_stall
 from tracekit.report.measurements import extent
-from tracekit.report.progress import warn_of_stall
 from tracekit.report.sketch import RED, sketch
 from tracekit.report.terminal import gist, render
 from tracekit.results import Verdict

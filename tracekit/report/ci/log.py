@@ -12,8 +12,7 @@ from tracekit.base.words import clean, count, wrapped
 from tracekit.report.accounts import describe_accounts
 from tracekit.report.ci.outcome import CheckedRun, Outcome, Status
 from tracekit.report.finding import Style
-from tracekit.report.headline import caveats
-from tracekit.report.progress import warn_of_stall
+from tracekit.report.headline import caveats, warn_of_stall
 from tracekit.report.terminal import LABEL, render
 from tracekit.trace.run import PROGRESS
 

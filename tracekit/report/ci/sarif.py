@@ -14,7 +14,7 @@ from tracekit.base import shell
 from tracekit.base.words import count
 from tracekit.registry import checks
 from tracekit.report.ci.outcome import Case, Outcome, Place, Status, shorten, within
-from tracekit.report.progress import RULE
+from tracekit.report.headline import PROGRESS_RULE
 from tracekit.trace.run import PROGRESS
 from tracekit.version import TOOL
 
@@ -63,7 +63,7 @@ def _rule(name: str) -> dict[str, Any]:
     known = checks().get(name)
     summary = shorten(" ".join(known.summary.split()), 500) if known and known.summary else name
     if name == PROGRESS:
-        summary = RULE
+        summary = PROGRESS_RULE
     more = shell.command("explain", name)
     return {
         "id": name,

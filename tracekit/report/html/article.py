@@ -5,7 +5,7 @@ from __future__ import annotations
 from tracekit.base.immutable import immutable_value
 from tracekit.checks.rules.check import Check
 from tracekit.report.finding import sentences
-from tracekit.report.progress import RULE
+from tracekit.report.headline import PROGRESS_RULE
 from tracekit.results import CheckResult, Step, Verdict, Violation
 from tracekit.trace.run import PROGRESS
 
@@ -57,7 +57,7 @@ class Article:
         if self.story:
             return sentences(self.story.summary)
         if self.check.check == PROGRESS:
-            return sentences(RULE)
+            return sentences(PROGRESS_RULE)
         return sentences(self.about.summary if self.about else "")
 
     @property

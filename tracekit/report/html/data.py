@@ -28,7 +28,7 @@ from tracekit.order.matching import Origin
 from tracekit.registry import checks
 from tracekit.report.accounts import describe_accounts
 from tracekit.report.divergence import Divergence
-from tracekit.report.headline import verdict_line
+from tracekit.report.headline import verdict_line, warn_of_stall
 from tracekit.report.html import overview
 from tracekit.report.html.allowed import explanations
 from tracekit.report.html.arrows import add_story_arrows, pack_message_types
@@ -52,7 +52,6 @@ from tracekit.report.html.stall import StallArticle
 from tracekit.report.html.states import pack_state
 from tracekit.report.html.violations import list_violations
 from tracekit.report.measurements import measured
-from tracekit.report.progress import warn_of_stall
 from tracekit.results import CheckResult, Step, Verdict
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.run import PROGRESS
