@@ -59,10 +59,6 @@ def command(name: str | None) -> None:
         hints = (f"see also: {shell.command('explain', page)}" for page in namesakes)
         emit("\n".join([text, *hints, next_step]) if namesakes else entry)
     elif namesakes:
-        if name == "progress":  # This check has a guide in place of an entry.
-            from tracekit.report.headline import PROGRESS_RULE
-
-            emit(f"{name}: {PROGRESS_RULE}\n")
         emit(_with_links(read_page(namesakes[0]), manual()[namesakes[0]]))
     else:
         raise TracekitError(
@@ -125,10 +121,15 @@ def _entry(name: str) -> str | None:
     from tracekit.inputs.recognize.catalog import formats
     from tracekit.protocols import protocols
     from tracekit.registry import checks
+    from tracekit.report.headline import PROGRESS_RULE
+    from tracekit.trace.run import PROGRESS
 
     short = [check for check in checks() if check.partition(".")[2] == name]
     if name in checks():
         return _check_page(name)
+    if name == PROGRESS:
+        guide = _formatted(read_page(find_pages(name)[0])).rstrip()
+        return f"{name}: {PROGRESS_RULE}\n\n{guide}\n\nnext: tracekit analyze TRACE --check {name}"
     if name.upper() in pages("errors"):
         return _with_links(
             f"{name.upper()}: {pages('errors')[name.upper()].summary}", page_file("errors")
