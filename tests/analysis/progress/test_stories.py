@@ -190,6 +190,20 @@ def test_the_last_server_to_be_shut_down_may_campaign_for_a_while(tmp_path, seco
     assert (tracekit.analyze(tmp_path / "s1.log").stall is not None) == is_stuck
 
 
+def test_the_errors_that_a_real_leader_repeats_to_the_end_are_a_remark(tmp_path):
+    won = "[INFO]  raft: election won: term=2 tally=2"
+    error = "[ERROR] raft: failed to install snapshot"
+    for ending, expected in (([], [error]), (["[INFO]  agent: synced"] * 10, None)):
+        lines = [won, *[error] * 50, *ending]
+        (tmp_path / "s1.log").write_text("".join(f"2031-03-04T09:00:00Z {one}\n" for one in lines))
+        result = tracekit.analyze(tmp_path / "s1.log")
+        assert (result.stall and quoted(result)) == expected
+
+
+def test_a_panic_far_above_the_end_of_a_log_is_found(analyze):
+    assert analyze(START, [*GO_PANIC, *GO_PANIC[1:] * texts.ENDING]).stall.kind == "panic"
+
+
 def test_a_candidate_that_commits_again_is_not_cut_off(analyze):
     lines = [*WITHOUT_N3, "n3 stands in term 2", *[*HEARTBEAT, REJECTION, "n3 commits 3"] * 30]
     assert analyze(lines).stall.is_stuck

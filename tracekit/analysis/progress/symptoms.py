@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -22,6 +23,7 @@ from tracekit.analysis.progress.lines.quotes import (
     find_errors,
     find_test_failure,
     quote,
+    rate_words,
 )
 from tracekit.analysis.progress.overdue import TIMES_SLOW
 from tracekit.analysis.progress.story import rough_duration
@@ -213,7 +215,7 @@ def find_error_loop(logs: Logs) -> Stall | None:
         return errors if errors and any(line.count > 1 for line in errors.quotes) else None
     leads: list[Lead] = []
     for log in map(logs.named, list(logs.texts)[:MAX_LOGS]):
-        if len(log.rows) and log.length - log.numbers[-1] >= MIN_RETRIES:
+        if len(log.rows) and log.length - log.numbers[-1] >= MIN_RETRIES and _ends_badly(log):
             stretch, start = log.since(int(log.rows[-1]))
             if stretch.search(SIGNAL)[start:].any() or log.is_shut_down(int(log.rows[-1])):
                 continue
@@ -221,6 +223,12 @@ def find_error_loop(logs: Logs) -> Stall | None:
             leads += Tally(stretch, start, is_current).find_repeated(())
     lasting = (one for one in leads if one.gravity >= FAILURE and one.quote.count >= MIN_RETRIES)
     return remark_on([lead.quote for lead in choose(lasting, MAX_REPEATED)])
+
+
+def _ends_badly(log: Log) -> bool:
+    """Whether one of the last lines sounds like a failure. That is cheaper than finding shapes."""
+    lines = log.text.ending[1][-MIN_RETRIES:].to_pylist() if log.text else []
+    return any(rate_words(re.sub(r"[\W\d_]+", " ", line).strip()) >= FAILURE for line in lines)
 
 
 def remark_on(errors: Sequence[Quote]) -> Stall | None:

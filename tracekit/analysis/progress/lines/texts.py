@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
 from pathlib import Path
 
 import numpy as np
@@ -23,6 +23,7 @@ from tracekit.trace.trace import Trace
 
 REACH = 20_000
 """A stretch has at least this many lines on each side of its point, and at the end of the log."""
+ENDING = 2000
 MAX_UNWRAPPED = 32 << 20
 """A file with more bytes keeps its wrapper, since removing it takes the whole file at once."""
 
@@ -54,10 +55,24 @@ class Text:
 
         return Text(read, stop - 1, self.file)
 
+    @cached_property
+    def ending(self) -> tuple[Int64, pa.Array]:
+        """The last lines. They are all that most healthy runs need, so these are read only once."""
+        numbers = np.empty(0, np.int64)
+        texts = pa.array([], pa.large_string())
+        for more_numbers, more_texts in self.read():
+            numbers = np.append(numbers, more_numbers)[-ENDING:]
+            texts = pa.concat_arrays([texts, more_texts[-ENDING:].cast(pa.large_string())])[
+                -ENDING:
+            ]
+        return numbers, texts
+
     def find_last(self, pattern: str, after: int) -> int:
         """The number of the last line, `after` another, that matches an RE2 expression; else 0."""
+        last_numbers, _ = self.ending
+        is_in_ending = len(last_numbers) < ENDING or after >= last_numbers[0]
         last = 0
-        for numbers, texts in self.read():
+        for numbers, texts in [self.ending] if is_in_ending else self.read():
             first = int(np.searchsorted(numbers, after, "right"))
             if first < len(numbers):
                 last = int(numbers[first:][matching(texts[first:], pattern)].max(initial=last))
