@@ -257,6 +257,23 @@ def test_a_converted_log_does_not_pass_without_its_other_lines(analyze, tmp_path
     assert tracekit.analyze(tmp_path / "run.parquet", checks="progress").exit_code == 3
 
 
+@pytest.mark.parametrize(("start", "code"), [(START, 0), (WITHOUT_N3, 3)])
+def test_a_log_that_ends_early_is_no_pass_if_its_server_owes_work(tmp_path, start, code):
+    for second, line in enumerate([*start, *HEARTBEAT * 10]):
+        with (tmp_path / f"{line[:2]}.log").open("a") as log:
+            log.write(f"09:00:{second:02}.000 {line}\n")
+    result = tracekit.analyze(sorted(tmp_path.glob("*.log")), lines=LINES, checks="progress")
+    assert (result.exit_code, result.stall) == (code, None)
+
+
+def test_a_draft_that_leaves_lines_unread_does_not_show_progress(tmp_path):
+    lines = ["n1 became candidate in term 1", "n1 became leader in term 1"]
+    lines += ["n2 became candidate in term 2", "n2 became leader in term 2", "n2 takes order 7"]
+    (tmp_path / "run.log").write_text("".join(f"09:00:0{k} {one}\n" for k, one in enumerate(lines)))
+    result = tracekit.analyze(tmp_path / "run.log", checks="progress")
+    assert "not understood" in result["progress"].reasons[0]
+
+
 def test_ctrl_c_is_no_panic(analyze):
     assert analyze(START, [*TRACEBACK[:2], "KeyboardInterrupt"]).stall is None
 

@@ -14,7 +14,7 @@ from tracekit.checks import WORK_FOR
 from tracekit.execution import Execution
 from tracekit.order.real_time import ordering_clock
 from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
-from tracekit.trace.accounts import has_other_lines
+from tracekit.trace.accounts import DRAFTED, Account, has_other_lines
 from tracekit.trace.run import AVAILABILITY, PROGRESS
 from tracekit.trace.schema import Kind
 
@@ -53,7 +53,20 @@ def with_progress(result: RunResult, execution: Execution, is_asked: bool) -> Ru
 def add_progress(result: RunResult, progress: Progress, is_asked: bool) -> RunResult:
     """Adds the outcome of a search to a result."""
     result = replace(result, stall=progress.stall)
-    return _add_check(result, _judge(progress)) if is_asked else result
+    if not is_asked:
+        return result
+    check = _judge(progress)
+    if check and any(_may_hide_work(account) for account in result.trace.accounts):
+        why = Statement(
+            Why.INPUT_SKIPPED, "lines that were not understood may show unfinished work"
+        )
+        check = replace(check, reasons=(why,), tried=("say what they mean with --line",))
+    return _add_check(result, check)
+
+
+def _may_hide_work(account: Account) -> bool:
+    is_drafted_in_part = account.reader == DRAFTED and account.not_understood > 0
+    return is_drafted_in_part or any(shape.fields for shape in account.shapes)
 
 
 def without_progress(result: RunResult, why: Statement, is_asked: bool, *steps: str) -> RunResult:
@@ -101,6 +114,10 @@ def _judge(progress: Progress) -> CheckResult:
             Why.EVENTS_MISSING, "the run may be stuck, but the recording does not prove it"
         )
         return replace(result, reasons=(why,), suspected=(_as_violation(stall),))
+    if progress.unseen:
+        sentence = f"the log of {progress.unseen} ends before the others, while it still owes work"
+        step = "read its last lines; if the test stopped it, describe that line (=> crash)"
+        return replace(result, reasons=(Statement(Why.EVENTS_MISSING, sentence),), tried=(step,))
     if progress.lacks_lines:
         why = Statement(
             Why.INPUT_SKIPPED, "the lines that gave no events could show a stall or a panic"

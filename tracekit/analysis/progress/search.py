@@ -17,6 +17,7 @@ from tracekit.analysis.progress.lines.texts import Text, find_texts
 from tracekit.analysis.progress.overdue import Overdue, find_overdue
 from tracekit.analysis.progress.story import Doubt, as_notes, find_doubt, tell_story
 from tracekit.analysis.progress.symptoms import (
+    MAX_LOGS,
     find_churn,
     find_death,
     find_error_loop,
@@ -48,12 +49,14 @@ class Progress:
     finished: how many pieces of work were done, by their name.
     undescribed: the lines that would show whether other work was done.
     lacks_lines: whether the run was converted from logs whose other lines are not at hand.
+    unseen: a process that owes work where its log ends, long before the others.
     """
 
     stall: Stall | None
     finished: Mapping[str, int]
     undescribed: Sequence[str]
     lacks_lines: bool = False
+    unseen: str = ""
 
 
 def search(
@@ -101,7 +104,25 @@ def search(
             stall = replace(stall, state=State.SUSPECTED, advice=MAY_BE_INTENDED)
         stall = stall if is_asked else None
     lacks_lines = not whole.texts and has_other_lines(execution.trace.accounts)
-    return replace(progress, stall=stall, lacks_lines=lacks_lines)
+    unseen = _find_unseen(logs) if is_asked else ""
+    return replace(progress, stall=stall, lacks_lines=lacks_lines, unseen=unseen)
+
+
+def _find_unseen(logs: Logs) -> str:
+    """Such a process may hang, or its log may be cut. That is neither a stall nor a pass."""
+    if len(logs.trace.accounts) < 2:
+        return ""
+    ends = {}
+    for log in set(filter(None, map(logs.of, logs.trace.processes[:MAX_LOGS]))):
+        if (times := log.around(log.length).times) is not None:
+            ends[log] = int(times[-1])
+    last = max(ends.values(), default=0)
+    for work in find_work(logs.execution):
+        for overdue in find_overdue(work, logs, with_short=True):
+            unseen_ns = last - ends.get(overdue.log, last)
+            if unseen_ns > work.patience_ns and not overdue.wait.has_lapsed:
+                return overdue.owner
+    return ""
 
 
 def _has_unused_template(trace: Trace) -> bool:
