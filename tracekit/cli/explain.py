@@ -129,7 +129,7 @@ def _entry(name: str) -> str | None:
         return _check_page(name)
     if name == PROGRESS:
         guide = _formatted(read_page(find_pages(name)[0])).rstrip()
-        return f"{name}: {PROGRESS_RULE}\n\n{guide}\n\nnext: tracekit analyze TRACE --check {name}"
+        return f"{name}: {PROGRESS_RULE}\n\n{guide}\n{_next('analyze', 'TRACE', '--check', name)}"
     if name.upper() in pages("errors"):
         return _with_links(
             f"{name.upper()}: {pages('errors')[name.upper()].summary}", page_file("errors")
