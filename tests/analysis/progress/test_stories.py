@@ -322,3 +322,35 @@ def test_a_failed_call_is_progress_unless_it_was_not_served(tmp_path, error, is_
     ]
     (tmp_path / "history.edn").write_text("".join(lines))
     assert (tracekit.analyze(tmp_path / "history.edn").stall is not None) == is_stuck
+
+
+CALLS = [
+    "{process} writes {value} => call f=write",
+    "{process} is done => ok",
+    "{process} gives up => info?",
+    "test stops {process} => crash?",
+]
+
+
+def served(times):
+    return [line for k in range(times) for line in (f"c1 writes {k}", "c1 is done")]
+
+
+def check_progress(result):
+    return next(check for check in result.checks if check.check == "progress")
+
+
+def test_a_client_that_hangs_among_served_ones_is_no_pass(analyze):
+    lines = [*served(5), "c2 writes 99", *served(40)]
+    assert analyze(lines, templates=CALLS).stall is None
+    result = analyze(lines, templates=CALLS, checks=["progress"])
+    assert check_progress(result).verdict is tracekit.Verdict.UNKNOWN
+    assert (result.stall.waiting, result.stall.source) == (("c2",), "run.log:11")
+
+
+@pytest.mark.parametrize(
+    "rest", [served(2), ["c2 gives up", *served(40)], ["test stops c2", *served(40)]]
+)
+def test_a_call_that_is_recent_or_was_given_up_does_not_hang(analyze, rest):
+    result = analyze([*served(40), "c2 writes 99", *rest], templates=CALLS, checks=["progress"])
+    assert check_progress(result).verdict is tracekit.Verdict.HOLDS

@@ -140,7 +140,7 @@ class _Judge:
         is_long = _has_retried(retries, waited, is_timed)
         if not is_long:
             echoes = stretch.count_echoes(start, self.work.opened) - self._largest_batch
-            rounds = max(echoes, stretch.count_slices(start, usual or 0))
+            rounds = max(echoes, stretch.count_slices(start, usual or 0), wait.overtaken)
             has_gone_on = rounds >= (MIN_ROUNDS if len(lengths) else 2 * MIN_ROUNDS)
             is_long = has_gone_on and waited > self._find_limit(lengths, is_timed, rounds)
         return Overdue(

@@ -78,7 +78,7 @@ def search(
     needs_lead = bool(whole.texts) and (bool(failed_test) or not is_judged)
     death = find_death(whole, with_events=True)
     logs = _cut_at_end(whole, death)
-    progress, waits = _survey(logs, needs_lead)
+    progress, waits = _survey(logs, needs_lead, is_asked)
 
     def is_told(doubt: Doubt, overdue: Overdue) -> bool:
         if doubt <= Doubt.SILENT or failed_test:
@@ -146,12 +146,14 @@ def _cut_at_end(whole: Logs, death: Stall | None) -> Logs:
     return logs
 
 
-def _survey(logs: Logs, needs_lead: bool) -> tuple[Progress, Waits]:
+def _survey(logs: Logs, needs_lead: bool, is_asked: bool) -> tuple[Progress, Waits]:
     """Counts the finished work, and measures the open work."""
     finished: Counter[str] = Counter()
     undescribed = []
     waits: Waits = []
     for work in find_work(logs.execution):
+        if work.may_be_abandoned and not is_asked:
+            continue
         if work.undescribed and (work.closed == OPEN).any():
             undescribed.append(work.undescribed)
         finished |= Counter({work.pieces: int((work.closed != OPEN).sum())})

@@ -55,6 +55,8 @@ def find_doubt(overdue: Overdue, logs: Logs) -> Doubt:
 
 def _find_other_explanation(overdue: Overdue, logs: Logs) -> Doubt:
     wait = overdue.wait
+    if overdue.work.may_be_abandoned:
+        return Doubt.SILENT
     if wait.done_by:
         if not is_silent(wait.done_by, overdue, logs):
             return Doubt.CUT_OFF

@@ -24,6 +24,13 @@ MAX_ERRORS = 2
 
 
 def find_work(execution: Execution) -> Iterator[Work]:
+    """Yields the calls as the service owes them, and as each client waits for them."""
+    yield _find_unserved(execution)
+    if (execution.operations.completion < 0).any():
+        yield _find_hanging(execution)
+
+
+def _find_unserved(execution: Execution) -> Work:
     """All calls wait in one line, so one definite response to any client is progress."""
     trace = execution.trace
     calls = execution.operations
@@ -51,7 +58,33 @@ def find_work(execution: Execution) -> Iterator[Work]:
 
     closed = np.where(is_definite, calls.completion, -1)
     owner = calls.process[counts].astype(np.int64)
-    yield Work("call", "a call", calls.row[counts], closed[counts], owner, describe)
+    return Work("call", "a call", calls.row[counts], closed[counts], owner, describe)
+
+
+def _find_hanging(execution: Execution) -> Work:
+    """A client hangs if its last call neither returns nor times out."""
+    calls = execution.operations
+    order = execution.derive(chronology_of)
+    rank = order.rank[calls.row]
+    latest = np.full(len(execution.trace.processes), -1)
+    np.maximum.at(latest, calls.process, rank)
+    hangs = (calls.completion < 0) & (rank == latest[calls.process])
+    counts = hangs | (calls.outcome == Outcome.OK)
+    opened = calls.row[counts]
+    closed = calls.completion[counts]
+    owner = calls.process[counts].astype(np.int64)
+
+    def describe(piece: int) -> Wait:
+        client = execution.trace.processes[owner[piece]]
+        call = int(opened[piece])
+        note = (f"{client} made a call that neither returned nor timed out.", call)
+        served = owner[(closed >= 0) & order.are_after(opened, call)]
+        overtaken = int(np.bincount(served).max(initial=0))
+        return Wait(f"{client} got no response", [note], [client], overtaken=overtaken)
+
+    return Work(
+        "client", "a call", opened, closed, owner, describe, queue=owner, may_be_abandoned=True
+    )
 
 
 def _were_not_served(trace: Trace, rows: Int64) -> Bool:

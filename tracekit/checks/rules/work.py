@@ -40,6 +40,7 @@ class Wait:
         waits to their root.
     waiting, waits_for: the processes that cannot go on, and those that must act for them.
     retries: one event for each attempt at this work, if the protocol has attempts.
+    overtaken: the most pieces that one other process has finished meanwhile. Each is a round.
     is_certain: nothing can end the wait, as in a deadlock, so its length does not matter.
     has_lapsed: the protocol may drop this work. It is only a lead for a test that has failed.
     is_local: the others get on without the owner, so a test may have stopped it on purpose.
@@ -54,6 +55,7 @@ class Wait:
     waiting: Sequence[str]
     waits_for: Sequence[str] = ()
     retries: Int64 = field(default_factory=lambda: NO_ROWS)
+    overtaken: int = 0
     is_certain: bool = False
     has_lapsed: bool = False
     is_local: bool = False
@@ -90,6 +92,8 @@ class Work:
     undescribed: if the recording cannot show a closing, the line that is needed; see `lacks_line`.
     patience_ns: how long a wait without retries is normal, whatever the pace is.
     may_deadlock: whether a wait may be `Wait.is_certain`, so that even a recent one is described.
+    may_be_abandoned: whether its owner may leave without a word. A long wait then only keeps
+        ``--check progress`` from passing.
     """
 
     kind: str
@@ -103,6 +107,7 @@ class Work:
     undescribed: str = ""
     patience_ns: int = MIN_WAIT_NS
     may_deadlock: bool = False
+    may_be_abandoned: bool = False
 
     @property
     def pieces(self) -> str:
