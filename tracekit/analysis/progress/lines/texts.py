@@ -62,9 +62,8 @@ class Text:
         texts = pa.array([], pa.large_string())
         for more_numbers, more_texts in self.read():
             numbers = np.append(numbers, more_numbers)[-ENDING:]
-            texts = pa.concat_arrays([texts, more_texts[-ENDING:].cast(pa.large_string())])[
-                -ENDING:
-            ]
+            latest = more_texts[-ENDING:].cast(pa.large_string())
+            texts = pa.concat_arrays([texts, latest])[-ENDING:]
         return numbers, texts
 
     def find_last(self, pattern: str, after: int) -> int:
