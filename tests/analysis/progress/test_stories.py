@@ -266,6 +266,18 @@ def test_a_log_that_ends_early_is_no_pass_if_its_server_owes_work(tmp_path, star
     assert (result.exit_code, result.stall) == (code, None)
 
 
+def test_a_log_that_ends_early_is_found_among_many(tmp_path):
+    servers = [f"n{k}" for k in range(1, 26)]
+    lines = [*START[:2], *agree(1, servers), *agree(2, servers[:-1]), *HEARTBEAT * 10]
+    for second, line in enumerate(lines):
+        with (tmp_path / f"{line.split()[0]}.log").open("a") as log:
+            log.write(f"09:{second // 60:02}:{second % 60:02}.000 {line}\n")
+    paths = [tmp_path / f"{name}.log" for name in servers]
+    result = tracekit.analyze(paths, lines=LINES, checks="progress")
+    assert result.exit_code == 3
+    assert "the log of n25 ends" in result["progress"].reasons[0]
+
+
 def test_a_draft_that_leaves_lines_unread_does_not_show_progress(tmp_path):
     lines = ["n1 became candidate in term 1", "n1 became leader in term 1"]
     lines += ["n2 became candidate in term 2", "n2 became leader in term 2", "n2 takes order 7"]
@@ -336,15 +348,11 @@ def served(times):
     return [line for k in range(times) for line in (f"c1 writes {k}", "c1 is done")]
 
 
-def check_progress(result):
-    return next(check for check in result.checks if check.check == "progress")
-
-
 def test_a_client_that_hangs_among_served_ones_is_no_pass(analyze):
     lines = [*served(5), "c2 writes 99", *served(40)]
     assert analyze(lines, templates=CALLS).stall is None
     result = analyze(lines, templates=CALLS, checks=["progress"])
-    assert check_progress(result).verdict is tracekit.Verdict.UNKNOWN
+    assert result["progress"].verdict is tracekit.Verdict.UNKNOWN
     assert (result.stall.waiting, result.stall.source) == (("c2",), "run.log:11")
 
 
@@ -353,4 +361,4 @@ def test_a_client_that_hangs_among_served_ones_is_no_pass(analyze):
 )
 def test_a_call_that_is_recent_or_was_given_up_does_not_hang(analyze, rest):
     result = analyze([*served(40), "c2 writes 99", *rest], templates=CALLS, checks=["progress"])
-    assert check_progress(result).verdict is tracekit.Verdict.HOLDS
+    assert result["progress"].verdict is tracekit.Verdict.HOLDS

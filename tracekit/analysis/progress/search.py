@@ -17,7 +17,6 @@ from tracekit.analysis.progress.lines.texts import Text, find_texts
 from tracekit.analysis.progress.overdue import Overdue, find_overdue
 from tracekit.analysis.progress.story import Doubt, as_notes, find_doubt, tell_story
 from tracekit.analysis.progress.symptoms import (
-    MAX_LOGS,
     find_churn,
     find_death,
     find_error_loop,
@@ -113,7 +112,7 @@ def _find_unseen(logs: Logs) -> str:
     if len(logs.trace.accounts) < 2:
         return ""
     ends = {}
-    for log in set(filter(None, map(logs.of, logs.trace.processes[:MAX_LOGS]))):
+    for log in logs.with_events():
         if (times := log.around(log.length).times) is not None:
             ends[log] = int(times[-1])
     last = max(ends.values(), default=0)

@@ -135,6 +135,10 @@ class Logs:
             self._logs[name] = Log(self.execution, name, rows, self._cut(name, 1))
         return self._logs[name]
 
+    def with_events(self) -> list[Log]:
+        """The logs that have events."""
+        return [self.named(self._names[code]) for code in np.flatnonzero(np.bincount(self._codes))]
+
     def with_empty_runs(self, name: str) -> Log:
         """A log together with the runs that follow in its file and have no events."""
         log = self.named(name)
