@@ -69,6 +69,8 @@ class Options:
     listed: how many violations of a check are described. All of them are counted.
     list_repeats: whether to also describe further violations of one key, or of one isolation
         anomaly.
+    required: whether the verdict is worth an NP-hard search. The analysis clears it for each check
+        that is only measured.
     """
 
     model: str | Model | None = None
@@ -80,6 +82,7 @@ class Options:
     monitors: tuple[object, ...] = ()
     listed: int = 20
     list_repeats: bool = field(default=False, kw_only=True)
+    required: bool = field(default=True, kw_only=True)
 
 
 def _with_options_of(excerpt: Mark, options: Options) -> Options:

@@ -232,7 +232,7 @@ def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
     missing = _unusable_columns(candidate, execution)
     options = execution.options
     if not required:
-        options = replace(options, budget_s=min(options.budget_s, effort.SEARCH_S))
+        options = replace(options, budget_s=min(options.budget_s, effort.SEARCH_S), required=False)
     try:
         outcome = CheckResult(reasons=missing) if missing else candidate.run(execution, options)
     except (MemoryError, OSError, ImportError) as error:  # the other checks may still fit

@@ -136,6 +136,18 @@ def sessions_of(
     value = np.where(is_write, actions.effect[action], actions.equals[action])
 
     is_blank = ~is_write & (actions.or_equals[action] != ANY)
+    undecidable = np.empty(0, np.int64)
+    if is_blank.any():
+        # A read of "" saw an absent key, unless the key can really hold "".
+        blank = value[is_blank][0]
+        can_be_blank = isin(key, key[is_write & (value == blank)])
+        if initial is not None:
+            can_be_blank |= initial[key] == blank
+        value = np.where(is_blank & ~can_be_blank, ABSENT, value)
+        is_blank &= can_be_blank
+        is_deleted = isin(key, key[is_write & (value == ABSENT)])
+        undecidable = operation[is_blank & is_deleted]
+
     if initial is not None and initial.any():
         # Swapping the two codes lets ABSENT stand for the initial value of every key.
         first = initial[key]
@@ -148,7 +160,7 @@ def sessions_of(
 
     # An open compare-and-set whose value was read has happened, but what it found is unknown.
     open_conditionals = operation[is_open & ~is_unread & has_guard[action]]
-    unclear = _list_unclear(operations, actions, open_conditionals)
+    unclear = _list_unclear(operations, actions, np.append(open_conditionals, undecidable))
     unclear_keys = np.zeros(len(names), np.bool_)
     unclear_keys[key_of[unclear]] = True
     if None in names and unclear_keys[names.index(None)]:
@@ -184,11 +196,11 @@ def sessions_of(
     )
 
 
-def _list_unclear(operations: Operations, actions: Actions, open_conditionals: Int64) -> Int64:
+def _list_unclear(operations: Operations, actions: Actions, others: Int64) -> Int64:
     """Returns the operations that cannot be taken as plain reads and writes."""
     doubtful = np.flatnonzero(operations.doubtful)
     appends = actions.operation[actions.effect == COMPUTED]
-    groups = [doubtful, actions.malformed, actions.lost, appends, open_conditionals]
+    groups = [doubtful, actions.malformed, actions.lost, appends, others]
     return unique(np.concatenate(groups))
 
 

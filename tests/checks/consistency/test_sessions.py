@@ -8,12 +8,14 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.checks.consistency.causal.judging import CC, judge
 from tests.checks.consistency.programs import program, programs, trace_of
 from tests.oracle.causal import Op
 from tests.strategies import examples
 from tracekit.history.models import actions_of, parse_model
 from tracekit.history.operations import operations_of
 from tracekit.history.sessions import AMBIGUOUS, INITIAL, NONE, UNWRITTEN, Sessions, sessions_of
+from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.trace import Trace
 
@@ -92,6 +94,19 @@ def test_an_absent_key_reads_as_empty_where_the_model_says_so() -> None:
     assert read(made(*rows), "kv").source.tolist() == [NONE, INITIAL]
     both = [*rows, *call("b", "put", '""', "k")]
     assert read(made(*both), "kv").source.tolist() == [NONE, AMBIGUOUS, NONE]
+
+
+def test_a_read_of_the_empty_string_may_have_seen_a_delete() -> None:
+    rows = [
+        *call("a", "put", '"v"', "k"),
+        *call("a", "delete", None, "k"),
+        *call("a", "get", '""', "k"),
+    ]
+    sessions = read(made(*rows), "kv")
+    assert sessions.source[2] == AMBIGUOUS and sessions.value[2] == sessions.value[1]
+    assert judge(made(*rows), CC).verdict is Verdict.HOLDS
+    both = made(*rows, *call("a", "put", '""', "k"))
+    assert judge(both, CC).verdict is Verdict.UNKNOWN
 
 
 def test_other_operations_leave_their_key_unclear() -> None:

@@ -1,39 +1,174 @@
-"""Declares the checks in `causal` and `sessions`.
+"""Declares the checks in `causal` and `sessions`, and the steps that they share.
 
 All of them hold if a history is linearizable, so most analyses never run them. Each is imported
 when it first runs.
+
+A check ignores the reads that may have seen several writes, so a violation that it finds is real.
+To pass, it needs a write for each of them: from a guess, or else from the search in `reads_from`.
 """
 
 from __future__ import annotations
 
 import importlib
-from typing import Any
+from dataclasses import replace
 
+import numpy as np
+
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Why, has_code
+from tracekit.base.words import count
+from tracekit.checks.consistency.client_check import client_check
 from tracekit.checks.consistency.session_history import (
-    SessionFindings,
+    DISTINCT,
     SessionHistory,
-    session_check,
+    advise_budget,
+    applies,
+    doubt_empty_start,
+    guess_reads_from,
+    reads_of_initial_values,
+    result_of,
+    session_history,
+    why_no_order,
+    why_not,
 )
 from tracekit.checks.rules.check import CheckFunction
-from tracekit.execution import Options
+from tracekit.execution import Execution, Options
+from tracekit.history.sessions import AMBIGUOUS, INITIAL
+from tracekit.results import CheckResult, Verdict
 
 ONE_ORDER_OF_WRITES = "constraints on one order of all writes"
 
+ONLY_BY_LATER_WRITES = (
+    "holds only if a read saw a write that started after it, so repeated values may hide a bug; "
+    "write unique values to find out"
+)
 
-def _declare(name: str, home: str, method: str, **more: Any) -> CheckFunction:
-    """Registers a check. home: the module and the function that decide it.
+GUESS_BUDGET_DIVISOR = 4
+"""A check of guessed reads-from edges gets the budget divided by this."""
 
-    The rest is as for `session_check`.
+
+@immutable
+class _SessionCheck:
+    """One check of sessions.
+
+    Attributes
+    ----------
+    home: the module and the function that decide it.
+    searches: whether that function is a search, which also decides histories with repeated values.
     """
-    module, _, function = f"{__package__}.{home}".rpartition(".")
 
-    def judge(history: SessionHistory, options: Options) -> SessionFindings:
-        findings: SessionFindings = getattr(importlib.import_module(module), function)(
-            history, options
-        )
-        return findings
+    name: str
+    home: str
+    method: str
+    searches: bool
 
-    return session_check(name, method, **more)(judge)
+    def run(self, execution: Execution, options: Options) -> CheckResult:
+        history = execution.derive(session_history)
+        if why := why_no_order(history):
+            remark = f"{why}, so session order is not defined"
+            return CheckResult(
+                applicable=False, remark=remark, remarkable=False, facts={"overlapping": why}
+            )
+
+        if history.ambiguity and not history.unjudged:
+            guessed = execution.derive(guess_reads_from)
+            hurried = replace(options, budget_s=options.budget_s / GUESS_BUDGET_DIVISOR)
+            result = self._judge(guessed, hurried)
+            if result.verdict is Verdict.HOLDS:
+                return _add_sources(result, history, guessed, "the latest earlier write")
+
+        result = self._decide(history, options)
+        if result.violations_total and len(early := reads_of_initial_values(history)):
+            # A violation that remains without these reads does not depend on the initial values.
+            certain = self._decide(session_history(execution, early).detach(), options)
+            return certain if certain.violations_total else doubt_empty_start(result, history)
+        return result
+
+    def _judge(self, history: SessionHistory, options: Options) -> CheckResult:
+        module, _, function = f"{__package__}.{self.home}".rpartition(".")
+        findings = getattr(importlib.import_module(module), function)(history, options)
+        return result_of(history, findings, self.method, repeated=self.searches)
+
+    def _decide(self, history: SessionHistory, options: Options) -> CheckResult:
+        result = self._judge(history, options)
+        if result.violations_total or self.searches or not history.ambiguity:
+            return result
+        if has_code(result.reasons, Why.BUDGET):
+            return result
+        if not options.required:
+            advice = f"--check {self.name}, which searches for the writes that they saw"
+            return replace(result, tried=(*result.tried, advice))
+        return self._search(history, options, result)
+
+    def _search(
+        self, history: SessionHistory, options: Options, undecided: CheckResult
+    ) -> CheckResult:
+        """Searches for the writes that the reads saw. The check itself judges what is found."""
+        from tracekit.checks.consistency.reads_from import formula, search, witness
+
+        try:
+            problem = search.pose_problem(self.name, history)
+            sources = search.find_sources(self.name, problem, options.budget_s)
+        except formula.UndecidedError as error:
+            advice = advise_budget(options) if error.reason.code is Why.BUDGET else ()
+            reasons = (*undecided.reasons, error.reason)
+            return replace(undecided, reasons=reasons, tried=(DISTINCT, *advice))
+
+        if sources is None:
+            example = witness.build_example(self.name, history, problem, options.budget_s)
+            result = self._judge(example, options)
+            if not result.violations_total:
+                return undecided
+            # Another choice may have fewer violations. Only one is certain.
+            method = f"{result.method}; a search of all writes that each read may have seen"
+            return replace(
+                result, violations=result.violations[:1], violations_total=1, method=method
+            )
+
+        timely = search.avoid_later_writes(self.name, history, problem, sources, options.budget_s)
+        sources = timely or sources
+        source = history.sessions.source.copy()
+        source[list(sources)] = list(sources.values())
+        solved = history.with_sources(source)
+        result = self._judge(solved, options)
+        if result.violations_total:
+            return undecided
+        if timely is None and result.verdict is Verdict.HOLDS:
+            remark = f"{self.name.partition('.')[2]} {ONLY_BY_LATER_WRITES}"
+            result = replace(result, remark=remark, remarkable=True)
+        return _add_sources(result, history, solved, "a write by a search")
+
+
+def _add_sources(
+    result: CheckResult, history: SessionHistory, matched: SessionHistory, to_what: str
+) -> CheckResult:
+    """Adds the writes that ambiguous reads were matched to, to a result and its certificate."""
+    source = matched.sessions.source
+    reads = np.flatnonzero((history.sessions.source == AMBIGUOUS) & (source != AMBIGUOUS))
+
+    def name(entry: int) -> str | None:
+        return None if entry == INITIAL else history.event(history.sessions.operation[entry])
+
+    certificate = result.certificate
+    if certificate is not None and "omitted" not in certificate:
+        reads_from = {name(read): name(source[read]) for read in reads.tolist()}
+        certificate = certificate | {"reads_from": reads_from}
+
+    matches = f"{count(len(reads), 'read')} of repeated values each matched to {to_what}"
+    return replace(
+        result,
+        method=f"{result.method}; {matches}",
+        certificate=certificate,
+        facts={**result.facts, "reads_of_repeated_values": len(reads)},
+    )
+
+
+def _declare(name: str, home: str, method: str, search: bool = False) -> CheckFunction:
+    """Registers a check. It applies only if each client has one operation open at a time."""
+    register = client_check(
+        name, applies, columns=("f", "value"), measured=True, why_not=why_not, search=search
+    )
+    return register(_SessionCheck(name, home, method, search).run)
 
 
 sequential = _declare(
@@ -41,7 +176,6 @@ sequential = _declare(
     "causal.sequential.sequential",
     "ordering constraints",
     search=True,
-    repeated=True,
 )
 causal = _declare(
     "consistency.causal",

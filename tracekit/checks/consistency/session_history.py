@@ -1,19 +1,18 @@
-"""Each client's reads and writes in program order, and the frame that all session checks share."""
+"""Each client's reads and writes in program order, and how findings about them become a result."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import field, replace
-from functools import partial, wraps
-from typing import TYPE_CHECKING, Any
+from functools import partial
+from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, factorize, isin, order_by
+from tracekit.base.arrays import Int32, Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Statement, Why, code_of
+from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
-from tracekit.checks.consistency.client_check import client_check
 from tracekit.checks.consistency.examined import nothing_examined, why_no_response
 from tracekit.checks.consistency.history import History, Tie, history_of, transactional
 from tracekit.checks.consistency.initial import (
@@ -37,21 +36,15 @@ from tracekit.history.sessions import (
     Sessions,
     sessions_of,
 )
-from tracekit.results import CheckResult, Verdict, Violation
+from tracekit.results import CheckResult, Violation
 from tracekit.trace.guesses import Guess
 from tracekit.trace.schema import Kind
-
-if TYPE_CHECKING:
-    from tracekit.checks.rules.check import CheckFunction
 
 MAX_LISTED = 20
 """How many operations or replicas a violation lists."""
 
-GUESS_BUDGET_DIVISOR = 4
-"""A check of guessed reads-from edges gets the budget divided by this."""
-
 DISTINCT = "write unique values, which makes the check decidable"
-"""The advice when guessing did not help."""
+"""The advice when it stays unclear which writes the reads saw."""
 
 
 def applies(execution: Execution) -> bool:
@@ -81,7 +74,7 @@ def why_not(execution: Execution) -> str:
     if not len(execution.operations) or transactional(execution):
         return ""
     if applies(execution):
-        return _why_no_order(execution.derive(session_history))
+        return why_no_order(execution.derive(session_history))
     called = sorted(recorded_functions(execution.operations))
     model = execution.derive(history_of).model.name
     if model not in MEMORIES:
@@ -91,7 +84,8 @@ def why_not(execution: Execution) -> str:
     return f"it needs both reads and writes, but the clients called only {listed(called[:6])}"
 
 
-def _why_no_order(history: SessionHistory) -> str:
+def why_no_order(history: SessionHistory) -> str:
+    """Why the sessions have no order; empty if they have one."""
     overlapping = history.sessions.overlapping
     if not len(overlapping):
         return ""
@@ -155,6 +149,16 @@ class SessionHistory(History):
             ],
         }
         return replace(violation, moment=picture)
+
+    def detach(self) -> SessionHistory:
+        """Returns this history in a copy of its execution that derives everything else from it."""
+        copy = self.execution.assuming(session_history, lambda copy: replace(self, execution=copy))
+        return copy.derive(session_history)
+
+    def with_sources(self, source: Int32) -> SessionHistory:
+        """Returns the history in which the reads saw these writes."""
+        sessions = replace(self.sessions, source=source)
+        return replace(self, sessions=sessions, ambiguity=None).detach()
 
     def thin_air(self) -> Int64:
         """Reads of a value that nobody wrote, in file order."""
@@ -320,7 +324,7 @@ def result_of(
 ) -> CheckResult:
     """Combines what a check found with the reads of unwritten values.
 
-    repeated: see `session_check`.
+    repeated: whether the findings also cover the reads of repeated values.
     """
     sessions = history.sessions
     thin = history.thin_air()
@@ -366,69 +370,9 @@ def result_of(
     )
 
 
-def session_check(
-    name: str, method: str, repeated: bool = False, **more: Any
-) -> Callable[[Callable[[SessionHistory, Options], SessionFindings]], CheckFunction]:
-    """Registers a check of sessions.
-
-    It applies only if each client has one operation open at a time.
-
-    If a value was written more than once, the check first runs on one guess of which write each
-    read saw.
-    If the guess passes, the history does. If it fails, nothing follows.
-
-    repeated: whether the check can decide histories with repeated values itself.
-    """
-
-    def register(judge: Callable[[SessionHistory, Options], SessionFindings]) -> CheckFunction:
-        @wraps(judge)
-        def check(execution: Execution, options: Options) -> CheckResult:
-            history = execution.derive(session_history)
-            if why := _why_no_order(history):
-                remark = f"{why}, so session order is not defined"
-                return CheckResult(
-                    applicable=False, remark=remark, remarkable=False, facts={"overlapping": why}
-                )
-            if history.ambiguity and not history.unjudged:
-                other = execution.derive(guess_reads_from)
-                guess = result_of(
-                    other,
-                    judge(
-                        other, replace(options, budget_s=options.budget_s / GUESS_BUDGET_DIVISOR)
-                    ),
-                    method,
-                )
-                if guess.verdict is Verdict.HOLDS:
-                    return _add_guess(guess, history, other)
-
-            result = result_of(history, judge(history, options), method, repeated)
-            if result.violations_total and len(early := reads_of_initial_values(history)):
-                # A violation that remains without these reads does not depend on the initial
-                # values.
-                other = _without_reads(execution, early)
-                certain = result_of(other, judge(other, options), method, repeated)
-                result = certain if certain.violations_total else doubt_empty_start(result, history)
-
-            undecided = result.verdict is Verdict.UNKNOWN and [*map(code_of, result.reasons)] == [
-                Why.AMBIGUOUS
-            ]
-            return replace(result, tried=(*result.tried, DISTINCT)) if undecided else result
-
-        return client_check(
-            name, applies, columns=("f", "value"), measured=True, why_not=why_not, **more
-        )(check)
-
-    return register
-
-
-def _without_reads(execution: Execution, unread: Int64) -> SessionHistory:
-    """The sessions without some reads.
-
-    They are in a copy of the execution that derives everything else from them.
-    """
-    history = session_history(execution, unread)
-    assumed = execution.assuming(session_history, lambda copy: replace(history, execution=copy))
-    return assumed.derive(session_history)
+def advise_budget(options: Options) -> tuple[str, ...]:
+    """What to try when the budget has run out."""
+    return (f"--budget {max(10 * options.budget_s, 600):g}s",)
 
 
 def doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResult:
@@ -444,39 +388,14 @@ def doubt_empty_start(result: CheckResult, history: SessionHistory) -> CheckResu
     return replace(result, rests_on=(*(one for one in result.rests_on if one != guess), guess))
 
 
-def _add_guess(result: CheckResult, history: SessionHistory, other: SessionHistory) -> CheckResult:
-    """Adds the guessed reads-from edges to a result and its certificate."""
-    reads = np.flatnonzero(history.sessions.source == AMBIGUOUS)
-    operation_of = history.sessions.operation
-    source = other.sessions.source
-    certificate = result.certificate
-    if certificate is not None and "omitted" not in certificate:
-        matched = {
-            history.event(operation_of[r]): history.event(operation_of[source[r]])
-            if source[r] >= 0
-            else None
-            for r in reads
-        }
-        certificate = certificate | {"reads_from": matched}
-
-    matched_by = f"{len(reads):,} reads of repeated values each matched to the latest earlier write"
-    return replace(
-        result,
-        method=f"{result.method}; {matched_by}",
-        certificate=certificate,
-        facts={**result.facts, "reads_of_repeated_values": len(reads)},
-    )
-
-
 def guess_reads_from(execution: Execution) -> SessionHistory:
     """The history with a guessed write for each ambiguous read.
 
     The read saw the last write of its value that was recorded before its response.
 
     This is like giving every write a unique value, so any order that explains the guess explains
-    the real history. Trying every choice would be NP-hard. A read of a value that was not yet
-    written gets the initial value if that fits, and otherwise the next write. Use it through
-    `execution.derive`. O(n log n).
+    the real history. A read of a value that was not yet written gets the initial value if that
+    fits, and otherwise the next write. Use it through `execution.derive`. O(n log n).
     """
     history = execution.derive(session_history)
     sessions = history.sessions
@@ -504,8 +423,4 @@ def guess_reads_from(execution: Execution) -> SessionHistory:
     chosen[isin(sessions.value[reads], sessions.initial)] = INITIAL
     chosen[earlier] = order[at[earlier]]
     source[reads] = chosen
-    certain = replace(sessions, source=source)
-    other = execution.assuming(
-        session_history, lambda e: replace(history, execution=e, sessions=certain, ambiguity=None)
-    )
-    return other.derive(session_history)
+    return history.with_sources(source)

@@ -95,8 +95,7 @@ def test_unanswered_writes_agree_with_the_oracle(sessions: list[list[Op]]) -> No
 
 @examples(80)
 @given(programs(most=5, unique=False))
-def test_ambiguous_reads_never_lead_to_a_wrong_verdict(sessions: list[list[Op]]) -> None:
-    """Values written twice: never a verdict that some choice of writes would refute."""
+def test_ambiguous_reads_agree_with_the_oracle(sessions: list[list[Op]]) -> None:
     trace = trace_of(sessions)
     f = trace.get("f")
     assert f is not None and f.texts is not None
@@ -104,8 +103,7 @@ def test_ambiguous_reads_never_lead_to_a_wrong_verdict(sessions: list[list[Op]])
         return
     for name, holds in ORACLES.items():
         found = judge(trace, name)
-        assert found.verdict is not (Verdict.VIOLATED if holds(sessions) else Verdict.HOLDS), name
-        assert found.verdict is not Verdict.UNKNOWN or "NP-hard" in found.reasons[0]
+        assert found.verdict is (Verdict.HOLDS if holds(sessions) else Verdict.VIOLATED), name
 
 
 @pytest.mark.slow

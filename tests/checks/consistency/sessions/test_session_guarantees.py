@@ -154,13 +154,12 @@ def test_values_written_twice_hold_if_one_choice_of_writes_explains_them() -> No
     )
 
 
-def test_values_written_twice_leave_it_open_if_the_guess_does_not_fit() -> None:
+def test_values_written_twice_hold_even_if_the_guess_does_not_fit() -> None:
     """The reader saw the first 1; the one recorded last comes after 2."""
-    found = judged(trace_of(program("w(x1) w(x2) w(x1) | r(x1) r(x2)"), turns=[0, 0, 0, 1, 1]))[
-        "mw"
-    ]
-    assert found.verdict is Verdict.UNKNOWN and "written to x twice" in found.reasons[0]
-    assert "NP-hard" in found.reasons[0] and any("unique values" in way for way in found.tried)
+    trace = trace_of(program("w(x1) w(x2) w(x1) | r(x1) r(x2)"), turns=[0, 0, 0, 1, 1])
+    result = judged(trace)["mw"]
+    assert result.verdict is Verdict.HOLDS
+    assert result.certificate["reads_from"] == {"s1:0": "s0:0"}
 
 
 def test_a_violation_remains_despite_ambiguous_reads() -> None:

@@ -39,7 +39,11 @@ from tracekit.checks.consistency.causal.views import Views
 from tracekit.checks.consistency.causal.witness import WitnessBuilder
 from tracekit.checks.consistency.findings import MAX_CERTIFIED
 from tracekit.checks.consistency.history import READS_FROM
-from tracekit.checks.consistency.session_history import SessionFindings, SessionHistory
+from tracekit.checks.consistency.session_history import (
+    SessionFindings,
+    SessionHistory,
+    advise_budget,
+)
 from tracekit.execution import STEPS_PER_SECOND, Budget, Execution, Options
 from tracekit.results import Violation
 
@@ -175,7 +179,7 @@ def _check_causal_order(
     result = beyond(order)
     unfinished = order.conflicts[1]
     if unfinished and not result.total:
-        tried = _advise_budget(history.execution.options) if unfinished.code is Why.BUDGET else ()
+        tried = advise_budget(history.execution.options) if unfinished.code is Why.BUDGET else ()
         return SessionFindings(reasons=(*doubts, unfinished), tried=tried, rests_on=(order.words,))
 
     certificate = result.certificate if order.reader == ALL else None
@@ -238,10 +242,6 @@ def _describe_stale_read(order: CausalOrder, read: int, write: int) -> Violation
 
 def _describe_cycle(chains: Chains, edges: Edges, anomaly: str, why: str) -> Violation:
     return WitnessBuilder(chains, edges).cycle(anomaly, why, *chains.find_cycle(edges))
-
-
-def _advise_budget(options: Options) -> tuple[str, ...]:
-    return (f"--budget {max(10 * options.budget_s, 600):g}s",)
 
 
 def _check_each_view(
@@ -308,7 +308,7 @@ def _check_each_view(
     names = ", ".join(chains.client(chain) for chain in unfinished[:5])
     why = f"the budget ran out with {count(len(unfinished), 'session')} still unchecked ({names})"
     reasons = (Statement(Why.BUDGET, why),) if unfinished else ()
-    tried = _advise_budget(options) if unfinished else ()
+    tried = advise_budget(options) if unfinished else ()
     shown = None if broken or unfinished else certificate(lists)
     return SessionFindings(
         broken, len(broken), reasons, tried, facts={"rounds": rounds}, certificate=shown
