@@ -9,6 +9,7 @@ from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import name_with
 from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, latest
+from tracekit.vocabulary.verbs import MORE, Evidence, Verb
 
 FIELDS = (
     Field(
@@ -34,7 +35,13 @@ FIELDS = (
         "replica.value",
         Type.TEXT_OR_INT,
         "The value that the replica holds for that key after the event. "
-        "Reports show it, and no check reads it.",
+        "Checks read it only at a replica.state without a digest. Without a key, it is then the "
+        "whole state.",
+    ),
+    Field(
+        "replica.unordered",
+        Type.BOOL,
+        "The lists in the replicas' states are sets. One event can say this for the whole run.",
     ),
 )
 
@@ -59,6 +66,9 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
         return f"may change {fields.get('key', 'any key')}"
     if name == "replica.deliver":
         return f"applies update {fields.get('replica.update', '?')}"
+    if name == "replica.state" and "replica.value" in fields and "replica.digest" not in fields:
+        key = f"{fields['replica.key']} = " if "replica.key" in fields else ""
+        return f"holds {key}{fields['replica.value']}"
     if name == "replica.state":
         return f"is in state {fields.get('replica.digest', '?')}"
     if name == "replica.reset":
@@ -67,6 +77,13 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
 
 
 EXPECTED = (name_with("replica.update", "replica.digest"),)
+
+_HOLDS = {"value": "replica.value", "key": "replica.key", "unordered": "replica.unordered"}
+VERBS = {"state": Verb({"name": "replica.state"}, _HOLDS, needs=("value",), compares=True)}
+EVIDENCE: Evidence = {
+    "consistency.eventual": ("state",),
+    "consistency.strong-eventual": ("state", "replica.deliver", MORE),
+}
 
 _RESET = Assignment(at=("replica.reset",))
 _VALUE = (
@@ -97,5 +114,7 @@ VOCABULARY = Vocabulary(
     events=EVENTS,
     describe=describe,
     expected=EXPECTED,
+    verbs=VERBS,
+    evidence=EVIDENCE,
     state=STATE,
 )

@@ -342,6 +342,17 @@ def rule(
     return register
 
 
+def judge_finding(view: View, finding: Finding, scope: Scope) -> CheckResult:
+    """Does what `rule` does with a finding, for a check that also has other evidence."""
+
+    def matters(field: str) -> bool:
+        return field.startswith(f"{scope.domain}.")
+
+    explained = _allow_for_gaps(view.execution, finding, matters, scope.domain, False)
+    result = _result(view, finding, explained, finding.unit, (), finding.method)
+    return account_for_events(view.execution, scope, result)
+
+
 def _allow_for_gaps(
     execution: Execution,
     finding: Finding,

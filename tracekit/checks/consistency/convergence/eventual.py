@@ -11,15 +11,16 @@ from tracekit.base.arrays import Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
-from tracekit.checks.consistency.client_check import client_check
+from tracekit.checks.consistency.client_check import judge_clients
 from tracekit.checks.consistency.convergence.final_reads import (
+    DECLARE_SETTLE,
     SETTLE,
     FinalReads,
     count_replicas,
     final_reads,
 )
 from tracekit.checks.consistency.convergence.picture import final_values
-from tracekit.checks.consistency.history import BEFORE
+from tracekit.checks.consistency.history import BEFORE, transactional
 from tracekit.checks.consistency.session_history import (
     MAX_LISTED,
     SessionHistory,
@@ -28,12 +29,14 @@ from tracekit.checks.consistency.session_history import (
     why_not,
 )
 from tracekit.checks.consistency.staleness.measure import staleness_of
+from tracekit.checks.rules.check import check
 from tracekit.execution import Execution, Options
 from tracekit.history.operations import NEVER
 from tracekit.history.sessions import READS, UNWRITTEN
 from tracekit.order.real_time import PHYSICAL_CLOCKS
 from tracekit.results import CheckResult, Violation
 
+NAME = "consistency.eventual"
 MAX_SHOWN = 5
 """The number of values and replicas that a sentence names."""
 
@@ -55,11 +58,53 @@ def _why_not(execution: Execution) -> str:
     return why_not(execution)
 
 
-@client_check(
-    "consistency.eventual", _writes_occur, columns=("f", "value"), measured=True, why_not=_why_not
+def _has_reads(execution: Execution) -> bool:
+    return not transactional(execution) and _writes_occur(execution)
+
+
+def _has_states(execution: Execution) -> bool:
+    """Whether replicas record states to compare. Digests count only where no client reads."""
+    trace = execution.trace.whole
+    if "replica.state" not in trace.names:
+        return False
+    return "replica.digest" not in trace or not _has_reads(execution)
+
+
+def _has_only_values(execution: Execution) -> bool:
+    """Whether nothing but the replicas' values is recorded, so that this check decides."""
+    trace = execution.trace
+    has_other_evidence = "f" in trace or "replica.digest" in trace
+    return trace.names <= {"replica.state", "replica.reset"} and not has_other_evidence
+
+
+@check(
+    NAME,
+    applies=lambda execution: _has_reads(execution) or _has_states(execution),
+    measured=True,
+    declared=_has_only_values,
+    why_not=_why_not,
 )
 def eventual(execution: Execution, options: Options) -> CheckResult:
     """Once writes stop, all replicas eventually return the same value."""
+    if not _has_states(execution):
+        return _judge_clients(execution, options)
+    from tracekit.checks.consistency.convergence.last_states import judge_last_states
+
+    by_states = judge_last_states(execution)
+    if by_states.violations_total or not _has_reads(execution):
+        return by_states
+    by_reads = _judge_clients(execution, options)
+    return by_reads if by_reads.violations_total or by_reads.suspected else by_states
+
+
+def _judge_clients(execution: Execution, options: Options) -> CheckResult:
+    unusable = filter(None, map(execution.unusable, ("f", "value")))
+    if reasons := tuple(Statement(Why.FIELD_MISSING, why) for why in unusable):
+        return CheckResult(reasons=reasons)
+    return judge_clients(NAME, _judge_final_reads, execution, options)
+
+
+def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
     history = execution.derive(session_history)
     run = execution.trace.run
     real_time = execution.operations.real_time
@@ -83,7 +128,8 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
         conclusive = final.at_rest()
     differing = final.disagreeing()
 
-    if run.quiescent or settle is not None:
+    is_declared = run.quiescent or settle is not None
+    if is_declared:
         violated = conclusive.disagreeing()
         reasons = [
             *_why_unclear(history, final),
@@ -92,7 +138,7 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
         ]
     else:
         violated = []
-        reasons = [_why_not_quiescent(differing)]
+        reasons = [_why_not_quiescent(history, final, differing)]
 
     rests_on = [history.choice.text] if history.choice else []
     rests_on += [real_time.text, _replica_assumption(execution)]
@@ -109,6 +155,7 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
         violations=tuple(violations),
         violations_total=len(violated),
         reasons=tuple(reasons),
+        tried=() if is_declared else (DECLARE_SETTLE,),
         method="final reads by key and replica",
         rests_on=tuple(rests_on),
         facts={
@@ -121,18 +168,30 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     )
 
 
-def _why_not_quiescent(disagreeing: list[int]) -> Statement:
-    if disagreeing:
-        seen = (
-            f"; the last reads of {len(disagreeing)} key{'s' if len(disagreeing) > 1 else ''} "
-            "differ so far"
+def _why_not_quiescent(
+    history: SessionHistory, final: FinalReads, disagreeing: list[int]
+) -> Statement:
+    undeclared = f"the run is not marked quiescent, and no bounds.{SETTLE} is declared"
+    if not disagreeing:
+        return Statement(Why.NOT_SETTLED, undeclared)
+
+    key = disagreeing[0]
+    rows = np.flatnonzero(final.key == key)
+    values = _list_values([*_group_by_value(history, final, rows).values()])
+    operations = history.operations
+    waited = ""
+    if operations.real_time.column in PHYSICAL_CLOCKS:
+        write = final.last_write[key]
+        written = (
+            operations.end[write] if operations.end[write] < NEVER else operations.start[write]
         )
-    else:
-        seen = ""
-    return Statement(
-        Why.NOT_SETTLED,
-        f"the run is not marked quiescent, and no bounds.{SETTLE} is declared{seen}",
+        read = operations.start[history.sessions.operation[final.entry[rows]]].min()
+        waited = f"{duration(int(read - written))} "
+    seen = (
+        f"the last reads of {count(len(disagreeing), 'key')} differ so far: {waited}after the "
+        f"last write to {history.key_name(key)}, they return {values}"
     )
+    return Statement(Why.NOT_SETTLED, f"{undeclared}; {seen}")
 
 
 def _why_unclear(history: SessionHistory, final: FinalReads) -> list[Statement]:
@@ -292,11 +351,15 @@ def _group_by_value(history: SessionHistory, final: FinalReads, rows: Int64) -> 
     return outcomes
 
 
-def _describe(key: str, outcomes: list[_Outcome], is_unwritten: bool) -> str:
-    values = ", ".join(
+def _list_values(outcomes: list[_Outcome]) -> str:
+    return ", ".join(
         f"{outcome.text} ({', '.join(outcome.replicas[:MAX_SHOWN])})"
         for outcome in outcomes[:MAX_SHOWN]
     )
+
+
+def _describe(key: str, outcomes: list[_Outcome], is_unwritten: bool) -> str:
+    values = _list_values(outcomes)
     opening = f"After the last write to {key}"
     if len(outcomes) > 1:
         return f"{opening}, the replicas still return different values: {values}."

@@ -5,15 +5,16 @@ from __future__ import annotations
 from dataclasses import replace
 
 import numpy as np
-import orjson
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.checks.consistency.convergence.printed_values import Value, parse_value
 from tracekit.checks.consistency.session_history import SessionHistory
-from tracekit.history.operations import BEGINNING, NEVER, Outcome
+from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome
 from tracekit.history.sessions import READS, UNWRITTEN
 
 SETTLE = "settle_ns"
+DECLARE_SETTLE = "--settle 5s, or however long the replicas had after the last write"
 
 
 @immutable
@@ -91,7 +92,7 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
     operations = history.operations
     key_count = len(sessions.names)
     key_of, _ = operations.keys
-    is_write, unclear = _find_writes(history)
+    is_write, unclear = find_writes(operations)
     writes = np.flatnonzero(is_write)
     is_acknowledged = operations.outcome[writes] == Outcome.OK
     write_end = np.where(is_acknowledged, operations.end[writes], operations.start[writes])
@@ -147,12 +148,11 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
     )
 
 
-def _find_writes(history: SessionHistory) -> tuple[Bool, Int64]:
+def find_writes(operations: Operations) -> tuple[Bool, Int64]:
     """The operations that may have changed something, including unread ones.
 
     It also finds those that cannot be understood.
     """
-    operations = history.operations
     f = operations.f
     happened = operations.outcome != Outcome.FAIL
     if f is None or f.texts is None:
@@ -185,30 +185,16 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
 
     # Only the first read of each distinct value is parsed.
     _, first, distinct_of = np.unique(value[of_sets], return_index=True, return_inverse=True)
-    code_of_members: dict[str, int] = {}
+    code_of_members: dict[Value, int] = {}
     codes = []
     for at in of_sets[first].tolist():
         response = answers.at(int(sessions.operation[reads[at]]))
-        members = _sorted_members(str(response))
+        members = parse_value(str(response), unordered=True)
         codes.append(code_of_members.setdefault(members, int(value[at])))
 
     normalized = value.copy()
     normalized[of_sets] = np.array(codes, np.int64)[distinct_of]
     return normalized
-
-
-def _sorted_members(text: str) -> str:
-    try:
-        members = orjson.loads(text)
-    except ValueError:
-        return text
-    if not isinstance(members, list):
-        return text
-    return (
-        "["
-        + ",".join(sorted(orjson.dumps(m, option=orjson.OPT_SORT_KEYS).decode() for m in members))
-        + "]"
-    )
 
 
 def count_replicas(history: SessionHistory) -> int:

@@ -134,7 +134,7 @@ class Translator:
                 self.description.column_of(batch.line, one, field) for one in batch.line.clauses
             )
             return {} if is_of_other_verb else {own_column(field): values}
-        if column not in (*DATA, "smr.command", ENTRY_COMMAND, "raft.vote"):
+        if column not in (*DATA, "smr.command", ENTRY_COMMAND, "raft.vote", "replica.value"):
             values = values.only(~values.among((NULL,)))
         if TIME_FIELD.fullmatch(field):
             return {column: self._read_times(batch, field, column, _without_brackets(values))}

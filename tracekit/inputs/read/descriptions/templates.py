@@ -48,6 +48,10 @@ QUOTED = r""""[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\n]*'"""
 FULL_WIDTH_BRACKETED = r"（[^）\n]*）|［[^］\n]*］|｛[^｝\n]*｝|＜[^＞\n]*＞|＂[^＂\n]*＂"
 VALUE = f"{DURATION}|{WORD}|{QUOTED}|{BRACKETED}|{FULL_WIDTH_BRACKETED}"
 VALUE_OR_NOTHING = f"{VALUE}|$"
+STATE = (
+    rf"[\w.#%]*(?:\(\d+\) )?(?:{_nested('{', '}', 5)}|{_nested('[', ']', 5)}|{BRACKETED})|{VALUE}"
+)
+"""Matches a replica's state, whose brackets may follow a name, as in ``map[k:v]`` or ``set()``."""
 NUMBER = r"""-?\d+(?:\.\d+)?|["'\[(<]-?\d+["'\])>]"""
 MEASURE = r"-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?(?: ?(?:ns|us|µs|μs|ms|s)\b)?"
 VECTOR = (
@@ -137,6 +141,8 @@ def _form_of(name: str, line: Line, description: Description) -> str:
         field = find_field(column) if column else None
         if column == "raft.vote" and f"={{{name}}}" in line.template:
             return VALUE_OR_NOTHING
+        if column in ("replica.value", "replica.digest"):
+            return STATE
         if column == ENTRY_TERM:
             return NUMBER
         if column in VECTORS:
@@ -160,7 +166,7 @@ def _start(parts: list[Part], forms: Mapping[str, str]) -> str:
         return ""
     if parts[0]["slot"] is None:
         return _up_to(parts[0]) if parts[0]["text"] else ".*?"
-    if forms.get(parts[0]["slot"], VALUE) != VALUE:
+    if forms.get(parts[0]["slot"], VALUE) not in (VALUE, STATE):
         return r"(?:.*?[^\w.\n])??"
     return rf"(?:[^{MARKS}]*[{MARKS}])*?"
 
@@ -202,8 +208,8 @@ def _placeholder(part: Part, forms: Mapping[str, str], *, is_first: bool, is_las
         form = r"\S.*" if is_last else ".+?"
     elif part["many"]:
         form = f"(?:{VALUE}){MORE_WORDS}"
-    elif form == VALUE and not is_first and not is_last:
-        form = f"{VALUE}|{PHRASE}"
+    elif form in (VALUE, STATE) and not is_first and not is_last:
+        form = f"{form}|{PHRASE}"
     elif form == VALUE_OR_NOTHING and not is_last:
         form = f"{VALUE}|{PHRASE}|"
     return f"(?P<_{list(forms).index(part['slot'])}>{form})" if part["slot"] else f"(?:{form})"

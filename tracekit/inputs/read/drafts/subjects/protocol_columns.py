@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from itertools import accumulate
 
 import numpy as np
 
@@ -505,18 +506,33 @@ def replicas(log: LogColumns) -> Fields | None:
     shows = log.table.column(event).among(
         [w for w in log.words(event) if meaning(w, REPLICAS) == "replica.state"]
     )
-    state = next(
-        (p for p in log.free() if p != event and (log.table.column(p).present == shows).all()), None
-    )
-    if not state or (log.table.column(update).present & shows).any():
+    parts = _columns_of_states(log, shows)
+    if not parts or (log.table.column(update).present & shows).any():
         return None
 
     lines = log.translation("name", log.take(event), REPLICAS)
     lines += log.line("replica.update", log.take(update))
-    return Fields(
-        [*lines, f'"replica.digest" = {inline("{" + str(log.take(state)) + "}")}'],
-        log.present(event),
-    )
+    target = "replica.digest"
+    key = next((path for path in parts if is_named(path, "key")), None)
+    if key and len(parts) > 1:
+        parts.remove(key)
+        lines += log.line("replica.key", log.take(key))
+        target = "replica.value"
+    parts = [path for path in parts if is_named(path, "replica.digest")] or parts
+    for path in log.paths:
+        if any(f"{path}.".startswith(f"{part}.") for part in parts):
+            log.take(path)
+    state = " ".join(f"{{{path}}}" for path in parts)
+    return Fields([*lines, f'"{target}" = {inline(state)}'], log.present(event))
+
+
+def _columns_of_states(log: LogColumns, is_state: Bool) -> list[str]:
+    """Returns the columns that all states have, and no other row. An object counts as a whole."""
+    columns = []
+    for path in log.free():
+        enclosing = accumulate(path.split("."), "{}.{}".format)
+        columns += [own for own in enclosing if (log.present(own) == is_state).all()][:1]
+    return list(dict.fromkeys(columns))
 
 
 def spelling_options(log: LogColumns, target: str, path: str) -> Source:

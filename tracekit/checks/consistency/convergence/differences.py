@@ -1,0 +1,90 @@
+"""Says how the states of two replicas differ: ``west lacks fig``."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
+
+from tracekit.base.words import listed, shorten
+from tracekit.checks.consistency.convergence.printed_values import Entry, Phrase, Value, show
+
+MAX_NAMED = 3
+"""The most members that a clause names."""
+WIDTH = 40
+IF_SETS = "if these lists are sets, add unordered=true after the verb, or set replica.unordered"
+
+Names = tuple[str, str]
+
+
+def describe_difference(first: Value, second: Value, names: Names, key: str = "") -> str:
+    """Returns a clause about two different values.
+
+    key: what they are the values of, unless they are whole states.
+    """
+    if isinstance(first, Phrase) and isinstance(second, Phrase):
+        pairs = [pair for pair in zip(first.parts, second.parts, strict=False) if len({*pair}) > 1]
+        if len(first.parts) == len(second.parts) and len(pairs) == 1:
+            return describe_difference(*pairs[0], names, key)
+    elif _is_collection(first) and _is_collection(second):
+        assert isinstance(first, frozenset | tuple) and isinstance(second, frozenset | tuple)
+        if _is_map(first) and _is_map(second):
+            return _describe_maps(dict(first), dict(second), names, key)
+        if clauses := list(_describe_members(first, second, names, key)):
+            return ", and ".join(clauses)
+        if isinstance(first, tuple) and isinstance(second, tuple):
+            return _describe_order(first, second, names, key)
+    values = f"{_brief(first)} at {names[0]}, but {_brief(second)} at {names[1]}"
+    return f"{key or 'the state'} is {values}"
+
+
+def _is_collection(value: Value) -> bool:
+    return type(value) in (frozenset, tuple)
+
+
+def _is_map(members: Collection[Value]) -> bool:
+    keys = {member.key for member in members if isinstance(member, Entry)}
+    return isinstance(members, frozenset) and len(keys) == len(members)
+
+
+def _describe_maps(
+    first: dict[Value, Value], second: dict[Value, Value], names: Names, key: str
+) -> str:
+    clauses = list(_describe_members(first.keys(), second.keys(), names, key))
+    changed = sorted((own for own in first if second.get(own, first[own]) != first[own]), key=show)
+    if changed:
+        own, *others = changed
+        path = f"{key}.{_brief(own)}" if key else _brief(own)
+        clauses.append(describe_difference(first[own], second[own], names, path))
+        if others:
+            clauses.append(f"they also differ in {_name_some(others)}")
+    return ", and ".join(clauses)
+
+
+def _describe_members(
+    first: Collection[Value], second: Collection[Value], names: Names, key: str
+) -> Iterator[str]:
+    """Yields what each replica lacks, or has more often than the other."""
+    inside = f" in {key}" if key else ""
+    for name, own, other in ((names[0], first, second), (names[1], second, first)):
+        if lacking := set(other) - set(own):
+            yield f"{name} lacks {_name_some(lacking)}{inside}"
+        if repeated := (Counter(iter(own)) - Counter(iter(other))).keys() & set(other):
+            yield f"{name} has {_name_some(repeated)} more often{inside}"
+
+
+def _describe_order(first: Sequence[Value], second: Sequence[Value], names: Names, key: str) -> str:
+    at = next(at for at, member in enumerate(first) if member != second[at])
+    subject = f"the order of {key}" if key else "the order"
+    members = f"{_brief(first[at])} at {names[0]}, but {_brief(second[at])} at {names[1]}"
+    return f"only {subject} differs: element {at + 1} is {members} ({IF_SETS})"
+
+
+def _name_some(values: Collection[Value]) -> str:
+    texts = sorted(map(_brief, values))
+    if len(texts) > MAX_NAMED + 1:
+        texts[MAX_NAMED:] = [f"{len(texts) - MAX_NAMED:,} more"]
+    return listed(texts)
+
+
+def _brief(value: Value) -> str:
+    return shorten(show(value), WIDTH)

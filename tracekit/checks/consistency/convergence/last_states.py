@@ -1,0 +1,279 @@
+"""Eventual consistency by what the replicas record themselves: their last states must be equal."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.words import count, duration, listed
+from tracekit.checks.consistency.convergence.final_reads import DECLARE_SETTLE
+from tracekit.checks.consistency.convergence.printed_values import is_torn
+from tracekit.checks.consistency.convergence.replicas import Replicas
+from tracekit.checks.consistency.convergence.settling import LastStates, Settling
+from tracekit.checks.rules.facts import first_difference
+from tracekit.checks.rules.incomplete import Scope
+from tracekit.checks.rules.picture_table import MAX_SIZE, PictureTable
+from tracekit.checks.rules.rule import Finding, judge_finding
+from tracekit.execution import Execution
+from tracekit.results import CheckResult, Violation
+from tracekit.trace.guesses import Guess
+
+SCOPE = Scope("replica", ("replica.digest", "replica.value"))
+MAX_NAMED = 5
+"""The most replicas that a sentence names."""
+
+RECORD_AT_THE_END = "log every replica's state again at the end, once the system has been idle"
+DECLARE_COMPLETE = "--complete, if the replicas log every change of their state"
+
+
+def judge_last_states(execution: Execution) -> CheckResult:
+    """Compares the last states of the replicas, for each key or as a whole."""
+    if execution.trace.outline is not None:
+        why = "the replicas' last states are compared only if the run is checked as a whole"
+        return CheckResult(reasons=(Statement(Why.OTHER_PART, why),))
+    replicas = execution.derive(Replicas)
+    blank = np.flatnonzero(replicas.is_state & (replicas.spelling < 0))
+    if len(blank):
+        why = f"the state at {replicas.event(blank[0])} has no replica.value or replica.digest"
+        return CheckResult(reasons=(Statement(Why.FIELD_MISSING, why),))
+
+    comparison = _Comparison(replicas)
+    result = judge_finding(replicas, comparison.finding(), SCOPE)
+    return result if result.violations_total else replace(result, tried=comparison.advise())
+
+
+def find_last_states(replicas: Replicas) -> LastStates:
+    """Returns the last states by key, then by replica. O(n log n).
+
+    `since` and `before` take each new spelling for a change, unless the states of the key differ.
+    """
+    at = np.flatnonzero(replicas.is_state)
+    _, key = factorize(replicas.key[at])
+    order = np.lexsort((at, key))
+    at = at[order]
+    key = key[order]
+    is_first = np.append(True, (np.diff(key) != 0) | (np.diff(replicas.process[at]) != 0))
+    is_respelled = np.append(True, np.diff(replicas.spelling[at]) != 0)
+    run_start = np.maximum.accumulate(np.where(is_first | is_respelled, np.arange(len(at)), 0))
+    ends = np.flatnonzero(np.append(is_first[1:], True))
+
+    last = LastStates(at[ends], key[ends], replicas.spelling[at[ends]], ends, ends)
+    is_unlike = _in_differing_keys(last)
+    last.value[is_unlike] = replicas.meanings(last.at[is_unlike])
+
+    # Go back for as long as only the spelling has changed.
+    start = run_start[ends]
+    moving = np.flatnonzero(_in_differing_keys(last))
+    while len(moving := moving[~is_first[start[moving]]]):
+        moving = moving[replicas.meanings(at[start[moving] - 1]) == last.value[moving]]
+        start[moving] = run_start[start[moving] - 1]
+    return replace(last, since=at[start], before=np.where(is_first[start], -1, at[start - 1]))
+
+
+def _in_differing_keys(last: LastStates) -> Bool:
+    return last.per("key").differ("value")[last.key]
+
+
+class _Comparison:
+    """The last states of one run, and which differences between them are violations."""
+
+    def __init__(self, replicas: Replicas) -> None:
+        self.replicas = replicas
+        self.last = last = find_last_states(replicas)
+        self.settling = Settling(replicas, last)
+        self.members = unique(replicas.process[last.at])
+        self.holders = np.bincount(last.key)
+        self.differs = _in_differing_keys(last)
+
+        self.is_torn = np.zeros(len(last), np.bool_)
+        self.is_torn[self.differs] = self._find_torn(last.at[self.differs])
+        self.is_final = self.settling.is_final() & ~self.is_torn
+
+        final = last[self.is_final].per("key")
+        is_violated = np.zeros(len(self.holders), np.bool_)
+        is_violated[final.where(final.differ("value")).facts.key] = True
+        if self.settling.has_every_change.all() and self.is_final.all():
+            is_violated |= self.holders < len(self.members)
+        self.is_violated = is_violated
+
+    def _find_torn(self, at: Int64) -> Bool:
+        meanings = self.replicas.meanings(at)
+        distinct, examples = np.unique(meanings, return_index=True)
+        torn = [is_torn(self.replicas.state(example)) for example in at[examples].tolist()]
+        return isin(meanings, distinct[np.array(torn, np.bool_)])
+
+    def finding(self) -> Finding:
+        """Returns the violations, and the reasons why the other keys cannot pass."""
+        violated = np.flatnonzero(self.is_violated).tolist()
+        return Finding(
+            int(self.holders[self.holders > 1].sum()),
+            violated,
+            self._describe,
+            reasons=() if violated else (*self._why_different(), *self._why_not_compared()),
+            rests_on=tuple(self._assumptions()) if violated else (),
+            method="last states by key and replica",
+            unit="last state",
+            facts={
+                "replicas_heard": len(self.members),
+                "keys_that_differ": len(unique(self.last.key[self.differs])),
+            },
+        )
+
+    def advise(self) -> tuple[str, ...]:
+        """Returns what would decide a comparison that has found no violation."""
+        settling = self.settling
+        is_lacking = (self.holders < len(self.members)).any()
+        if self.is_torn.any() or settling.lasting_fault() is not None:
+            return ()
+        if not (self.differs.any() or is_lacking):
+            return (RECORD_AT_THE_END,) if self._is_stale().any() else ()
+        if not settling.is_declared:
+            return (DECLARE_SETTLE,)
+        if settling.is_outdated.any() or settling.has_every_change.all():
+            return (RECORD_AT_THE_END,)
+        return (DECLARE_COMPLETE,) if is_lacking else (DECLARE_COMPLETE, RECORD_AT_THE_END)
+
+    # Why there is no verdict
+
+    def _why_different(self) -> Iterator[Statement]:
+        if not self.differs.any():
+            return
+        replicas = self.replicas
+        if self.is_torn.any():
+            place = self._place(self.last.at[self.is_torn][0])
+            yield Statement(Why.INPUT_SKIPPED, f"the state at {place} is cut off")
+            return
+
+        is_of_key = self.last.key == self.last.key[self.differs][0]
+        pair = self._choose_pair(self.last[is_of_key])
+        seen = f"The replicas end apart: {replicas.difference(*pair.at)}. {self._how_long(pair)}"
+        if not self.settling.is_declared:
+            why = "They may still converge, because no settling time is declared."
+        elif (fault := self.settling.lasting_fault()) is not None:
+            why = f"The fault at {replicas.trace.event(fault)} is never repaired."
+        else:
+            early = self.last[is_of_key & ~self.is_final].at
+            at = early[self.settling.rank[early].argmin()]
+            why = f"But {replicas.name(at)} may have changed after its last state ({self._place(at)})."
+        yield Statement(Why.NOT_SETTLED, f"{seen.strip()} {why}")
+
+    def _why_not_compared(self) -> Iterator[Statement]:
+        replicas = self.replicas
+        if len(self.members) < 2:
+            only = replicas.names[self.members[0]]
+            yield Statement(Why.NOTHING_EXAMINED, f"only {only} records its state")
+
+        has_states = replicas.shows(replicas.is_state)
+        is_expected = replicas.shows(replicas.is_delivery)
+        is_expected |= replicas.among({*replicas.gaps.absent_processes, *self._servers()})
+        if silent := [replicas.names[code] for code in np.flatnonzero(is_expected & ~has_states)]:
+            names = listed(silent[:MAX_NAMED], "or")
+            yield Statement(Why.EVENTS_MISSING, f"no state of {names} is recorded")
+        elif len(self.members) < (nodes := replicas.trace.run.n or 0):
+            why = f"only {len(self.members)} of {nodes} nodes record their state"
+            yield Statement(Why.EVENTS_MISSING, why)
+
+        for key in np.flatnonzero(self.holders < len(self.members))[:1]:
+            yield Statement(
+                Why.EVENTS_MISSING, self._describe_lack(self.last[self.last.key == key])
+            )
+        for at in self.last.at[self._is_stale() & ~self.differs][:1]:
+            why = f"{replicas.name(at)} may have changed after its last state ({self._place(at)})"
+            yield Statement(Why.NOT_SETTLED, why)
+
+    def _servers(self) -> list[str]:
+        return self.replicas.distinct("replica.server")
+
+    def _is_stale(self) -> Bool:
+        return self.settling.is_outdated | ~self.settling.follows_writes()
+
+    def _place(self, at: int) -> str:
+        return self.replicas.trace.source(int(self.replicas.rows[at])) or self.replicas.event(at)
+
+    # Violations
+
+    def _describe(self, key: int) -> Violation:
+        replicas = self.replicas
+        states = self.last[(self.last.key == key) & self.is_final]
+        if len(unique(states.value)) > 1:
+            pair = self._choose_pair(states)
+            difference = f"{replicas.difference(*pair.at)}. {self._how_long(pair)}".strip()
+            changes = pair.since[pair.since != pair.at]
+            shown = [*sorted(changes, key=self.settling.rank.__getitem__), *pair.at[::-1]]
+            laggards = replicas.process[states.at[states.value == pair.value[0]]]
+        else:
+            difference = f"{self._describe_lack(states)}."
+            laggards = self._lacking(states)
+            latest = self.last.at[replicas.process[self.last.at] == laggards[0]].max()
+            shown = [states.at[0], latest]
+
+        names = [replicas.names[code] for code in laggards.tolist()]
+        facts = {"key": replicas.key_name(states.at[0]) or None, "laggards": names[:MAX_NAMED]}
+        violation = replicas.violation(
+            "replicas-differ",
+            f"The replicas did not converge: {difference}",
+            [(at, replicas.text(at)) for at in shown],
+            facts,
+            missing=f"a later state of {names[0]}",
+        )
+        return replace(violation, moment=self._picture(states, shown[-1]))
+
+    def _choose_pair(self, states: LastStates) -> LastStates:
+        """Returns the state that lags, and one to compare it with.
+
+        The rarest state is taken to lag. Among those it is the shortest, and then the oldest.
+        """
+        _, value, counts = np.unique(states.value, return_inverse=True, return_counts=True)
+        size = np.array([len(self.replicas.written(at)) for at in states.at.tolist()])
+        order = np.lexsort((self.settling.rank[states.since], size, counts[value]))
+        return first_difference(states[[order[0], *order[::-1]]], "value")[1]
+
+    def _how_long(self, pair: LastStates) -> str:
+        time = self.settling.time
+        if time is None:
+            return ""
+        since = time[pair.since].max()
+        if (confirmed := int(time[pair.at].min() - since)) > 0:
+            return f"They have differed like this for at least {duration(confirmed)}."
+        if (remaining := int(time.max() - since)) > 0:
+            return f"The log ends {duration(remaining)} after this first shows."
+        return "This first shows at the very end of the log."
+
+    def _lacking(self, states: LastStates) -> Int64:
+        return self.members[~isin(self.members, self.replicas.process[states.at])]
+
+    def _describe_lack(self, states: LastStates) -> str:
+        replicas = self.replicas
+        key = replicas.key_name(states.at[0])
+        lacking = replicas.names[self._lacking(states)[0]]
+        what = f"a value for {key}" if key else "its whole state"
+        keys = int((self.holders < len(self.members)).sum())
+        more = f" (one of {count(keys, 'such key')})" if keys > 1 else ""
+        return f"{replicas.name(states.at[0])} records {what}{more}, but {lacking} does not"
+
+    def _picture(self, states: LastStates, culprit: int) -> Mapping[str, Any] | None:
+        replicas = self.replicas
+        table = PictureTable(replicas, [culprit])
+        row = replicas.key_name(states.at[0]) or "state"
+        for number in np.argsort(states.at != culprit, kind="stable")[:MAX_SIZE]:
+            at = int(states.at[number])
+            table.add(at, row, replicas.name(at), replicas.written(at), value=states.value[number])
+        note = "Replicas may differ while updates propagate. Once writes stop, all must agree."
+        return table.picture("The last states", replicas.names, note)
+
+    def _assumptions(self) -> Iterator[Statement]:
+        settle = self.settling.settle
+        if settle is None:
+            idle = "the system was idle at each replica's last state"
+        else:
+            idle = f"replicas agree within {duration(settle)} of the last write"
+        yield Statement(Assumed.FAULTS, f"quiescence: {idle} (declared)")
+        if self.settling.time is not None and self.settling.real_time.assumed:
+            yield Guess(Assumed.REAL_TIME, "one shared clock", "assumed", "--skew DURATION")
+        if (self.holders < len(self.members)).any():
+            yield Statement(Assumed.MEMBERS, "every replica holds every key (assumed)")

@@ -1,0 +1,107 @@
+"""What replicas record about themselves: the updates that they deliver, and their states."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.immutable import immutable
+from tracekit.checks.consistency.convergence.differences import describe_difference
+from tracekit.checks.consistency.convergence.printed_values import Value, parse_value
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.timeline import Timeline
+from tracekit.execution import Execution
+
+DELIVER = "replica.deliver"
+STATE = "replica.state"
+RESET = "replica.reset"
+
+
+@immutable
+class Deliveries(Facts):
+    """Updates that a replica applied.
+
+    `incarnation` is the position of the replica's start or last reset.
+    """
+
+    update: Int64
+    incarnation: Int64
+
+
+class Replicas(Timeline):
+    """The deliveries and states of all replicas. Arrays are indexed by position.
+
+    A state is a digest of everything, or else a value, which may be that of one key.
+
+    Attributes
+    ----------
+    is_state, is_delivery: which events these are.
+    incarnation: the position of the replica's start or last reset.
+    update: the code of the delivered update, or -1.
+    deliveries: the first delivery of each update in each incarnation.
+    key: the code of the key that a state is about, or -1 for a whole state.
+    spelling: a code for a state as it was written, or -1. See `meanings`.
+    """
+
+    def __init__(self, execution: Execution) -> None:
+        super().__init__(execution)
+        self.is_state = self.named(STATE)
+        self.is_delivery = self.named(DELIVER)
+        positions = np.arange(len(self.rows))
+        self.incarnation = np.maximum.accumulate(
+            np.where(self.first | self.named(RESET), positions, 0)
+        )
+
+        self.update = self.values("replica.update")
+        at = positions[self.is_delivery & (self.update >= 0)]
+        deliveries = Deliveries(at, self.update[at], self.incarnation[at])
+        self.deliveries = deliveries.first("incarnation", "update").by("at")
+
+        digest = self.values("replica.digest")
+        self._has_digest: Bool = digest >= 0
+        self.key = np.full(len(positions), -1)
+        self.spelling = digest
+        if (self.is_state & ~self._has_digest).any():
+            value = self.values("replica.value")
+            value = np.where(value >= 0, value + digest.max() + 1, -1)
+            self.key = np.where(self._has_digest, -1, self.values("replica.key"))
+            self.spelling = np.where(self._has_digest, digest, value)
+
+        # Replicas hold the same kind of state, so one line can say it for all.
+        self._is_unordered = bool(self.flags("replica.unordered").any())
+        self._meaning_of = np.full(int(self.spelling.max(initial=0)) + 1, -1)
+        self._codes: dict[Value, int] = {}
+
+    def meanings(self, at: Int64) -> Int64:
+        """Codes of some states, equal for equal values.
+
+        Each new spelling is parsed, so ask only about states that are spelled differently.
+        """
+        spellings = self.spelling[at]
+        new = np.flatnonzero(self._meaning_of[spellings] < 0)
+        _, examples = np.unique(spellings[new], return_index=True)
+        for example in at[new[examples]].tolist():
+            code = self._codes.setdefault(self.state(example), len(self._codes))
+            self._meaning_of[self.spelling[example]] = code
+        return self._meaning_of[spellings]
+
+    def state(self, at: int) -> Value:
+        """The value of the state at a position."""
+        return parse_value(self.written(at), unordered=self._is_unordered)
+
+    def written(self, at: int) -> str:
+        """The state at a position, as it was recorded."""
+        return str(self.value("replica.digest" if self._has_digest[at] else "replica.value", at))
+
+    def key_name(self, at: int) -> str:
+        """The key of the state at a position; empty for a whole state."""
+        return str(self.value("replica.key", at)) if self.key[at] >= 0 else ""
+
+    def difference(self, first: int, second: int) -> str:
+        """Says how two states differ."""
+        names = (self.name(first), self.name(second))
+        if names[0] == names[1]:
+            names = (self.event(first), self.event(second))
+        return describe_difference(
+            self.state(first), self.state(second), names, self.key_name(first)
+        )
