@@ -123,6 +123,33 @@ def test_a_witness_shows_the_failed_update_that_a_response_builds_on(
     assert str(violation.culprit).startswith("r:")
 
 
+@pytest.mark.parametrize(
+    ("model", "calls", "is_only_candidate"),
+    [
+        ("cas-register", ["a write 1", "b cas [1,2] fail", "r read 2"], True),
+        ("cas-register", ["a write 1", "a write 2", "b cas [7,1] fail", "r read 1"], False),
+        ("cas-register", ["a cas [7,2] fail", "b cas [7,2] fail", "r read 2"], False),
+        ("cas-register:initial=1", ["a write 2", "b cas [7,1] fail", "r read 1"], False),
+        ("register", ["a write 1", "b write 2 fail", "r read 2"], True),
+        ("register", ["a write 1", "a write 2 fail", "b write 2 fail", "r read 2"], False),
+        ("set", ["a add 1", "b add 2 fail", "r read [1,2]"], True),
+        ("set", ["a add 1", "a add 2 fail", "b add 2 fail", "r read [1,2]"], False),
+        ("kv", ['a append "x" fail', 'b append "x" fail', 'r read "x"'], False),
+        (
+            "multi-register",
+            ['a write {"x":1}', 'a write {"x":2}', 'b write {"x":1} fail', 'r read {"x":1}'],
+            False,
+        ),
+    ],
+)
+def test_a_failed_update_is_named_as_the_source_only_if_it_is_the_only_candidate(
+    model: str, calls: list[str], is_only_candidate: bool
+) -> None:
+    violation = witness(model, calls)
+    assert "failed" in violation.summary
+    assert violation.steps[-1].tie.startswith("written at step") == is_only_candidate
+
+
 def test_a_failed_cas_is_shown_with_the_value_that_it_tried_to_store() -> None:
     violation = witness("cas-register", ["a write 10", "b cas [10,11] fail", "r cas [11,12]"])
     assert violation.events[-2].text == "tries to set k to 11 with cas (failed)"

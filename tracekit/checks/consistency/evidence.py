@@ -38,12 +38,14 @@ COUNTS = ("add", "increment", "decrement")
 class _Evidence:
     """Some operations, and what they show.
 
-    `replaces` says that the sentence is a better summary than the method's.
+    `replaces` says that the sentence is a better summary than the method's. `sources` are those of
+    the operations whose value the response can have got from nowhere else.
     """
 
     operations: tuple[int, ...] = ()
     sentence: str = ""
     replaces: bool = False
+    sources: tuple[int, ...] = ()
 
 
 def with_evidence(history: History, violation: Violation, by_real_time: bool) -> Violation:
@@ -68,9 +70,7 @@ def with_evidence(history: History, violation: Violation, by_real_time: bool) ->
         return violation
 
     added = [operation for operation in evidence.operations if operation not in events]
-    ties: list[Tie] = [
-        (one, culprit, READS_FROM) for one in failed.operations if history.model.name != "counter"
-    ]
+    ties: list[Tie] = [(one, culprit, READS_FROM) for one in failed.sources]
     ties += [
         (one, culprit, BEFORE)
         for one in missed.operations
@@ -234,21 +234,31 @@ class _Response:
             return self._failed_field()
         stored = self._stored(self._are(*INSERTS) & self.begun)
         unexplained = set(self._members) - {value for one, value in stored if not self.failed[one]}
-        sources = {value: one for one, value in stored if value in unexplained}
-        return self._blame(sources)
+        return self._blame([(one, value) for one, value in stored if value in unexplained])
 
-    def _blame(self, sources: dict[str, int]) -> _Evidence:
-        """sources: for some values, the failed operation that was the last to try to store each."""
-        if not sources:
+    def _blame(self, attempts: list[tuple[int, str]]) -> _Evidence:
+        """Names the values whose last attempt failed.
+
+        attempts: all operations that may have stored some values, in order, each with its value.
+        """
+        last = {value: one for one, value in attempts}
+        failed = [(value, one) for value, one in last.items() if self.failed[one]]
+        if not failed:
             return _Evidence()
-        value, operation = next(iter(sources.items()))
+        value, operation = failed[0]
         attempt = f"{self.history.who(operation)}'s {self.history.spelled(operation)}"
-        if len(sources) > 1:
-            more = f" The same goes for {count(len(sources) - 1, 'more value')}."
+        if len(failed) > 1:
+            more = f" The same goes for {count(len(failed) - 1, 'more value')}."
         else:
             more = ""
         sentence = f"The last attempt to store {value} was {attempt}, which failed.{more}"
-        return _Evidence(tuple(sources.values())[:MAX_ADDED], sentence)
+
+        shown = failed[:MAX_ADDED]
+        times_tried = Counter(value for _, value in attempts)
+        sources: tuple[int, ...] = ()
+        if self.history.starts_empty:  # Otherwise the initial value may be a candidate too.
+            sources = tuple(one for value, one in shown if times_tried[value] == 1)
+        return _Evidence(tuple(one for _, one in shown), sentence, sources=sources)
 
     def _failed_write(self, by_real_time: bool) -> _Evidence | None:
         actions = self.history.actions
@@ -257,7 +267,9 @@ class _Response:
         possible_sources = attempts[-1:] if by_real_time else attempts
         if not len(attempts) or not self.failed[possible_sources].all():
             return None
-        return self._blame({actions.values.text(expected): int(attempts[-1])})
+        value = actions.values.text(expected)
+        # Two attempts are enough to show that neither is the only candidate.
+        return self._blame([(one, value) for one in attempts[-2:].tolist()])
 
     def _failed_piece(self) -> _Evidence | None:
         """The failed appends whose strings a read has, and which no other update stores."""
@@ -268,24 +280,20 @@ class _Response:
         other_updates = self._are("append", "write") & self.begun & ~self.failed
         stored_by_others = "\n".join(value for _, value in self._stored(other_updates))
         read = json_text(text)
-        culprits = {}
+        attempts = []
         for operation, value in self._stored(appends & self.failed):
             unquoted = value[1:-1]
             if unquoted in read and unquoted not in stored_by_others:
-                culprits[value] = operation
-        return self._blame(culprits)
+                attempts.append((operation, value))
+        return self._blame(attempts)
 
     def _failed_field(self) -> _Evidence:
-        last_attempts = {
-            field: one for one, field in self._fields_written(self.begun) if field in self._fields
-        }
-        return self._blame(
-            {
-                f"{value} in {name}": one
-                for (name, value), one in last_attempts.items()
-                if self.failed[one]
-            }
-        )
+        attempts = [
+            (one, f"{value} in {name}")
+            for one, (name, value) in self._fields_written(self.begun)
+            if (name, value) in self._fields
+        ]
+        return self._blame(attempts)
 
     def _failed_amount(self) -> _Evidence:
         """A failed update by exactly the amount that the acknowledged ones leave unexplained."""

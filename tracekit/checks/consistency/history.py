@@ -134,6 +134,11 @@ class History:
         return self.choice or parse_model("kv")
 
     @property
+    def starts_empty(self) -> bool:
+        """Whether the model gives the objects no initial value that a read could return."""
+        return self.choice_or_default.initial in (None, "null", self.model.empty)
+
+    @property
     def only_read(self) -> bool:
         """Whether the history has only reads and the user named no model."""
         named = self.choice is not None and self.choice.origin is not Chosen.INFERRED
@@ -286,7 +291,8 @@ class History:
         if len(failed):
             clause = f"although {self.name(failed[0])} had failed"
             shown = [failed[0]]
-            ties = [(failed[0], read, READS_FROM)]
+            if len(failed) == 1:  # Of several, any may be the source.
+                ties = [(failed[0], read, READS_FROM)]
         elif len(later):
             name = "read-before-write"
             clause = f"but {self.who(later[0])} did not write it until later"
