@@ -16,6 +16,7 @@ from hypothesis import strategies as st
 from tests.corpora import corpus
 from tests.inputs.read.fuzz import damaged, survives
 from tracekit.errors import TracekitError
+from tracekit.execution import Execution
 from tracekit.inputs.parse.json.columns import Source
 from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.read.formats.jepsen import scan as jepsen_scan
@@ -327,3 +328,42 @@ def test_a_cas_may_name_its_key_before_both_values(tmp_path: Path) -> None:
         "[1,2]",
         '["a",null]',
     ]
+
+
+@pytest.mark.parametrize(
+    ("name", "in_edn", "in_json", "expected"),
+    [
+        ("history.final", "true", "true", True),
+        ("history.final", "false", "false", False),
+        ("history.revision", '"7"', '"7"', 7),
+        ("raft.voters", '["n1" "n2"]', '["n1", "n2"]', ["n1", "n2"]),
+        ("raft.entry_terms", "[1 2]", "[1, 2]", [1, 2]),
+        ("fault.rate", "0.5", "0.5", 0.5),
+        ("raft.vote", "3", "3", "3"),
+    ],
+)
+def test_a_field_of_a_domain_gets_its_declared_type(
+    tmp_path: Path, name: str, in_edn: str, in_json: str, expected: Any
+) -> None:
+    edn = (
+        "{:type :invoke, :f :read, :process 0}\n"
+        f"{{:type :ok, :f :read, :process 0, :{name} {in_edn}}}\n"
+    )
+    json = (
+        '{"type": "invoke", "f": "read", "process": 0}\n'
+        f'{{"type": "ok", "f": "read", "process": 0, "{name}": {in_json}}}\n'
+    )
+    for text in (edn, json):
+        trace = read(tmp_path, text)
+        assert name not in trace.fields(0)
+        assert trace.fields(1)[name] == expected
+        assert not Execution(trace).unusable(name)
+
+
+def test_a_field_with_a_value_of_another_type_stays_unusable(tmp_path: Path) -> None:
+    text = (
+        "{:type :invoke, :f :read, :process 0, :history.final true}\n"
+        "{:type :ok, :f :read, :process 0, :history.final :perhaps}\n"
+    )
+    why = Execution(read(tmp_path, text)).unusable("history.final")
+    assert why == "history.final is recorded as string, but must be bool"

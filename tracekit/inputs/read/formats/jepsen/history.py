@@ -6,13 +6,14 @@ file order otherwise.
 
 from __future__ import annotations
 
+import json
 import re
 from pathlib import Path
 
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, isin, order_by
+from tracekit.base.arrays import Bool, factorize, isin, order_by
 from tracekit.base.nesting import TOO_DEEP, too_deep
 from tracekit.base.statements import Assumed
 from tracekit.base.words import shorten
@@ -40,13 +41,15 @@ from tracekit.inputs.read.formats.jepsen.pasted import (
 )
 from tracekit.inputs.read.formats.jepsen.scan import REASONS, TYPE, Maps, scan, with_plain_spaces
 from tracekit.inputs.read.formats.jepsen.store import with_test
+from tracekit.inputs.read.formats.native.json_values import Values
 from tracekit.kernels.edn import NO_MAP, TOO_MANY, UNCLOSED
-from tracekit.trace.assemble import assemble
+from tracekit.trace.assemble import assemble, fits
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.nil import spell_out_nil
-from tracekit.trace.schema import FIELD
+from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.trace import SetAsides, Trace
+from tracekit.vocabulary import find_field
 
 NAME = "jepsen-edn"
 EXAMPLE = "{:index 0, :time 1209, :type :invoke, :process 0, :f :write, :value 3}"
@@ -353,7 +356,10 @@ def _faults(process: Column, kind: Column, f: Column, usable: Bool) -> tuple[Boo
 
 
 def _others(maps: Maps) -> dict[str, AnyColumn]:
-    """Returns the index, the time, and every key that the schema has no column for."""
+    """Returns the index, the time, and every key that the schema has no column for.
+
+    A domain's field, such as `history.final`, gets its declared type.
+    """
     others: dict[str, JsonColumn] = {}
     for key, values in maps.columns.items():
         if key in ("type", "process", "f", "key"):
@@ -364,7 +370,35 @@ def _others(maps: Maps) -> dict[str, AnyColumn]:
         lambda values: values.column() if values.is_number else values.names(),
         list(others.values()),
     )
-    return dict(zip(others, built, strict=True))
+    columns: dict[str, AnyColumn] = dict(zip(others, built, strict=True))
+    for name, values in others.items():
+        field = find_field(name)
+        if field is not None and not fits(columns[name], field.type):
+            typed = _convert(values.column(), field.type)
+            if typed is not None:
+                columns[name] = typed
+    return columns
+
+
+def _convert(column: Column, wanted: Type) -> AnyColumn | None:
+    """Converts integers or JSON to the type of a domain's field, as our own JSON Lines would.
+
+    Returns None if a value has another type. The checks that need the field then say so.
+    """
+    if column.texts is None:
+        numbers, codes = factorize(column.array)
+        distinct = numbers.tolist()
+    else:
+        codes = column.array
+        distinct = [json.loads(text) for text in texts_of(column)]
+
+    misfits: list[int] = []
+    collector = Values(wanted.value, lambda code, value: misfits.append(code))
+    collector.add([*distinct, None])
+    codes = np.where(column.filled, codes, len(distinct))
+    if isin(codes, misfits).any():
+        return None
+    return collector.column().take(codes)
 
 
 FORMAT = Format(
