@@ -40,6 +40,15 @@ def judge(
     return checks()[name].run(Execution(builder.build(set_aside=set_aside)), Options())
 
 
+def test_messages_are_counted_only_if_every_channel_lists_them() -> None:
+    assert "1 message recorded in channels" in judge(right()).remark
+
+    only_amount = event("a", "internal", "channel_state", id=1, channel_from="b", value=1)
+    result = judge([*right()[:-1], only_amount])
+    assert result.remark == "1 complete snapshot"
+    assert result.facts["messages recorded in channels"] is None
+
+
 def test_a_correct_snapshot_holds_and_has_a_certificate() -> None:
     result = judge(right())
     assert result.verdict is Verdict.HOLDS

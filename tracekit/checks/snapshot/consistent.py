@@ -60,7 +60,7 @@ def judge_results(r: Recorded) -> Finding:
     total_count = totals.examined if totals else 0
     judged = [f"cuts by {cuts.method}"] if cuts and cuts.method else []
     if totals and totals.facts:
-        judged.append(f"a total of {totals.facts['conserved total']:,}")
+        judged.append(f"an expected total of {totals.facts['conserved total']:,}")
     examined = max(cut_count, total_count)
 
     by_unit = {}

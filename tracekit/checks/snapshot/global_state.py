@@ -169,7 +169,7 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
     totals = s.execution.derive(Amounts).totals
     whole = c[~isin(c.snapshot, s.unfinished(c))]
     complete = len(unique(whole.snapshot))
-    in_flight = int(s.sizes(whole.channel_recorded).clip(0).sum()) if s.logs_each_channel else 0
+    in_flight = _count_in_flight(s, whole)
     facts = {
         "unfinished": len(unique(c.snapshot)) - complete,
         "messages recorded in channels": in_flight,
@@ -177,10 +177,10 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
     if len(totals) == 1:
         facts["conserved total"] = int(totals[0])
     remarks = [count(complete, "complete snapshot")]
-    if s.logs_each_channel and "snapshot.messages" in s.trace:
-        remarks.append(f"{count(in_flight, 'message')} in their channels")
-    if s.logs_each_channel and len(totals) == 1:
-        remarks.append(f"total {totals[0]:,}")
+    if s.logs_each_channel and complete and in_flight is not None:
+        remarks.append(f"{count(in_flight, 'message')} recorded in channels")
+    if s.logs_each_channel and complete and len(totals) == 1:
+        remarks.append(f"expected total {totals[0]:,}")
 
     cuts = consistent(s, c)
     first_cut = Finding(0, cuts.broken[:1], cuts.describe, lambda: cuts.certain()[:1])
@@ -206,6 +206,14 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
     )
     holds = not (len(finding.broken) or finding.reasons or s.unreadable())
     return replace(finding, certificate=certificate(s, whole)) if holds else finding
+
+
+def _count_in_flight(s: Snapshots, whole: Channels) -> int | None:
+    """How many messages the channel states list; None if one has no list, but only an amount."""
+    if not s.logs_each_channel:
+        return 0
+    sizes = s.sizes(whole.channel_recorded)
+    return None if (sizes < 0).any() else int(sizes.sum())
 
 
 def _assumptions(s: Snapshots) -> Iterator[Statement]:
