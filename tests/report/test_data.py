@@ -50,7 +50,8 @@ def test_a_pass_names_what_holds() -> None:
         "raft.a",
         "raft.b",
     ]
-    assert what_holds(names) == "linearizable, 2 Raft rules, message delivery, vector clocks"
+    held = [CheckResult(check=name) for name in names]
+    assert what_holds(held) == "linearizable, 2 Raft rules, message delivery, vector clocks"
 
 
 def test_headline_says_what_decides() -> None:

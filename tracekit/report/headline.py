@@ -11,6 +11,7 @@ from itertools import groupby
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import State
 from tracekit.analysis.strength import OperationCount, RuleCount
+from tracekit.base.statements import facts_of
 from tracekit.base.words import count
 from tracekit.checks.consistency.ladder import FAMILIES, implied
 from tracekit.report.measurements import examined
@@ -70,9 +71,7 @@ def warn_of_stall(result: RunResult) -> str:
 def name_held(result: RunResult, *, with_sizes: bool) -> str:
     """Names the required checks that hold, whatever the verdict is."""
     held = [check for check in result.required if check.verdict is Verdict.HOLDS]
-    return what_holds(
-        [check.check for check in held], held if with_sizes else (), result.rule_counts
-    )
+    return what_holds(held, result.rule_counts, with_sizes=with_sizes)
 
 
 def caveats(result: RunResult) -> str:
@@ -130,21 +129,21 @@ def tally(required: Sequence[CheckResult]) -> str:
         return f"{violated} of {checks} violated" + (f", {undecided} unknown" if undecided else "")
     if undecided:
         return f"{undecided} of {checks} unknown"
-    return what_holds([check.check for check in judged])
+    return what_holds(judged)
 
 
 def what_holds(
-    names: Sequence[str], counted: Sequence[CheckResult] = (), rule_counts: Sequence[RuleCount] = ()
+    held: Sequence[CheckResult], rule_counts: Sequence[RuleCount] = (), *, with_sizes: bool = False
 ) -> str:
     """Names the checks briefly.
 
     The strongest consistency models come first, then each protocol's rules, and then clocks.
 
-    counted: their results, to add how much was examined:
-        ``17 Raft rules (7 elections, 1,747 commits)``.
     rule_counts: to say how many rules the protocols have: ``3 of 17 Raft rules``.
+    with_sizes: add how much was examined: ``17 Raft rules (7 elections, 1,747 commits)``.
     """
-    strongest = [name for name in names if not any(name in implied(other) for other in names)]
+    checks = {check.check: check for check in held}
+    strongest = [name for name in checks if not any(name in implied(other) for other in checks)]
 
     def rank(name: str) -> tuple[bool, bool, str]:
         return _family(name) not in FAMILIES, _family(name) in BACKGROUND, _family(name)
@@ -156,7 +155,7 @@ def what_holds(
         if rules is not None:
             own = [members[0] if len(members) == 1 else _rules(rules)]
         elif family in FAMILIES:
-            own = [name.partition(".")[2] for name in members]
+            own = [_name_model(checks[name]) for name in members]
         elif (
             len(members) == 1
             or family in BACKGROUND
@@ -165,13 +164,21 @@ def what_holds(
             own = [CHECK_NAMES.get(name, name) for name in members]
         else:
             own = [f"{len(members)} {FAMILY_NAMES.get(family, family)} rules"]
-        size = _size([check for check in counted if check.check in members])
+        size = _size([checks[name] for name in members]) if with_sizes else ""
         if rules is not None and len(members) == 1:
             size = ", ".join(filter(None, [_rules(rules), size]))
         if size and not (phrases and family in BACKGROUND):
             own[-1] += f" ({size})"
         phrases += own
     return ", ".join(phrases)
+
+
+def _name_model(check: CheckResult) -> str:
+    """``linearizable``, or the lesser property that the object's model checks."""
+    for assumption in check.rests_on:
+        if only := facts_of(assumption).get("checks_only"):
+            return str(only)
+    return check.check.partition(".")[2]
 
 
 def _size(checks: Sequence[CheckResult]) -> str:

@@ -88,6 +88,8 @@ class Specification:
     ignored_results: the calls whose responses always count as null.
     needs_two: whether the first response only sets the state, so that it takes a second one to
         compare anything.
+    checks_only: what a pass shows, if that is less than that the object is linearizable:
+        ``a constant total``.
     """
 
     initial: Hashable
@@ -110,6 +112,7 @@ class Specification:
     may_repeat: frozenset[str] = frozenset()
     ignored_results: frozenset[str] = frozenset()
     needs_two: bool = False
+    checks_only: str = ""
 
 
 @public_value

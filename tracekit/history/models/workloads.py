@@ -101,12 +101,14 @@ def _balances_without_overdraft(state: int | None, f: str, argument: Any, answer
 
 
 def _banks(options: Mapping[str, str]) -> Specification:
+    may_overdraw = options["overdraft"] == "allowed"
     return Specification(
         None,
-        _balances if options["overdraft"] == "allowed" else _balances_without_overdraft,
+        _balances if may_overdraw else _balances_without_overdraft,
         answers={"read": _accounts},
         optional_results=frozenset({"transfer"}),
         ignored_results=frozenset({"transfer"}),
+        checks_only="a constant total" if may_overdraw else "a constant total without overdrafts",
     )
 
 
@@ -143,7 +145,11 @@ WORKLOADS = (
         "unique ids: generate",
         {"generate": "generate"},
         make=lambda options: Specification(
-            False, _unique_id, answers={"generate": lambda value: value is not None}, needs_two=True
+            False,
+            _unique_id,
+            answers={"generate": lambda value: value is not None},
+            needs_two=True,
+            checks_only="unique ids",
         ),
         by_answer=True,
         values="generate returns the id",
@@ -152,7 +158,9 @@ WORKLOADS = (
         "echo",
         "returns what it is sent: echo",
         {"echo": "echo"},
-        make=lambda options: Specification(None, _echo, answers={"echo": lambda value: True}),
+        make=lambda options: Specification(
+            None, _echo, answers={"echo": lambda value: True}, checks_only="correct echoes"
+        ),
         values='echo: any value; it returns that value, or {"echo":VALUE}',
     ),
     Model(

@@ -56,7 +56,7 @@ def checked(held: Sequence[Article]) -> list[Checked]:
             )
             groups.setdefault(key, []).append(article)
     return [
-        Checked(what_holds([a.check.check for a in groups[key]]), tuple(groups[key]))
+        Checked(what_holds([a.check for a in groups[key]]), tuple(groups[key]))
         for key in sorted(groups)
     ]
 

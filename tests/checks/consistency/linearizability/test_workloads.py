@@ -9,6 +9,7 @@ import pytest
 from tests.checks.consistency.linearizability.workloads import DURABLE, Call, judged
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Options
+from tracekit.report.headline import what_holds
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 
@@ -230,3 +231,22 @@ def test_calls_without_a_model_are_named_with_the_next_step(calls: list[Call], s
         and says in found.reasons[0]
         and found.tried
     )
+
+
+BALANCES = [("a", "read", None, '{"x":5,"y":5}'), ("a", "read", None, '{"x":9,"y":1}')]
+
+
+@pytest.mark.parametrize(
+    ("model", "calls", "shown"),
+    [
+        ("bank", BALANCES, "a constant total"),
+        ("bank:initial=10,overdraft=forbidden", BALANCES, "a constant total without overdrafts"),
+        ("unique-ids", [("a", "generate", None, 2), ("a", "generate", None, 1)], "unique ids"),
+        ("echo", [("a", "echo", 1, 1)], "correct echoes"),
+        ("queue", [*PUT, ("b", "dequeue", None, 1)], "linearizable"),
+    ],
+)
+def test_a_pass_names_only_what_the_model_checks(model: str, calls: list[Call], shown: str) -> None:
+    result = judged(calls, model)
+    assert result.verdict is Verdict.HOLDS
+    assert what_holds([result]) == shown

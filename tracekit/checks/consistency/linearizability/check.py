@@ -312,6 +312,8 @@ def _about_results(history: History, violated: bool) -> Iterator[Statement]:
     """Says which results are not checked, and guesses what a counter's update results mean."""
     actions = history.actions
     choice = history.choice_or_default
+    if choice.specification is not None and (only := choice.specification.checks_only):
+        yield Statement(Assumed.MODEL, f"the model checks only for {only}", checks_only=only)
     if actions.unread:
         yield Statement(
             Assumed.MODEL,
