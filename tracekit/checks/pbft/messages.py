@@ -259,7 +259,7 @@ class Pbft(Timeline):
     @cached_property
     def f(self) -> int:
         """How many replicas may be Byzantine: as declared, or else as many as n can tolerate."""
-        return (self.n - 1) // 3 if self.trace.run.f is None else self.trace.run.f
+        return max(self.n - 1, 0) // 3 if self.trace.run.f is None else self.trace.run.f
 
     @property
     def quorum(self) -> int:
@@ -269,6 +269,8 @@ class Pbft(Timeline):
     @property
     def rests_on(self) -> tuple[Statement, ...]:
         """The assumptions about n and f."""
+        if not self.n:  # Nothing shows their number, so nothing is assumed about it.
+            return ()
         assumed = []
         if self.trace.run.n is None:
             assumed.append(

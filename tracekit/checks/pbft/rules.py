@@ -36,6 +36,9 @@ UNRECORDED_RECEIPTS = Statement(
 def resilience(p: Pbft) -> Finding:
     """At most f of n replicas are faulty, and n is at least 3f + 1."""
     faults = _faulty_replicas(p)
+    # Without a declared number, only the replicas that vote are counted, which may be too few.
+    if p.n < max(len(faults), 1):
+        return Finding(0)
     verb = "is" if len(faults) == 1 else "are"
     how_many = f"{len(faults)} of {count(p.n, 'replica')} {verb}"
     faulty = "faulty"
