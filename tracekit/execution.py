@@ -342,6 +342,9 @@ class Execution:
             send = int(self.happens_before.messages.send_of[receive])
             reason = reason or self.happens_before.reason(send, receive)
             message = (self.trace.event(send), self.trace.event(receive))
+            if receive != end and self.trace.kind[end] == Kind.RECEIVE:
+                # Next to a receive, the name of another message would read as its own.
+                reason = Statement(Link.MESSAGE, reason, tie="after {}")
         reason = reason or self.happens_before.reason(int(start), int(end))
         return Edge(self.trace.event(int(start)), self.trace.event(int(end)), reason, message)
 

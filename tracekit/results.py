@@ -182,17 +182,19 @@ def steps_of(
 ) -> tuple[Step, ...]:
     """Links each event to an earlier one, preferably the one directly above it."""
     numbers = {event.event: number for number, event in enumerate(events, 1)}
+    # Two rows that claim to be the same event have one name, which does not tell their order.
+    links = [
+        edge
+        for edge in edges
+        if edge.start != edge.end and code_of(edge.reason) is not Link.ARGUMENT
+    ]
     steps = []
     above = ""
     for event in events:
         step = Step(
             event.event, event.text, event.source, rival=event.event in rivals, logged=event.logged
         )
-        into = [
-            edge
-            for edge in edges
-            if edge.end == event.event and code_of(edge.reason) is not Link.ARGUMENT
-        ]
+        into = [edge for edge in links if edge.end == event.event]
         if edge := next((edge for edge in into if edge.start == above), into[0] if into else None):
             tie = _tie(edge, numbers.get(edge.start), edge.start == above)
             step = replace(step, after=numbers.get(edge.start), tie=tie, message=edge.message)

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.samples import result_of
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.report.lanes import lanes
@@ -50,3 +51,29 @@ def test_of_many_violations_the_cause_is_explained_and_the_others_are_named() ->
     assert sorted(named) == [check.check for check in wrong]
     assert brief.count("rule broken here") == 1
     assert whole.count("rule broken here") == sum(check.violations_total for check in wrong)
+
+
+@pytest.mark.sweep(quick=4)
+@pytest.mark.parametrize(
+    ("name", "true", "false"),
+    [
+        ("lock-extended-after-expiry", "c1's lease on l1", "lock.name is not recorded"),
+        ("lamport-restart-reset", "An earlier event, b:1, has 4", "previous event"),
+        ("lamport-went-back", "The previous event, b:0, has 3", "An earlier event"),
+        ("vector-duplicate-event", "Two rows claim", "after step 2"),
+        ("snapshot-total-not-conserved", "expected total 100", ", total 100"),
+        ("snapshot-inconsistent-cut", "0 complete snapshots", "0 messages"),
+        ("snapshot-marker-overtook-message", "9 (later) after step 2", "(later) message 1"),
+        ("three-phase-commit-split", "after step 2, through messages 10, 12", "12 from n1"),
+        ("ben-or-coin-first", "15 instances decided", "15 decisions"),
+        ("multi-paxos-shifted-catch-up", "submitted for that instance", "nobody had submitted."),
+        ("raft-stale-reads", "a message that n1 sent after the read", "did not send it"),
+        ("txn-store-stale-snapshot", "so missed that T1 wrote 6", "later T1 wrote"),
+        ("txn-store-fractured-read", "Here T2 is c4:11 and T3 is c1:8.", "T3 is c4:11"),
+        ("txn-store-lost-update", "T2 read the same version", "Here T1"),
+    ],
+)
+def test_a_sample_says_only_what_its_events_support(name: str, true: str, false: str) -> None:
+    text = " ".join(render(result_of(name)).split())
+    assert true in text
+    assert false not in text

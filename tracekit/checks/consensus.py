@@ -206,8 +206,8 @@ def flp(c: Consensus) -> Finding:
 def _remarks(c: Consensus, first: Values, open_: Values, crashed: int) -> list[str]:
     """Phrases about the decisions and their rounds.
 
-    Examples are ``20 decisions, after 1.8 rounds on average, 5 at most`` and ``undecided after 40
-    rounds``.
+    Examples are ``20 instances decided, after 1.8 rounds on average, 5 at most`` and
+    ``undecided after 40 rounds``.
     """
     phrases = []
     if 0 < len(first) <= MAX_LISTED:
@@ -223,7 +223,7 @@ def _remarks(c: Consensus, first: Values, open_: Values, crashed: int) -> list[s
             after = f"after {mean:.2g} rounds on average, {most} at most"
         else:
             after = "each in the first round"
-        phrases.append(f"{count(len(first), 'decision')}, {after}")
+        phrases.append(f"{count(len(first), 'instance')} decided, {after}")
     if len(open_) and not len(first):
         last = open_[::-1].first("process")
         holds = [

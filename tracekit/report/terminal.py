@@ -12,7 +12,7 @@ from itertools import groupby
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.result import RunResult
 from tracekit.base.statements import Assumed, code_of, facts_of
-from tracekit.base.words import as_sentence, clean, count, wrapped
+from tracekit.base.words import as_sentence, clean, count, listed, wrapped
 from tracekit.report.accounts import SHOWN_INPUTS, describe_accounts
 from tracekit.report.finding import Style, finding, plain, sentences
 from tracekit.report.headline import about_operations, name_held, verdict_line
@@ -228,9 +228,10 @@ def _violated_blocks(
         _violated_block(check, style, width, 1 if brief else SHOWN_VIOLATIONS) for check in in_full
     ]
     others = (check for check in violated if check not in in_full)
+    above = [violation for check in in_full for violation in check.violations[:1]]
     return [
         *blocks,
-        "\n".join(_brief_violated_block(check, style, width, names) for check in others),
+        "\n".join(_brief_violated_block(check, style, width, names, above) for check in others),
     ]
 
 
@@ -494,11 +495,12 @@ def _violated_block(check: CheckResult, style: Style, width: int, shown: int) ->
 
 
 def _brief_violated_block(
-    check: CheckResult, style: Style, width: int, shown: Container[str]
+    check: CheckResult, style: Style, width: int, shown: Container[str], above: Sequence[Violation]
 ) -> str:
     """A violated check with only the first sentence of its first violation.
 
     shown: the checks that are listed.
+    above: the first violation of each check that is shown in full.
     """
     notes = [f"{check.violations_total:,} times"] if check.violations_total > 1 else []
     notes += [f"a consequence of {check.consequence_of}"] if check.consequence_of in shown else []
@@ -511,10 +513,30 @@ def _brief_violated_block(
         else [head, *wrapped(", ".join(notes), width)]
     )
     for violation in check.violations[:1]:
-        lines += [
-            f"  {line}" for line in wrapped(clean(sentences(violation.summary)[0]), width - 2)
-        ]
+        sentence = sentences(violation.summary)[0]
+        sentence += _explain_labels(sentence, violation, above)
+        lines += [f"  {line}" for line in wrapped(clean(sentence), width - 2)]
     return "\n".join(lines)
+
+
+def _explain_labels(sentence: str, violation: Violation, above: Sequence[Violation]) -> str:
+    """Says which transactions a sentence means, unless the steps above give them the same labels.
+
+    Every finding numbers its own transactions from T1.
+    """
+    words = set(re.findall(r"\w+", sentence))
+    used = {label: event for label, event in _labels(violation).items() if label in words}
+    if all(used.items() <= _labels(other).items() for other in above):
+        return ""
+    return f" Here {listed([f'{label} is {event}' for label, event in used.items()])}."
+
+
+def _labels(violation: Violation) -> dict[str, str]:
+    """The event of each transaction of a finding, by its label."""
+    picture = violation.moment or {}
+    if picture.get("picture") != "transactions":
+        return {}
+    return {box["name"].split()[0]: box["event"] for box in picture["transactions"]}
 
 
 def _reference(check: CheckResult) -> str:

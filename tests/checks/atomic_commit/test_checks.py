@@ -115,7 +115,7 @@ def test_a_coordinator_that_forgets_its_decision_in_a_crash_violates_irrevocabil
     lost = [{**row, "process": "a"} for row in (CRASH, RESTART)]
     (violation,) = judge("irrevocable", [*VOTED, COMMIT, *lost, ABORT]).violations
     assert [e.event for e in violation.events] == ["a:3", "a:4", "a:6"]
-    assert "It failed in between (a:4) and lost its state." in violation.summary
+    assert "It failed in between (a:4) and may have lost its state." in violation.summary
 
 
 def test_a_process_that_decides_both_ways_does_not_violate_agreement() -> None:

@@ -375,8 +375,8 @@ class _Story:
         else:
             self._link_unmapped(send, arrival)
 
-        if is_after_read:
-            return f" {send.server} did not send it until after the read."
+        if is_after_read:  # Earlier messages with the write may have been lost.
+            return f" It came in a message that {send.server} sent after the read."
         if self.skew_ns is None or send.time is None or arrival.time is None:
             return ""
         took = arrival.time - send.time

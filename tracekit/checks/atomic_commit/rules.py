@@ -147,7 +147,7 @@ def _never_changed(
         crash = first + np.flatnonzero(transactions.crashes[first:second])[:1]
         if len(crash):
             failed_at = transactions.event(crash[0])
-            summary += f" It failed in between ({failed_at}) and lost its state."
+            summary += f" It failed in between ({failed_at}) and may have lost its state."
             facts["failed at"] = failed_at
         events = transactions.texts_of(first, *crash, second)
         return transactions.violation(anomaly, summary, events, facts=facts)

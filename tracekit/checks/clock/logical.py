@@ -475,10 +475,13 @@ class LogicalClocks(RowView):
         """Describes an event whose timestamp does not exceed that of its cause."""
         is_send = cause == self.messages.send_of[row]
         same = "also " if stamp(row) == stamp(cause) else ""
-        why = (
-            f"{'Its send' if is_send else 'The previous event'}, {self.event(cause)}, "
-            f"{same}has {stamp(cause)}."
-        )
+        if is_send:
+            relation = "Its send"
+        elif self.trace.seq[cause] + 1 == self.trace.seq[row]:
+            relation = "The previous event"
+        else:
+            relation = "An earlier event"
+        why = f"{relation}, {self.event(cause)}, {same}has {stamp(cause)}."
         if not is_send and self.timed.restarted[row]:
             why += " A restart must not reset the clock."
         facts = {"recorded": stamp(row), "expected": f"at least {expected}"}

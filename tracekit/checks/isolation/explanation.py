@@ -155,7 +155,8 @@ class _WitnessBuilder:
         elif edge.kind == Kind.WR:
             why = f"{self.did(edge.at)}, and {self.did(edge.to, edge.at)}"
         elif edge.kind == Kind.RW:
-            why = f"{self.did(edge.at)}, and later {self.did(edge.to)}"
+            # The write is a later version, but it may have been made before the read.
+            why = f"{self.did(edge.at)}, and so missed that {self.did(edge.to)}"
         else:
             shows = "" if edge.via == NONE else f", since {self.did(edge.via, edge.at, edge.to)}"
             why = f"{self.did(edge.at)}, and later {self.did(edge.to)}{shows}"

@@ -307,7 +307,7 @@ class Holdings:
                 Assumed.CONVENTION,
                 "locks: held from the acquire response until the release request",
             )
-        if (self.all.lock < 0).all():
+        if len(self) and (self.all.lock < 0).all():
             return self.order, Statement(
                 Assumed.MODEL, "one lock (assumed: lock.name is not recorded)"
             )

@@ -19,14 +19,14 @@ def describe_unsubmitted_value(paxos: Paxos, use: PaxosSteps) -> Violation:
     value = paxos.value_name(use.value[0])
     learned = paxos.learned[paxos.learned.among(use, "instance", "value")]
     first_learned = learned.by("at").at[:1]
+    where = paxos.where(use)
+    # The value may have been submitted for another instance.
+    unsubmitted = "nobody had submitted for that instance" if where else "nobody had submitted"
 
     if at in first_learned:
-        did = (
-            f"learned that {_abbreviate(value)} is chosen{paxos.where(use)}, "
-            "a value that nobody had submitted."
-        )
+        did = f"learned that {_abbreviate(value)} is chosen{where}, a value that {unsubmitted}."
     else:
-        did = f"used the value {_abbreviate(value)}{paxos.where(use)}, which nobody had submitted."
+        did = f"used the value {_abbreviate(value)}{where}, which {unsubmitted}."
         for event in first_learned:
             did += f" {paxos.name(event)} learned that it is chosen ({paxos.event(event)})."
     return paxos.violation(

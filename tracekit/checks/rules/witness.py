@@ -112,5 +112,8 @@ def _message_chain(execution: Execution, first: int, second: int) -> Statement |
         if order.messages.send_of[row] == send
     ]
     if order.messages.identified and 1 < len(messages) <= 3:
-        return Statement(Link.MESSAGE, f"messages {', '.join(messages)}")
+        # The messages have different senders, so the tie names none.
+        reason = f"messages {', '.join(messages)}"
+        escaped = reason.replace("{", "{{").replace("}", "}}")
+        return Statement(Link.MESSAGE, reason, tie=f"after {{}}, through {escaped}")
     return None
