@@ -15,6 +15,7 @@ from tracekit.base.immutable import amend, immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.consistency import ladder
+from tracekit.checks.durability.checks import NAME as DURABILITY
 from tracekit.checks.isolation.checks import default_level, on_request
 from tracekit.checks.rules.check import Check
 from tracekit.checks.rules.fields import domain_occurs
@@ -122,8 +123,14 @@ class Request:
         return {
             n: c
             for n, c in applicable.items()
-            if self.everything or n in required or not self.asked
+            if self.everything or n in required or not self.asked or self.waives(c, execution)
         }, required
+
+    def waives(self, candidate: Check, execution: Execution) -> bool:
+        """Whether this is the durability check, and only ``--expect`` keeps it from deciding."""
+        if candidate.name != DURABILITY or not self.expect or self.requires(candidate, execution):
+            return False
+        return replace(self, expect=None, expected=None).requires(candidate, execution)
 
     def label(
         self, results: Mapping[str, CheckResult], required: Set[str], execution: Execution
@@ -197,6 +204,27 @@ def require_examined(
     if _any_holds(results):
         missed += _undeclared(request, ran, execution)
     return list((ran | {result.check: result for result in missed}).values())
+
+
+def note_waived(
+    request: Request, results: Sequence[CheckResult], execution: Execution
+) -> Sequence[CheckResult]:
+    """Says so if ``--expect`` has made durability optional, and shows the writes that were lost."""
+    candidate = request.applicable(execution).get(DURABILITY) if request.expect else None
+    if candidate is None or not request.waives(candidate, execution):
+        return results
+
+    by_name = {result.check: result for result in results}
+    result = by_name.get(DURABILITY, CheckResult(check=DURABILITY, applicable=False))
+    if result.required:
+        return results
+    remark = f"--expect leaves out durability (--check {DURABILITY} requires it)"
+    if result.violations:
+        remark += f", and it is violated. {result.violations[0].summary}"
+    elif result.verdict is Verdict.HOLDS:
+        remark += ", but it holds"
+    by_name[DURABILITY] = amend(result, remark=remark, remarkable=True)
+    return list(by_name.values())
 
 
 def note_unclaimed(

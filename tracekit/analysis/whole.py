@@ -9,7 +9,7 @@ from dataclasses import replace
 
 from tracekit.analysis.blame import assign_blame
 from tracekit.analysis.progress.check import with_progress
-from tracekit.analysis.request import Request, note_unclaimed, require_examined
+from tracekit.analysis.request import Request, note_unclaimed, note_waived, require_examined
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.strength import count_operations
 from tracekit.analysis.weighing import guesses_of_run, require_shown, weigh
@@ -111,6 +111,7 @@ def conclude(
     if not request.patterns:
         results = require_shown(results, execution)
     results = require_examined(request, sorted(results, key=lambda result: result.check), execution)
+    results = note_waived(request, results, execution)
     results = assign_blame(results, execution, execution.trace.run.broken_assumptions)
     if execution.trace.run.is_described and "raft" in execution.topics:
         from tracekit.analysis.next_lines import advise_next_lines

@@ -12,6 +12,7 @@ from tracekit.results import CheckResult, Verdict
 
 NOTHING_EXAMINED = "the run has events of this kind, but none of them could be examined"
 STALENESS = "consistency.bounded-staleness"
+DURABILITY = "consistency.durability"
 MAX_REASON = 114
 
 
@@ -74,7 +75,9 @@ def notable(result: RunResult) -> list[str]:
         if check.remarkable or (check.required and not has_verdict):
             remarks.append(check.remark)
 
-    return list(dict.fromkeys([*ladder, *broken, *remarks]))
+    # Only the first fact is sure to be shown.
+    losses = [c.remark for c in result.checks if c.check == DURABILITY and c.remark in remarks]
+    return list(dict.fromkeys([*losses, *ladder, *broken, *remarks]))
 
 
 def faults(result: RunResult) -> str:
