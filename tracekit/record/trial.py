@@ -4,32 +4,38 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from functools import partial
 
 from tracekit.base.processes import Child
+from tracekit.base.threads import Task
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.record.cluster import WAIT_LIMIT_S, Cluster, host_of
 from tracekit.record.history import History, Session
 from tracekit.record.load import Gate, running
 from tracekit.record.nemesis import Nemesis
-from tracekit.record.read_back import read_back
+from tracekit.record.read_back import PATIENCE_S, STALL_TIMEOUTS, read_back
 from tracekit.record.schedule import NETWORK_FAULTS, PAUSE_CLIENT, Schedule, Turn
 from tracekit.record.signals import interruptible
-from tracekit.record.workloads import Workload
+from tracekit.record.workloads import Call, Workload
 
 FIRST_SUCCESS_S = 15.0
 """How long the clients may fail at the start, beyond the duration and their timeouts, before the
 test is given up."""
 HURRIED_RECOVERY_S = 5.0
 """How long the servers get to recover after Ctrl-C."""
+FIRST_MARK = 1_000_000_000
+"""A value that the load does not reach."""
 
 
 @dataclass(frozen=True)
 class Load:
-    """What the clients do. The fields are options of ``tracekit record``, with times in seconds."""
+    """What the clients do. Most fields are options of ``tracekit record``, with times in seconds.
+
+    marks_replicas: whether the load ends with a write to a fresh register through each endpoint.
+    """
 
     workload: Workload
     clients: int
@@ -40,6 +46,7 @@ class Load:
     settle: float = 0
     faults: Sequence[str] = ()
     fault_duration: float | None = None
+    marks_replicas: bool = field(default=False, kw_only=True)
 
 
 @dataclass(frozen=True)
@@ -177,9 +184,27 @@ class Trial:
             except TracekitError:
                 self._read_back()
                 raise
+        if self.load.marks_replicas:
+            self._mark_replicas()
         self._read_back()
         if self.cluster:
             host_of(self.cluster).require_running()
+
+    def _mark_replicas(self) -> None:
+        """Writes a fresh key through each endpoint.
+
+        On a shared key, a write that never arrived looks like one that lost to a concurrent write.
+        """
+
+        def mark(session: Session, number: int) -> None:
+            with closing(session):
+                session.perform(Call("write", f"k{self.load.keys + number}", FIRST_MARK + number))
+
+        tasks = [
+            Task(partial(mark, session, number)) for number, session in enumerate(self.readers, 1)
+        ]
+        for task in tasks:
+            task.wait(PATIENCE_S + STALL_TIMEOUTS * self.load.timeout)
 
     def _read_back(self) -> None:
         final_read = self.load.workload.final_read

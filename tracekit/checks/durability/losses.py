@@ -11,7 +11,9 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement
+from tracekit.checks.consistency.convergence.final_reads import SETTLE
 from tracekit.checks.consistency.history import transactional
+from tracekit.checks.consistency.ladder import LINEARIZABLE, implied
 from tracekit.checks.durability.accesses import Accesses, Objects, Sort, collect_objects
 from tracekit.execution import Execution
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome
@@ -20,6 +22,10 @@ WEAK_LEVELS = frozenset(
     f"isolation.{name}" for name in ("read-uncommitted", "read-committed", "read-atomic", "causal")
 )
 """At these levels, a transaction may overwrite the update of a concurrent one."""
+ORDERED_WRITES = frozenset({"consistency.causal", "consistency.pram", "session.monotonic-writes"})
+"""Under these models, every replica applies a client's writes in the order of their calls."""
+WEAK_MODELS = frozenset({"consistency.eventual", *implied(LINEARIZABLE)})
+"""These ignore real time, so a write may lose to another client's earlier one."""
 
 
 @immutable
@@ -35,6 +41,7 @@ class Losses:
     unread: how many went to a key without a final read.
     undue: how many more are missing, but not known to be due.
     obscured: how many went to a register whose final value has no recorded write.
+    stale_reads: under a weak model, a final read for each suspect that lacks it.
     """
 
     objects: Objects
@@ -45,6 +52,16 @@ class Losses:
     unread: int
     undue: int
     obscured: int = 0
+    stale_reads: Accesses | None = None
+
+
+def find_weak_models(execution: Execution) -> set[str]:
+    """Returns the models that the run's claims imply, if all of them ignore real time."""
+    run = execution.trace.run
+    if run.is_claimed(LINEARIZABLE) or transactional(execution):
+        return set()
+    claimed = set(filter(run.is_claimed, WEAK_MODELS))
+    return claimed.union(*map(implied, claimed))
 
 
 def find_losses(execution: Execution) -> tuple[list[Losses], list[Statement]]:
@@ -53,12 +70,17 @@ def find_losses(execution: Execution) -> tuple[list[Losses], list[Statement]]:
     Use `execution.derive`.
     """
     collected, reasons = collect_objects(execution)
-    levels = {claim for claim in execution.trace.run.claims or () if claim.startswith("isolation.")}
+    run = execution.trace.run
+    levels = {claim for claim in run.claims or () if claim.startswith("isolation.")}
     allows_lost_updates = bool(levels) and levels <= WEAK_LEVELS and transactional(execution)
+    weak_models = find_weak_models(execution)
     losses = []
     for objects in collected:
         audit = _Audit(objects, execution.operations)
-        if objects.sort is Sort.REGISTER:
+        if objects.sort is Sort.REGISTER and weak_models:
+            keeps_order = bool(weak_models & ORDERED_WRITES)
+            losses.append(audit.judge_replicas(keeps_order, run.bounds.get(SETTLE)))
+        elif objects.sort is Sort.REGISTER:
             losses.append(audit.judge_registers())
         else:
             losses.append(audit.judge_elements(allows_lost_updates))
@@ -102,11 +124,13 @@ class _Audit:
         self.writes = objects.writes[operations.outcome[objects.writes.at] == Outcome.OK]
         skew = operations.real_time.skew_ns
         margin = skew or 0
+        self.client = operations.process.astype(np.int64)
         self.start = operations.start
         self.latest_end = np.minimum(operations.end, NEVER - margin) + margin
 
         reads = objects.final_reads
         first_start = -_find_largest(reads.key, -self.start[reads.at], self.writes.key, -NEVER)
+        self.first_read_start = first_start
         self.is_read = isin(self.writes.key, reads.key)
         self.is_due = (
             self.is_read & (self.latest_end[self.writes.at] < first_start) & (skew is not None)
@@ -138,6 +162,70 @@ class _Audit:
             undue=int(is_missing.sum()) - len(lost),
             obscured=int(is_obscured.sum()),
         )
+
+    def judge_replicas(self, keeps_order: bool, settle_ns: int | None) -> Losses:
+        """Judges registers without comparing the times of different clients' writes.
+
+        A write was lost if every final read lacks it, or if one does after the settling time.
+        """
+        writes = self.writes
+        reads = self.objects.final_reads
+        stale_read, is_in_none = self._find_stale_reads(keeps_order)
+        is_missing = stale_read >= 0
+        is_lost = is_in_none & self.is_due
+        if settle_ns is not None:
+            has_settled = self.latest_end[writes.at] < self.first_read_start - settle_ns
+            is_lost = is_missing & self.is_due & has_settled
+        lost = writes[is_lost]
+        return Losses(
+            self.objects,
+            acknowledged=len(writes),
+            lost=len(lost),
+            suspects=lost,
+            is_exact=len(lost) == len(writes),
+            unread=int((~self.is_read).sum()),
+            undue=int(is_missing.sum()) - len(lost),
+            stale_reads=reads[stale_read[is_lost]],
+        )
+
+    def _find_stale_reads(self, keeps_order: bool) -> tuple[Int64, Bool]:
+        """Returns a final read that lacks each write, or -1, and whether all final reads lack it.
+
+        A read lacks a write if it returns the initial value. If the model keeps the order of a
+        client's writes, so does one that returns an earlier value of the same client.
+        """
+        writes = self.writes
+        sources = self.objects.writes
+        reads = self.objects.final_reads
+        source_pair, read_pair = _pair_jointly(sources, reads)
+        source_count = _count_equal(source_pair, read_pair)
+
+        blank = np.flatnonzero((source_count == 0) & isin(reads.value, self.objects.initial))
+        stale_read = _find_largest(reads.key[blank], blank, writes.key, -1)
+        blank_count = _count_equal(reads.key[blank], writes.key)
+        read_count = _count_equal(reads.key, writes.key)
+        if not keeps_order:
+            return stale_read, self.is_read & (blank_count == read_count)
+
+        # A value that was written twice does not tell whose write the read saw.
+        traced = np.flatnonzero(source_count == 1)
+        source = _find_largest(source_pair, sources.at, read_pair[traced], -1)
+        newest_first = np.argsort(self.latest_end[source], kind="stable")[::-1]
+        traced = traced[newest_first]
+        source = source[newest_first]
+        read_group, write_group = _pair_jointly(
+            Accesses(source, reads.key[traced], self.client[source]),
+            Accesses(writes.at, writes.key, self.client[writes.at]),
+        )
+
+        # Compare each write with the oldest and the newest of its client's values that were read.
+        oldest = _find_largest(read_group, np.arange(len(traced)), write_group, -1)
+        oldest_end = np.append(self.latest_end[source], NEVER)[oldest]
+        newest_end = _find_largest(read_group, self.latest_end[source], write_group, BEGINNING - 1)
+        start = self.start[writes.at]
+        stale_read = np.where(oldest_end < start, np.append(traced, -1)[oldest], stale_read)
+        has_other_values = blank_count + _count_equal(read_group, write_group) < read_count
+        return stale_read, self.is_read & ~has_other_values & (newest_end < start)
 
     def judge_elements(self, allows_lost_updates: bool) -> Losses:
         """Elements are missing if they were put into a list or queue more often than seen."""

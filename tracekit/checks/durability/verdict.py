@@ -7,9 +7,10 @@ from dataclasses import replace
 
 from tracekit.base.arrays import isin, unique
 from tracekit.base.statements import Assumed, Statement, Why, has_code
-from tracekit.base.words import count, shorten
+from tracekit.base.words import count, duration, shorten
 from tracekit.checks.consistency.caveats import add_caveats
 from tracekit.checks.consistency.client_check import CALLS
+from tracekit.checks.consistency.convergence.final_reads import SETTLE
 from tracekit.checks.consistency.corrected_clocks import judge_with_corrected_clocks
 from tracekit.checks.consistency.doubts import ALWAYS, doubts_of, excuse_violations
 from tracekit.checks.consistency.history import (
@@ -20,7 +21,7 @@ from tracekit.checks.consistency.history import (
 )
 from tracekit.checks.consistency.tally import ACKNOWLEDGED, LOST_WRITES, describe_tally
 from tracekit.checks.durability.accesses import Sort
-from tracekit.checks.durability.losses import Losses, find_losses
+from tracekit.checks.durability.losses import Losses, find_losses, find_weak_models
 from tracekit.checks.durability.marks import FINAL
 from tracekit.checks.rules import witness
 from tracekit.checks.rules.gaps import Gaps
@@ -39,6 +40,7 @@ OVERWRITTEN = Statement(
 )
 MAX_VALUE_WIDTH = 40
 READ_AGAIN = "read every key once more, after all writes have finished and the system has recovered"
+GIVE_SETTLE = "record with --settle, and give it the time that the replicas need to catch up"
 
 
 def judge_writes(execution: Execution, options: Options) -> CheckResult:
@@ -62,6 +64,8 @@ def _judge(execution: Execution, options: Options) -> CheckResult:
     acknowledged = sum(losses.acknowledged for losses in all_losses)
     unjudged = tuple(_why_unjudged(history, all_losses))
     advice = {Why.NOT_SETTLED: READ_AGAIN, Why.CLOCKS_DIFFER: GIVE_SKEW}
+    if find_weak_models(execution) and any(losses.undue for losses in all_losses):
+        advice[Why.NOT_SETTLED] = GIVE_SETTLE
     rests_on = [history.choice.text] if history.choice else []
     if any(losses.acknowledged for losses in all_losses if losses.objects.sort is Sort.REGISTER):
         rests_on.append(OVERWRITTEN)
@@ -122,10 +126,14 @@ def _why_unjudged(history: History, all_losses: Sequence[Losses]) -> Iterator[St
         yield Statement(Why.NOT_SETTLED, f"{some(unread)} went to {where}")
     if undue := sum(losses.undue for losses in all_losses):
         code = Why.NOT_SETTLED if history.skew == 0 else Why.CLOCKS_DIFFER
-        yield Statement(
-            code,
-            f"the final reads lack {some(undue)}, but may have started before the acknowledgment",
-        )
+        if find_weak_models(history.execution):
+            sentence = f"a replica lacks {some(undue)}, but may not have had the time to catch up"
+        else:
+            sentence = (
+                f"the final reads lack {some(undue)}, "
+                "but may have started before the acknowledgment"
+            )
+        yield Statement(code, sentence)
     if obscured := sum(losses.obscured for losses in all_losses):
         yield Statement(
             Why.AMBIGUOUS,
@@ -151,13 +159,14 @@ def _build_violation(
 
 
 class _Proof:
-    """The first suspect that was acknowledged, and the last final read of its key."""
+    """The first suspect that was acknowledged, and a final read that lacks it."""
 
     def __init__(self, history: History, losses: Losses) -> None:
         self.history = history
         self.objects = losses.objects
         end = history.operations.end
-        write = losses.suspects[end[losses.suspects.at].argmin()]
+        first = end[losses.suspects.at].argmin()
+        write = losses.suspects[first]
         self.write = int(write.at)
         self.key = int(write.key)
         self.value = int(write.value)
@@ -165,6 +174,10 @@ class _Proof:
         self.writes = self.objects.writes[self.objects.writes.key == self.key]
         reads = self.objects.final_reads[self.objects.final_reads.key == self.key]
         self.read = reads[end[reads.at].argmax()]
+        self.settle_ns = None
+        if losses.stale_reads is not None:
+            self.read = losses.stale_reads[first]
+            self.settle_ns = history.execution.trace.run.bounds.get(SETTLE)
 
     def describe(self) -> str:
         """Says why the write counts as lost."""
@@ -173,6 +186,11 @@ class _Proof:
             f"{self.history.who(self.write)} {verb} {self._name(self.value)} {preposition} "
             f"{self.place}"
         )
+        if self.settle_ns is not None:
+            return (
+                f"{did}, but a replica still had an older state after the settling time of "
+                f"{duration(self.settle_ns)}. The write never reached it, or it lost the write."
+            )
         if self.objects.sort is Sort.REGISTER:
             return f"{did}, but every final read found an older state."
 

@@ -11,6 +11,9 @@ from contextlib import redirect_stdout
 from dataclasses import dataclass, field, fields, replace
 from typing import Any
 
+import click
+from click.core import ParameterSource
+
 from tracekit.base import shell
 from tracekit.base.words import count
 from tracekit.cli.output import emit
@@ -29,6 +32,12 @@ INTERRUPTED = 130
 VERDICTS = {HOLDS: "held", VIOLATED: "violated"}
 """The verdicts by exit code. Any other is undecided."""
 FAULT_NOUNS = {PAUSE_CLIENT: "client pause"}
+
+
+def is_settle_given() -> bool:
+    """Whether the user chose ``--settle``. Its default says nothing about her store."""
+    source = click.get_current_context().get_parameter_source("settle")
+    return source is not ParameterSource.DEFAULT
 
 
 @dataclass
@@ -84,6 +93,8 @@ class Runs:
         self._validate(run, load)
         avoid_pandas_import()
         run = replace(run, model=load.workload.model)
+        if is_settle_given():
+            run = replace(run, bounds={"settle_ns": round(load.settle * 1e9)})
         if run.claims and run.claims[0].startswith("isolation."):
             # Most levels ignore real time, so they would let the final reads miss every write.
             run = replace(run, claims=(*run.claims, "consistency.durability"))

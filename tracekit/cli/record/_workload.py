@@ -47,6 +47,14 @@ def command_for(system: System) -> click.Command:
         option(
             "--fault-duration", Seconds(), None, "Let each fault last this long. Default: up to 3s."
         ),
+        option(
+            "--expect",
+            str,
+            None,
+            "Claim this consistency model, such as causal or eventual. The history keeps the "
+            "claim. Default: linearizable.",
+            "MODEL",
+        ),
         *(
             option(f"--{own.name}", click.Choice(own.choices), own.choices[0], own.help)
             for own in system.options
@@ -91,7 +99,8 @@ def common_options(workloads: list[str]) -> list[click.Parameter]:
             "--settle",
             Seconds(),
             "1s",
-            "Let the replicas catch up for this long before the final reads.",
+            "Let the replicas catch up for this long before the final reads. If you give it, "
+            "the history declares that they need no longer.",
         ),
         option(
             "--seed",
@@ -139,20 +148,33 @@ def _run(
     start: int | None,
     faults: list[str] | None,
     isolation: str | None = None,
+    expect: str | None = None,
     **given: Any,
 ) -> int:
-    from tracekit.cli.record._runs import Runs
+    from tracekit.cli.record._runs import Runs, is_settle_given
     from tracekit.record.recording import Plan, record
     from tracekit.record.trial import Load
     from tracekit.trace.run import Run
 
     own = {option.name: given.pop(option.name) for option in system.options}
     runs = Runs.take_from(given)
-    load = Load(system.workloads[workload], faults=faults or (), **given)
+    is_weak = expect is not None and not expect.endswith("linearizable")
+    load = Load(system.workloads[workload], faults=faults or (), marks_replicas=is_weak, **given)
     plan = Plan(system, load, endpoints or (), start, own)
     _validate_servers(plan)
     _validate_faults(plan)
-    run = Run(system=system.name, n=start, claims=_choose_claims(system, workload, isolation))
+    claimed = _choose_claims(system, workload, isolation)
+    if expect is not None:
+        from tracekit.cli.record._claims import claim_model
+
+        claimed = claim_model(expect, load.workload, settles=is_settle_given())
+    if is_weak and not is_settle_given():
+        emit(
+            "without --settle, a replica that never catches up is not a violation; "
+            "say how long the replicas need, as in --settle 2s",
+            err=True,
+        )
+    run = Run(system=system.name, n=start, claims=claimed)
     return runs.carry_out(partial(record, plan), run, load)
 
 
