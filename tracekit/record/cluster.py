@@ -154,8 +154,9 @@ class Cluster(ABC):
 
         Parameters
         ----------
-        source: the only node that will use this address. Without it, tracekit looks up which
-            process has connected.
+        source: the only node that will use this address. Give it unless all nodes need the same
+            address. Without it, tracekit looks up which process has connected, and a fault also
+            holds back the connections that close too soon for that.
         rewrite: changes each chunk on its way to the target, for protocols that would reveal a
             direct address.
         """

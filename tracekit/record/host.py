@@ -13,23 +13,22 @@ import stat
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any
 
 import psutil
 
 from tracekit.base.processes import Child
 from tracekit.base.proxy import LOOPBACK
 from tracekit.errors import TracekitError
-from tracekit.record.network import CLIENT, Network
+from tracekit.record.network import CLIENT, Network, Ports
 from tracekit.record.signals import uninterrupted
 
 NOBODY = 65534
 """The id of the user and group ``nobody``, which own no files."""
 
-INHERITED = ("PATH", "HOME", "LD_LIBRARY_PATH", "PYTHONPATH")
+INHERITED = ("PATH", "HOME", "LD_LIBRARY_PATH", "PYTHONPATH", "LC_ALL", "LANG", "TZ")
 """The only environment variables that servers get. Others, like ETCD_WAL_DIR, could point at a real
 installation."""
 
@@ -51,7 +50,7 @@ class Host:
         self._ports: dict[tuple[str, ...], int] = {}
         self._resources = ExitStack()
         self.folder = self._make_root_folder()
-        self.network = Network(self._find_caller)
+        self.network = Network(self._list_callers)
         self._resources.callback(self.network.close)
 
     def close(self) -> None:
@@ -93,21 +92,12 @@ class Host:
                         help=f"make its command bind only to {LOOPBACK}",
                     )
 
-    def _find_caller(self, caller_port: int, proxy_port: int) -> str | None:
-        """Finds the process that has opened a connection to a proxy."""
-
-        def has_connection(sockets: Iterable[Any]) -> bool:
-            return any(
-                one.laddr.port == caller_port and one.raddr[1:] == (proxy_port,) for one in sockets
-            )
-
-        for name, process in [
-            *self.processes.items(),
-            *((CLIENT, client) for client in self.clients),
-        ]:
-            if has_connection(process.sockets()):
-                return name
-        return CLIENT if has_connection(psutil.Process().net_connections("tcp")) else None
+    def _list_callers(self) -> dict[Ports, str]:
+        """Returns the process behind each open connection. One that is closed has none."""
+        processes = [*self.processes.items(), *((CLIENT, client) for client in self.clients)]
+        sockets = [(name, one) for name, process in processes for one in process.sockets()]
+        sockets += [(CLIENT, one) for one in psutil.Process().net_connections("tcp")]
+        return {(one.laddr.port, one.raddr.port): name for name, one in sockets if one.raddr}
 
     # Files
 

@@ -2,6 +2,9 @@
 
 A partition is an endless delay. As on a real network, connections are not reset. They go silent,
 and those that neither side has closed resume when the partition heals.
+
+A one-way partition holds back the bytes that travel in one direction, whoever has opened the
+connection. The proxy still acknowledges them, so the other direction keeps flowing.
 """
 
 from __future__ import annotations
@@ -9,7 +12,7 @@ from __future__ import annotations
 import asyncio
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
 from dataclasses import dataclass
 from functools import partial
@@ -24,6 +27,8 @@ CLIENT = ""
 """The source of a connection that a client has opened. No delay applies to it."""
 
 Rewrite = Callable[[bytes], bytes]
+Ports = tuple[int, int]
+"""The caller's port and the proxy's."""
 
 
 @dataclass(frozen=True)
@@ -43,13 +48,13 @@ class Link:
 class _Connection:
     """One connection through the proxy.
 
-    `ports` are the caller's port and the proxy's. `caller` is the search for who has opened it,
-    once that matters.
+    `caller` is the search for who has opened it, once that matters.
     """
 
     link: Link
-    ports: tuple[int, int]
-    caller: asyncio.Task[str | None] | None = None
+    ports: Ports
+    caller: asyncio.Future[str | None] | None = None
+    is_counted: bool = False
 
 
 class Network:
@@ -57,21 +62,25 @@ class Network:
 
     Parameters
     ----------
-    find_caller: is given the caller's port and the proxy's. It returns a node, `CLIENT`, or None if
-        it cannot tell.
+    list_callers: returns who has each connection that is open now: a node, or `CLIENT`.
 
     Attributes
     ----------
     links: what each proxy forwards, by its port.
     delayed_chunks: how often data had to wait. If a fault does not raise it, the fault had no
         effect.
+    unattributed: how many connections had to wait only because their source is unknown.
     """
 
-    def __init__(self, find_caller: Callable[[int, int], str | None]) -> None:
+    def __init__(self, list_callers: Callable[[], Mapping[Ports, str]]) -> None:
         self.links: dict[int, Link] = {}
         self.delayed_chunks = 0
-        self._find_caller = find_caller
-        self._delays_ns: dict[str, int] = {}
+        self.unattributed = 0
+        self._list_callers = list_callers
+        self._unidentified: list[tuple[Ports, asyncio.Future[str | None]]] = []
+        self._search: asyncio.Task[None] | None = None
+        self._inbound_ns: dict[str, int] = {}
+        self._outbound_ns: dict[str, int] = {}
         self._proxy = DelayingProxy(time.monotonic_ns)
         self._loop = asyncio.new_event_loop()
         self._closing = asyncio.Event()
@@ -85,14 +94,16 @@ class Network:
             starting = self._proxy.accept(partial(self._serve, link, port), port)
             asyncio.run_coroutine_threadsafe(starting, self._loop).result()
 
-    def delay(self, node: str, seconds: float) -> None:
-        """Sets the time added to each direction of all links of a node.
+    def delay(self, node: str, seconds: float, *, inbound_only: bool = False) -> None:
+        """Sets the time added to what a node receives from the others, and to what it sends them.
 
         It also applies to data in flight.
         """
 
         async def change() -> None:
-            self._delays_ns[node] = round(min(seconds, ENDLESS_S) * 1e9)
+            delay_ns = round(min(seconds, ENDLESS_S) * 1e9)
+            self._inbound_ns[node] = delay_ns
+            self._outbound_ns[node] = 0 if inbound_only else delay_ns
             # Each waiting chunk works out its time again.
             self._proxy.deliver_until(self._proxy.last_arrival())
 
@@ -117,8 +128,8 @@ class Network:
             responses, onward = await _connect(link.port)
             with closing(onward):
                 await asyncio.gather(
-                    self._pump(connection, reader, onward, link.rewrite),
-                    self._pump(connection, responses, writer, bytes),
+                    self._pump(connection, reader, onward, is_response=False),
+                    self._pump(connection, responses, writer, is_response=True),
                 )
 
     async def _pump(
@@ -126,12 +137,14 @@ class Network:
         connection: _Connection,
         reader: asyncio.StreamReader,
         writer: asyncio.StreamWriter,
-        rewrite: Rewrite,
+        *,
+        is_response: bool,
     ) -> None:
         """Forwards one direction.
 
         It keeps reading while data is held, so that delays do not accumulate.
         """
+        rewrite: Rewrite = bytes if is_response else connection.link.rewrite
         in_flight: asyncio.Queue[tuple[int, bytes]] = asyncio.Queue(WINDOW)
 
         async def receive() -> None:
@@ -144,7 +157,7 @@ class Network:
         try:
             while True:
                 sent, data = await in_flight.get()
-                await self._wait_until_due(connection, sent)
+                await self._wait_until_due(connection, sent, is_response)
                 if not data:
                     writer.write_eof()  # The other direction may still carry a response.
                     return
@@ -155,35 +168,56 @@ class Network:
         finally:
             receiving.cancel()
 
-    async def _wait_until_due(self, connection: _Connection, sent: int) -> None:
-        if not any(self._delays_ns.values()):
+    async def _wait_until_due(self, connection: _Connection, sent: int, is_response: bool) -> None:
+        if not any(self._inbound_ns.values()):
             return
         source = await self._identify(connection)
+        target = connection.link.target
         while True:
-            due = sent + self._delay_between(source, connection.link.target)
+            due = sent + self._find_delay(source, target, is_response)
             if due <= self._proxy.now():
                 return
+            if source is None and not self._inbound_ns.get(target) and not connection.is_counted:
+                connection.is_counted = True
+                self.unattributed += 1
             self.delayed_chunks += 1
             released = asyncio.Event()
             self._proxy.hold(due, released.set)
             await released.wait()
 
+    def _find_delay(self, source: str | None, target: str, is_response: bool) -> int:
+        if source in (CLIENT, target):
+            return 0
+        if is_response:
+            of_source, of_target = self._inbound_ns, self._outbound_ns
+        else:
+            of_source, of_target = self._outbound_ns, self._inbound_ns
+        # It may be the node that is cut off, and nothing may slip through a partition.
+        if source is None:
+            suspects = [delay for node, delay in of_source.items() if node != target]
+            return max([of_target.get(target, 0), *suspects])
+        return max(of_source.get(source, 0), of_target.get(target, 0))
+
     async def _identify(self, connection: _Connection) -> str | None:
         if connection.link.source is not None:
             return connection.link.source
         if connection.caller is None:
-            connection.caller = asyncio.create_task(
-                asyncio.to_thread(self._find_caller, *connection.ports)
-            )
-        return await connection.caller
+            connection.caller = self._loop.create_future()
+            self._unidentified.append((connection.ports, connection.caller))
+            if self._search is None or self._search.done():
+                self._search = asyncio.create_task(self._search_callers())
+        return await asyncio.shield(connection.caller)  # Both directions wait for it.
 
-    def _delay_between(self, source: str | None, target: str) -> int:
-        if source in (CLIENT, target):
-            return 0
-        # It may be the node that is cut off, and nothing may slip through a partition.
-        if source is None:
-            return max(self._delays_ns.values())
-        return max(self._delays_ns.get(source, 0), self._delays_ns.get(target, 0))
+    async def _search_callers(self) -> None:
+        """Looks up all waiting connections at once.
+
+        A search for each would take longer than new ones need to arrive, and outlast the fault.
+        """
+        while waiting := self._unidentified:
+            self._unidentified = []
+            callers = await asyncio.to_thread(self._list_callers)
+            for ports, caller in waiting:
+                caller.set_result(callers.get(ports))
 
 
 async def _connect(port: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:

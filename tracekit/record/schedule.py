@@ -7,9 +7,12 @@ import random
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-NETWORK_FAULTS = ("partition", "delay")
+KILL_MAJORITY = "kill-majority"
+KILL_ALL = "kill-all"
+ONE_WAY = "partition-one-way"
+NETWORK_FAULTS = ("partition", ONE_WAY, "delay")
 PAUSE_CLIENT = "pause-client"
-FAULTS = ("kill", "pause", *NETWORK_FAULTS, PAUSE_CLIENT)
+FAULTS = ("kill", KILL_MAJORITY, KILL_ALL, "pause", *NETWORK_FAULTS, PAUSE_CLIENT)
 LEADER_SHARE = 0.25
 """The share of faults after the first round that seek out the leader. The others hit any node."""
 MAX_PHASE_S = 3.0

@@ -98,8 +98,8 @@ class Trial:
                     "tracekit",
                     at="--faults",
                     help=(
-                        "in command(), give each node self.proxy(other) as the address of each "
-                        "other node"
+                        "in command(), give each node self.proxy(other, source=node) as the "
+                        "address of each other node"
                     ),
                 )
 

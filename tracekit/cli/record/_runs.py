@@ -22,7 +22,7 @@ from tracekit.cli.record._recorded import Record, Recorded, folder_of_logs, reco
 from tracekit.cli.text import avoid_pandas_import, style, writable
 from tracekit.record.clients import without_passwords
 from tracekit.record.history import History
-from tracekit.record.schedule import PAUSE_CLIENT
+from tracekit.record.schedule import KILL_ALL, KILL_MAJORITY, ONE_WAY, PAUSE_CLIENT
 from tracekit.record.trial import Load
 from tracekit.trace.run import Run
 
@@ -31,7 +31,12 @@ VIOLATED = 1
 INTERRUPTED = 130
 VERDICTS = {HOLDS: "held", VIOLATED: "violated"}
 """The verdicts by exit code. Any other is undecided."""
-FAULT_NOUNS = {PAUSE_CLIENT: "client pause"}
+FAULT_NOUNS = {
+    KILL_MAJORITY: "majority kill",
+    KILL_ALL: "cluster kill",
+    ONE_WAY: "one-way partition",
+    PAUSE_CLIENT: "client pause",
+}
 
 
 def is_settle_given() -> bool:
