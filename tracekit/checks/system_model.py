@@ -105,6 +105,8 @@ def system_model(f: Faults) -> Finding:
         "failed": failed,
         "most_down": f.most_down,
         "links": links,
+        "pauses": int(f.named("fault.pause").sum()),
+        "delays": int(f.named("fault.delay").sum()),
     }
     return Finding(processes, facts=facts, remark=_remark(facts), remarkable=False)
 

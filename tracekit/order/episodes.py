@@ -33,6 +33,11 @@ class Episode:
     start: int
     end: int | None
 
+    @property
+    def is_one_way(self) -> bool:
+        """Whether only the messages from the first of two groups to the second are lost."""
+        return self.name == "fault.one-way-partition" and len(self.groups) == 2
+
 
 def episodes(trace: Trace, rows: Sequence[int]) -> list[Episode]:
     """The episodes among some events of the kinds `FAULTS`.

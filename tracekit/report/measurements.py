@@ -92,6 +92,9 @@ def faults(result: RunResult) -> str:
     # or its remark counts them
     partitions = 0 if cap is None or cap.remarkable else cap.facts.get("partitions", 0)
     phrases = [count(partitions, "partition")] if partitions else []
+    for fact, noun in (("pauses", "pause"), ("delays", "delay")):
+        if number := model.facts.get(fact):
+            phrases.append(count(number, noun))
     for way, names in model.facts.get("failed", {}).items():
         if names and way == "Byzantine":
             phrases.append(count(len(names), "Byzantine process"))

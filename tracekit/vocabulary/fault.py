@@ -39,7 +39,7 @@ FIELDS = (
 EVENTS = {
     "fault.partition": "The groups cannot communicate from now on.",
     "fault.one-way-partition": (
-        "Messages from the second group to the first are lost. The other direction still works."
+        "Messages from the first group to the second are lost. The other direction still works."
     ),
     "fault.flapping-partition": (
         "The groups briefly cannot communicate, as links go down and come back."
@@ -88,8 +88,11 @@ def _done_to_process(name: str) -> Verb:
 def describe(name: str, fields: Mapping[str, Any]) -> str:
     """Describes an event: ``partition: n1 n2 | n3``, ``slow n2``."""
     words = VERBS.get(name) or name.removeprefix("fault.").replace("-", " ")
-    if fields.get("fault.groups"):
-        words += ": " + " | ".join(str(group) for group in fields["fault.groups"])
+    groups = [str(group) for group in fields.get("fault.groups") or ()]
+    if name == "fault.one-way-partition" and len(groups) == 2:
+        words = f"one-way partition from {groups[0]} to {groups[1]}"
+    elif groups:
+        words += ": " + " | ".join(groups)
     if fields.get("fault.process") is not None:
         words += f" {fields['fault.process']}"
     return words

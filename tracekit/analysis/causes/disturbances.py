@@ -10,7 +10,7 @@ import numpy as np
 
 from tracekit.analysis.causes.calls import Call
 from tracekit.base.arrays import Bool, Int64, order_by
-from tracekit.base.words import duration
+from tracekit.base.words import duration, listed
 from tracekit.checks.leaders.check import leaderships
 from tracekit.checks.leaders.reigns import Reign
 from tracekit.checks.leaders.roles import has_leaders
@@ -235,6 +235,9 @@ def _noun(episode: Episode) -> str:
 
 
 def _clause(episode: Episode) -> str:
+    if episode.is_one_way:
+        senders, receivers = (listed(group.split()) for group in episode.groups)
+        return f"the network was cut from {senders} to {receivers}"
     if "partition" in episode.state:
         return "the network was partitioned" + (
             f" ({' | '.join(episode.groups)})" if episode.groups else ""

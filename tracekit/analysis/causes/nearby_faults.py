@@ -118,6 +118,11 @@ def _describe_state(episode: Episode, process: str) -> str:
     if episode.process == process:
         return STATES.get(episode.state, "")
     sides = [group.split() for group in episode.groups]
+    if episode.is_one_way:
+        senders, receivers = sides
+        if process in receivers:
+            return f"unable to hear from {listed(senders)}"
+        return f"unable to reach {listed(receivers)}" if process in senders else ""
     reachable = {name for side in sides if process in side for name in side}
     others = sorted({name for side in sides for name in side} - reachable)
     if episode.name != "fault.partition" or not reachable or not others:

@@ -124,7 +124,9 @@ def faults(columns: Columns) -> dict[str, Any]:
     spans = []
     for episode in episodes(trace, rows):
         what = episode.name
-        if episode.groups:
+        if episode.is_one_way:
+            what += ": from " + " to ".join(episode.groups)
+        elif episode.groups:
             what += ": " + " | ".join(episode.groups)
         spans.append(
             {

@@ -82,7 +82,7 @@ def _locate_faults(execution: Execution, axis: _Axis) -> Iterator[dict[str, Any]
         end = axis.at_row(episode.end)
         if episode.start != episode.end and start is not None and end is not None:
             yield {
-                "state": episode.state,
+                "state": "one-way partition" if episode.is_one_way else episode.state,
                 "process": episode.process,
                 "groups": episode.groups,
                 "start": start,
