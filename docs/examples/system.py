@@ -9,7 +9,7 @@ class Servers(Cluster):
     def command(self, node):
         command = ["redis-server", "--bind", "127.0.0.1", "--port", self.port(node), "--repl-diskless-sync", "no"]
         if node != "n1":
-            command += ["--replicaof", *self.proxy("n1", "client").split(":")]
+            command += ["--replicaof", *self.proxy("n1", "client", source=node).split(":")]
         return command
 
     def is_ready(self, node):
