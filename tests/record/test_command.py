@@ -24,7 +24,7 @@ from tracekit.record.systems.redis import RedisCluster
 
 pytestmark = pytest.mark.usefixtures("scratch")
 PAGE = (ROOT / "docs/guides/real-systems.md").read_text()
-ETCD, REDIS, OWN, CLUSTER = (
+ETCD, REDIS, EVENTUAL, OWN, CLUSTER = (
     line.split() for line in re.findall(r"(?s)```sh\ntracekit (.*?)```", PAGE)
 )
 SHORT = ("--duration", "300ms", "--timeout", "60s")
@@ -80,6 +80,21 @@ def test_the_example_cluster_loses_writes_when_its_primary_restarts(
         r"acknowledged writes (was|were) lost.* n1 acknowledged",
         " ".join(capsys.readouterr().out.split()),
     )
+
+
+@pytest.mark.slow
+def test_the_example_cluster_loses_writes_when_all_servers_are_killed() -> None:
+    require("redis")
+    Path("docs").symlink_to(ROOT / "docs")
+    assert tracekit(*CLUSTER, "--faults=kill-all", "--duration=2s", "--seed=1") == 1
+    assert tracekit("analyze", "history.parquet", "--check=consistency.durability") == 1
+
+
+@pytest.mark.slow
+def test_local_reads_of_etcd_are_eventually_consistent() -> None:
+    require("etcd")
+    assert tracekit(*EVENTUAL, *SHORT) == 0
+    assert read_trace("history.parquet").run.bounds == {"settle_ns": 2 * 10**9}
 
 
 def test_a_client_of_ones_own(monkeypatch: pytest.MonkeyPatch) -> None:
