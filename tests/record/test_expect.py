@@ -39,7 +39,7 @@ def record(read, *arguments):
         (ISOLATED, "eventual", 1),
         (ISOLATED, "read-your-writes", 1),
         (FIRST_REPLICA_WINS, "eventual", 0),
-        (OWN_WRITES_WIN, "read-your-writes", 0),
+        (OWN_WRITES_WIN, "causal", 0),
         (OWN_WRITES_WIN, "eventual", 1),
     ],
 )
