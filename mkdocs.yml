@@ -40,6 +40,7 @@ nav:
       - guides/pytest.md
       - guides/ci.md
       - guides/real-systems.md
+      - guides/replicated-stores.md
       - guides/databases.md
       - guides/transactions.md
       - guides/spans.md

@@ -9,7 +9,7 @@ from tracekit.inputs.whole.one_file import read_trace
 
 pytestmark = pytest.mark.usefixtures("scratch")
 DURABILITY = "consistency.durability"
-SHORT = ("--duration=100ms", "--timeout=60s", "--clients=2", "--keys=1", "--endpoints=a,b")
+SHORT = ("--duration=300ms", "--timeout=60s", "--clients=2", "--keys=1", "--endpoints=a,b")
 STORE = """
 import collections
 replicas = collections.defaultdict(dict)

@@ -5,9 +5,9 @@ from contextlib import closing
 
 import pytest
 
+from docs.examples.gossip.cluster import Replicas
 from tests.platforms import needs_unix
 from tests.record import toy_system
-from tests.record.gossip_system import Servers
 from tests.record.support import events, require, tracekit
 from tests.record.toy_server import ask
 from tracekit.inputs.whole.one_file import read_trace
@@ -23,7 +23,7 @@ SHORT = ("--duration=300ms", "--timeout=60s", "--settle=0s", "--clients=3", "--t
 
 def write_own_keys(cluster):
     for node in cluster.nodes:
-        ask(cluster.address(node), "write", node, 1)
+        ask(cluster.address(node), node, 1)
 
 
 def find_arrivals(cluster):
@@ -32,7 +32,7 @@ def find_arrivals(cluster):
         (writer, reader)
         for writer in cluster.nodes
         for reader in cluster.others(writer)
-        if ask(cluster.address(reader), "read", writer)
+        if ask(cluster.address(reader), writer, None)
     }
 
 
@@ -42,7 +42,7 @@ def find_arrivals(cluster):
 )
 def test_a_cluster_written_as_the_guide_says_keeps_its_healthy_links(one_way, from_victim):
     healthy = {("n2", "n3"), ("n3", "n2"), *from_victim}
-    with Servers(3) as cluster:
+    with Replicas(3) as cluster:
         network = host_of(cluster).network
         with Nemesis(cluster, History(Run()), print).partition("n1", one_way=one_way):
             write_own_keys(cluster)
@@ -56,9 +56,9 @@ def test_a_cluster_written_as_the_guide_says_keeps_its_healthy_links(one_way, fr
 
 @pytest.mark.slow
 def test_traffic_of_unknown_origin_is_held_back_counted_and_reported():
-    class SharedAddresses(Servers):
-        def proxy(self, target, use, source):
-            return super().proxy(target, use)
+    class SharedAddresses(Replicas):
+        def proxy(self, target, source):
+            return super().proxy(target)
 
         def fail_over(self, lost):  # It is called during the cut.
             write_own_keys(self)
@@ -108,7 +108,7 @@ def test_a_system_that_persists_passes_and_the_output_lists_its_faults(capsys):
 
 @pytest.mark.slow
 def test_only_killing_all_nodes_shows_that_a_store_keeps_nothing_on_disk():
-    with Servers(3) as cluster:
+    with Replicas(3) as cluster:
         nemesis = Nemesis(cluster, History(Run()), print)
         write_own_keys(cluster)
         for fault in ("kill", "kill-majority", "kill-all"):
@@ -129,7 +129,7 @@ def test_servers_keep_the_locale_and_the_time_zone_but_no_other_settings(monkeyp
     kept = {"LC_ALL": "C.UTF-8", "LANG": "C", "TZ": "Asia/Tokyo"}
     for name, value in {**kept, "ETCD_WAL_DIR": "wal"}.items():
         monkeypatch.setenv(name, value)
-    with Servers(1) as cluster:
+    with Replicas(1) as cluster:
         cluster.run("n1", ["env"])
         printed = cluster.log("n1").read_text().splitlines()
     assert {f"{name}={value}" for name, value in kept.items()} <= set(printed)

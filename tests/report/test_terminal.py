@@ -68,6 +68,7 @@ def test_of_many_violations_the_cause_is_explained_and_the_others_are_named() ->
         ("ben-or-coin-first", "15 instances decided", "15 decisions"),
         ("multi-paxos-shifted-catch-up", "submitted for that instance", "nobody had submitted."),
         ("raft-stale-reads", "a message that n1 sent after the read", "did not send it"),
+        ("sessions-sequential-cyclicorder", "s1's read of nil missed", "saw 1 replace nil"),
         ("txn-store-stale-snapshot", "so missed that T1 wrote 6", "later T1 wrote"),
         ("txn-store-fractured-read", "Here T2 is c4:11 and T3 is c1:8.", "T3 is c4:11"),
         ("txn-store-lost-update", "T2 read the same version", "Here T1"),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from tracekit.base.words import shorten
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import name_with
@@ -68,7 +69,7 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
         return f"applies update {fields.get('replica.update', '?')}"
     if name == "replica.state" and "replica.value" in fields and "replica.digest" not in fields:
         key = f"{fields['replica.key']} = " if "replica.key" in fields else ""
-        return f"holds {key}{fields['replica.value']}"
+        return f"holds {key}{shorten(str(fields['replica.value']), 48)}"
     if name == "replica.state":
         return f"is in state {fields.get('replica.digest', '?')}"
     if name == "replica.reset":

@@ -89,3 +89,16 @@ def test_expect_names_durability_only_if_it_leaves_it_out():
     assert "leaves out durability" in render(analyze(trace, expect="causal"))
     assert "leaves out" not in render(analyze(trace, expect="causal", check=DURABILITY))
     assert "leaves out" not in render(analyze(trace))
+
+
+def test_a_stale_read_during_a_fault_does_not_count_against_the_settling_time():
+    calls = [
+        Call("c1", "write", 1, 2, server="n1"),
+        Call("c2", "read", None, 20, server="n2"),
+        Call("r1", "read", 1, 40, server="n1"),
+        Call("r2", "read", 1, 40, server="n2"),
+    ]
+    faults = [(1, "partition", ["n1", "n2"]), (30, "heal", [])]
+    claims = ("consistency.eventual", DURABILITY)
+    trace = build("register", calls, faults, claims=claims, bounds={"settle_ns": 5 * 10**6})
+    assert analyze(trace).verdict is Verdict.HOLDS

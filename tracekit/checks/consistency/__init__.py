@@ -30,6 +30,7 @@ look at whole histories:
 =====================  ==========================================================================================
 `causal/`              causal consistency, causal convergence, causal memory, PRAM and sequential consistency
 `sessions/`            read your writes, monotonic reads, monotonic writes, writes follow reads
+`reads_from/`          for those two, which write each read saw if values are written more than once
 `convergence/`         eventual and strong eventual consistency
 `staleness/`           how many versions, and how long, reads lag behind
 `durability`           whether acknowledged updates of sets, counters and queues are there in the end

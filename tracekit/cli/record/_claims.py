@@ -6,6 +6,7 @@ from tracekit.checks.consistency import ladder
 from tracekit.checks.durability.checks import NAME as DURABILITY
 from tracekit.checks.durability.losses import WEAK_MODELS
 from tracekit.cli.record._console import refuse
+from tracekit.history.level_names import own_name
 from tracekit.history.sessions import MEMORIES
 from tracekit.record.workloads import Workload
 
@@ -34,7 +35,7 @@ def _find_model(expect: str, workload: Workload) -> str:
     """Refuses a model that could not be checked, because durability alone would then pass."""
     if workload.has_transactions:
         raise refuse("--expect", "this workload runs transactions", "use --isolation LEVEL")
-    model = MODELS.get(expect, expect)
+    model = MODELS.get(own_name(expect), expect)
     if model not in MODELS.values():
         raise refuse("--expect", f"unknown model {expect}", f"choose from {', '.join(MODELS)}")
     has_registers = workload.model.partition(":")[0] in MEMORIES

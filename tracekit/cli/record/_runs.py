@@ -40,7 +40,7 @@ FAULT_NOUNS = {
 
 
 def is_settle_given() -> bool:
-    """Whether the user chose ``--settle``. Its default says nothing about her store."""
+    """Whether the user chose ``--settle``. Its default says nothing about the store."""
     source = click.get_current_context().get_parameter_source("settle")
     return source is not ParameterSource.DEFAULT
 

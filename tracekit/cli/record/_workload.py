@@ -152,13 +152,14 @@ def _run(
     **given: Any,
 ) -> int:
     from tracekit.cli.record._runs import Runs, is_settle_given
+    from tracekit.history.level_names import own_name
     from tracekit.record.recording import Plan, record
     from tracekit.record.trial import Load
     from tracekit.trace.run import Run
 
     own = {option.name: given.pop(option.name) for option in system.options}
     runs = Runs.take_from(given)
-    is_weak = expect is not None and not expect.endswith("linearizable")
+    is_weak = expect is not None and not own_name(expect).endswith("linearizable")
     load = Load(system.workloads[workload], faults=faults or (), marks_replicas=is_weak, **given)
     plan = Plan(system, load, endpoints or (), start, own)
     _validate_servers(plan)

@@ -23,6 +23,7 @@ import numpy as np
 from tracekit.base.arrays import Int32, Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Link, Statement
+from tracekit.base.words import count
 from tracekit.checks.consistency.causal.order import Chains, EdgeKind, Edges
 from tracekit.checks.consistency.history import READS_FROM, contradiction
 from tracekit.order.happens_before import SAME_PROCESS
@@ -32,6 +33,9 @@ SEEDS = 20
 """The number of nodes of a cycle from which a shorter one is searched for."""
 
 BY_MESSAGE = Statement(Link.MESSAGE, "message")
+OVERWRITES_READ = Statement(
+    Link.OVERWRITES, "overwrites what the other read", tie="overwrites what was read at {}"
+)
 
 MAX_EVENTS = 30
 """The most operations that a witness shows. An edge that they do not explain still states its
@@ -153,7 +157,7 @@ class WitnessBuilder:
         # Reads-from edges are obvious, so they are mentioned only if there are no others.
         essential = [step for step in steps if step[2].code is not Link.READS_FROM] or steps
         clauses = [self._describe_hop(step) for step in essential]
-        more = [f"{len(clauses) - 4} more steps"] if len(clauses) > 4 else []
+        more = [count(len(clauses) - 4, "more step")] if len(clauses) > 4 else []
         return self.build(
             anomaly,
             contradiction(clauses[:4] + more, why),
@@ -173,6 +177,9 @@ class WitnessBuilder:
         if reason.code is Link.PROGRAM_ORDER:
             return f"{history.did(operation_of[start])} before it {history.does(operation_of[end], past=True)}"
         if reason.code is Link.OVERWRITES:
+            if "reader" not in reason.facts:
+                write = operation_of[end]
+                return f"{history.name(operation_of[start])} missed {history.name(write)}"
             who = reason.facts["reader"]
             first = history.value(operation_of[start])
             second = history.value(operation_of[end])
@@ -259,7 +266,9 @@ class WitnessBuilder:
         start = int(self.edges.start[e])
         end = int(self.edges.end[e])
         kind = EdgeKind(self.edges.kind[e])
-        if kind >= EdgeKind.CONFLICT:
+        if kind is EdgeKind.REPLACED:
+            return start, end, OVERWRITES_READ
+        if kind is EdgeKind.CONFLICT:
             reader = self.chains.history.who(self.chains.operation[self.edges.read[e]])
             # A template for the step.
             tie = reader.replace("{", "{{").replace("}", "}}") + " saw it overwrite {}"

@@ -18,6 +18,7 @@ from tracekit.checks.consistency.convergence.final_reads import (
     FinalReads,
     count_replicas,
     final_reads,
+    without_disturbed,
 )
 from tracekit.checks.consistency.convergence.picture import final_values
 from tracekit.checks.consistency.history import BEFORE, transactional
@@ -122,10 +123,11 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
     # Without a time to settle, only each replica's last read counts. It proves a violation only if
     # the writes to all keys had stopped.
     final = final_reads(history, settle or 0, real_time.skew_ns)
-    conclusive = final
     if settle is None:
         final = final.latest()
         conclusive = final.at_rest()
+    else:
+        final = conclusive = without_disturbed(history, final, settle + real_time.skew_ns)
     differing = final.disagreeing()
 
     is_declared = run.quiescent or settle is not None

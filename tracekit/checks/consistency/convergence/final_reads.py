@@ -12,6 +12,7 @@ from tracekit.checks.consistency.convergence.printed_values import Value, parse_
 from tracekit.checks.consistency.session_history import SessionHistory
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome
 from tracekit.history.sessions import READS, UNWRITTEN
+from tracekit.order.episodes import FAULTS, episodes
 
 SETTLE = "settle_ns"
 DECLARE_SETTLE = "--settle 5s, or however long the replicas had after the last write"
@@ -56,13 +57,14 @@ class FinalReads:
         """Keeps only each replica's last read of each key."""
         last = np.ones(len(self.entry), np.bool_)
         last[:-1] = (self.key[1:] != self.key[:-1]) | (self.replica[1:] != self.replica[:-1])
-        return self._of(last)
+        return self.keep(last)
 
     def at_rest(self) -> FinalReads:
         """Keeps only the reads that began after all writes of all keys had finished."""
-        return self._of(self.rest)
+        return self.keep(self.rest)
 
-    def _of(self, chosen: Bool) -> FinalReads:
+    def keep(self, chosen: Bool) -> FinalReads:
+        """Keeps only some reads."""
         names = ("entry", "key", "replica", "value", "unwritten", "rest")
         return replace(self, **{name: getattr(self, name)[chosen] for name in names})
 
@@ -146,6 +148,26 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
         has_changed,
         unclear,
     )
+
+
+def without_disturbed(history: SessionHistory, final: FinalReads, margin: int) -> FinalReads:
+    """Where reads disagree, drops those that began during a fault or within `margin` of its end.
+
+    The settling time does not run while a partition keeps replicas apart.
+    """
+    trace = history.execution.trace
+    operations = history.operations
+    time = trace.get(operations.real_time.column or "")
+    if time is None:
+        return final
+    rows = np.flatnonzero(trace.is_kind(*FAULTS) & time.filled)
+    start = operations.start[history.sessions.operation[final.entry]]
+    is_disturbed = np.zeros(len(start), np.bool_)
+    for episode in episodes(trace, rows[order_by(time.array[rows])].tolist()):
+        if episode.end is not None:
+            has_begun = start >= time.array[episode.start]
+            is_disturbed |= has_begun & (start - margin <= time.array[episode.end])
+    return final.keep(~(is_disturbed & isin(final.key, final.disagreeing())))
 
 
 def find_writes(operations: Operations) -> tuple[Bool, Int64]:

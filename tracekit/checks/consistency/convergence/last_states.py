@@ -203,8 +203,7 @@ class _Comparison:
         if len(unique(states.value)) > 1:
             pair = self._choose_pair(states)
             difference = f"{replicas.difference(*pair.at)}. {self._how_long(pair)}".strip()
-            changes = pair.since[pair.since != pair.at]
-            shown = [*sorted(changes, key=self.settling.rank.__getitem__), *pair.at[::-1]]
+            shown = [*pair.since[:1][pair.since[:1] != pair.at[:1]], *pair.at[::-1]]
             laggards = replicas.process[states.at[states.value == pair.value[0]]]
         else:
             difference = f"{self._describe_lack(states)}."

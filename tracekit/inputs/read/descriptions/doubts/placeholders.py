@@ -72,6 +72,8 @@ def _find_unread(description: Description) -> Iterator[tuple[Line, Clause, str]]
         own_events = [event for event in description.events if event[0] is line]
         shared = [*sorted(description.of_headers), *description.defaults]
         for name in dict.fromkeys([*line.placeholders, *clause.settings, *shared]):
+            if name == "took" and clause.is_instant:
+                continue
             if not description.is_read(name, description.events if name in shared else own_events):
                 yield line, clause, name
 
