@@ -220,7 +220,7 @@ def note_waived(
         return results
     remark = f"--expect leaves out durability (--check {DURABILITY} requires it)"
     if result.violations:
-        remark += f", and it is violated. {result.violations[0].summary}"
+        remark += f", and it is violated. {result.violations[0].summary.removesuffix('.')}"
     elif result.verdict is Verdict.HOLDS:
         remark += ", but it holds"
     by_name[DURABILITY] = amend(result, remark=remark, remarkable=True)

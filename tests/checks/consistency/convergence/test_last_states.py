@@ -6,6 +6,7 @@ import random
 import pytest
 
 import tracekit
+from tests.analysis.parts.compare import in_parts
 from tracekit.results import Verdict
 
 EVENTUAL = "consistency.eventual"
@@ -49,6 +50,17 @@ def test_the_finding_says_what_differs_and_for_how_long(judge):
     assert violation.facts["laggards"] == ["b"]
 
 
+def test_long_states_are_shown_by_what_sets_them_apart(judge):
+    common = ", ".join(f"key{number}: 0" for number in range(20))
+    log = f"a holds {{{common}, z: 1}} | b holds {{{common}, z: 2}}"
+    [violation] = judge(log, settle="1s").violations
+    assert sorted(event.text for event in violation.events) == [
+        "holds {z: 1, …}",
+        "holds {z: 2, …}",
+    ]
+    assert violation.moment["rows"]["state"]["b"]["text"] == "{z: 2, …}"
+
+
 def test_without_a_settling_time_it_says_the_same_and_names_the_option(judge):
     result = judge(APART)
     assert result.verdict is Verdict.UNKNOWN
@@ -67,6 +79,9 @@ def test_without_a_settling_time_it_says_the_same_and_names_the_option(judge):
         ("9 a holds {x, y} | 9.2 b holds {y}", "violated"),
         ("0 a holds set() | 0 b holds set() | 9 a holds {x} | 9 b holds set()", "violated"),
         ("a holds {x} | b holds {y} | a holds {x, y} | b holds {y}", "violated"),
+        ("a holds {0, 1, 1} | b holds {1, 1, 0}", "violated"),
+        ("a holds {'x, y', 'z, w'} | b holds {'x, w', 'z, y'}", "violated"),
+        ("a holds {x: {1, 2}, y: {3, 4}} | b holds {x: {1, 4}, y: {3, 2}}", "violated"),
         # A state that may be out of date proves nothing.
         (ON_CHANGE, "unknown"),
         ("10 b holds {y} | 60 a holds {x} | 70 b holds {y} | 120 a holds {x, y}", "unknown"),
@@ -105,6 +120,22 @@ def test_each_key_is_compared_by_itself(judge):
     lacking = judge(agreed, KEYED, settle="1s")
     assert lacking.reasons == ("a records a value for y, but b does not",)
     assert judge(agreed, KEYED, settle="1s", complete=True).verdict is Verdict.VIOLATED
+
+
+def test_changes_of_other_keys_show_that_the_system_was_not_idle(judge):
+    start = "0 a has x = 0 | 0 b has x = 0"
+    end = "30 a has x = 1 | 30.1 b has x = 2"
+    for time, verdict in ((10, Verdict.VIOLATED), (28, Verdict.UNKNOWN)):
+        log = f"{start} | {time} a has y = 1 | {time} b has y = 1 | {end}"
+        assert judge(log, KEYED, settle="5s").verdict is verdict
+
+
+def test_a_run_in_parts_says_that_its_states_were_not_compared(tmp_path):
+    path = tmp_path / "gossip.log"
+    path.write_text("a puts x 1\na has x = 1\nb has x = 2\n" * 20)
+    trace = tracekit.read_trace(path, lines=KEYED).declaring(False, 1)
+    result = in_parts(trace, rows=10, expect="eventual")
+    assert result[EVENTUAL].verdict is Verdict.UNKNOWN
 
 
 def test_lists_are_sets_only_if_the_description_says_so(judge):

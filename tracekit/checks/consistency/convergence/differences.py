@@ -37,6 +37,16 @@ def describe_difference(first: Value, second: Value, names: Names, key: str = ""
     return f"{key or 'the state'} is {values}"
 
 
+def contrast(values: Sequence[Value]) -> list[str]:
+    """Writes some values without the members that all of them have: ``{fig: 2, …}``."""
+    sets = [value for value in values if isinstance(value, frozenset)]
+    if len(sets) < len(values) or len(set(sets)) < 2 or not frozenset.intersection(*sets):
+        return [_brief(value) for value in values]
+    common = frozenset.intersection(*sets)
+    members = [[*sorted(map(show, own - common)), "…"] for own in sets]
+    return [shorten("{" + ", ".join(own) + "}", WIDTH) for own in members]
+
+
 def _is_collection(value: Value) -> bool:
     return type(value) in (frozenset, tuple)
 

@@ -203,7 +203,9 @@ class _Comparison:
         if len(unique(states.value)) > 1:
             pair = self._choose_pair(states)
             difference = f"{replicas.difference(*pair.at)}. {self._how_long(pair)}".strip()
-            shown = [*pair.since[:1][pair.since[:1] != pair.at[:1]], *pair.at[::-1]]
+            lagging, other = pair.at.tolist()
+            since = int(pair.since[0])
+            shown = [other, lagging] if since == lagging else [since, other, lagging]
             laggards = replicas.process[states.at[states.value == pair.value[0]]]
         else:
             difference = f"{self._describe_lack(states)}."
@@ -216,7 +218,7 @@ class _Comparison:
         violation = replicas.violation(
             "replicas-differ",
             f"The replicas did not converge: {difference}",
-            [(at, replicas.text(at)) for at in shown],
+            replicas.steps(shown),
             facts,
             missing=f"a later state of {names[0]}",
         )
@@ -259,9 +261,10 @@ class _Comparison:
         replicas = self.replicas
         table = PictureTable(replicas, [culprit])
         row = replicas.key_name(states.at[0]) or "state"
-        for number in np.argsort(states.at != culprit, kind="stable")[:MAX_SIZE]:
-            at = int(states.at[number])
-            table.add(at, row, replicas.name(at), replicas.written(at), value=states.value[number])
+        shown = states[np.argsort(states.at != culprit, kind="stable")[:MAX_SIZE]]
+        texts = replicas.contrast(shown.at.tolist())
+        for at, text, value in zip(shown.at, texts, shown.value, strict=True):
+            table.add(at, row, replicas.name(at), text, value=value)
         note = "Replicas may differ while updates propagate. Once writes stop, all must agree."
         return table.picture("The last states", replicas.names, note)
 

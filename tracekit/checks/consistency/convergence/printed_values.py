@@ -22,6 +22,11 @@ Value = Hashable
 MAX_DEPTH = 40
 CLOSING = {"{": "}", "[": "]", "(": ")"}
 
+_PLAIN = r"""[^\[\]{}(),'"\\]"""
+_MEMBER = rf"""(?:{_PLAIN}|'{_PLAIN}*'|"{_PLAIN}*")+"""
+FLAT = rf"^\{{{_MEMBER}(?:,{_MEMBER})+\}}$"
+"""Matches braces in which every comma separates two members."""
+
 _UNORDERED_NAME = r"(?:\w*(?:[Ss]et|[Mm]ap)|dict|Counter)"
 _HAS_COLLECTION = re.compile(rf"[\[{{]|^{_UNORDERED_NAME}\(")
 _STARTS_COLLECTION = re.compile(r"(?:map|#)?[\[{]")

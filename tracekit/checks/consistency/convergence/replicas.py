@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-import numpy as np
+from collections.abc import Sequence
 
-from tracekit.base.arrays import Bool, Int64
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
 from tracekit.base.immutable import immutable
-from tracekit.checks.consistency.convergence.differences import describe_difference
-from tracekit.checks.consistency.convergence.printed_values import Value, parse_value
+from tracekit.checks.consistency.convergence.differences import WIDTH, contrast, describe_difference
+from tracekit.checks.consistency.convergence.printed_values import FLAT, Value, parse_value
 from tracekit.checks.rules.facts import Facts
-from tracekit.checks.rules.timeline import Timeline
+from tracekit.checks.rules.timeline import Timeline, splitmix64
 from tracekit.execution import Execution
+from tracekit.trace.columns import matching
 
 DELIVER = "replica.deliver"
 STATE = "replica.state"
@@ -57,12 +61,12 @@ class Replicas(Timeline):
         deliveries = Deliveries(at, self.update[at], self.incarnation[at])
         self.deliveries = deliveries.first("incarnation", "update").by("at")
 
-        digest = self.values("replica.digest")
+        digest = self._spellings("replica.digest")
         self._has_digest: Bool = digest >= 0
         self.key = np.full(len(positions), -1)
         self.spelling = digest
         if (self.is_state & ~self._has_digest).any():
-            value = self.values("replica.value")
+            value = self._spellings("replica.value")
             value = np.where(value >= 0, value + digest.max() + 1, -1)
             self.key = np.where(self._has_digest, -1, self.values("replica.key"))
             self.spelling = np.where(self._has_digest, digest, value)
@@ -71,6 +75,14 @@ class Replicas(Timeline):
         self._is_unordered = bool(self.flags("replica.unordered").any())
         self._meaning_of = np.full(int(self.spelling.max(initial=0)) + 1, -1)
         self._codes: dict[Value, int] = {}
+
+    def _spellings(self, name: str) -> Int64:
+        """Like `values`, but flat sets and maps in another order have the same code."""
+        column = self.trace.get(name)
+        codes = self.values(name)
+        if column is None or column.texts is None:
+            return codes
+        return np.append(_unify_orders(column.texts), -1)[codes]
 
     def meanings(self, at: Int64) -> Int64:
         """Codes of some states, equal for equal values.
@@ -93,6 +105,23 @@ class Replicas(Timeline):
         """The state at a position, as it was recorded."""
         return str(self.value("replica.digest" if self._has_digest[at] else "replica.value", at))
 
+    def contrast(self, positions: Sequence[int]) -> list[str]:
+        """Writes some states briefly. Of long ones, only what sets them apart is kept."""
+        texts = [self.written(at) for at in positions]
+        if max(map(len, texts)) <= WIDTH:
+            return texts
+        return contrast([self.state(at) for at in positions])
+
+    def steps(self, positions: Sequence[int]) -> list[tuple[int, str]]:
+        """Describes some states as the steps of a finding."""
+        steps = []
+        for at, text in zip(positions, self.contrast(positions), strict=True):
+            key = f"{self.key_name(at)} = " if self.key[at] >= 0 else ""
+            steps.append(
+                (at, f"is in state {text}" if self._has_digest[at] else f"holds {key}{text}")
+            )
+        return steps
+
     def key_name(self, at: int) -> str:
         """The key of the state at a position; empty for a whole state."""
         return str(self.value("replica.key", at)) if self.key[at] >= 0 else ""
@@ -105,3 +134,33 @@ class Replicas(Timeline):
         return describe_difference(
             self.state(first), self.state(second), names, self.key_name(first)
         )
+
+
+def _unify_orders(texts: pa.Array) -> Int64:
+    """Maps each string to the first one that lists the same members in braces.
+
+    Most states are such strings, and parsing each of them would take ten times as long.
+    """
+    same = np.arange(len(texts))
+    flat = np.flatnonzero(matching(texts, FLAT))
+    if not len(flat):
+        return same
+    import pyarrow.compute as pc
+
+    lists = pc.split_pattern(pc.utf8_slice_codeunits(texts.take(flat), 1, -1), ",")
+    members = pc.ascii_trim_whitespace(lists.flatten()).dictionary_encode()
+    member = members.indices.to_numpy()
+    owner = pc.list_parent_indices(lists).to_numpy()
+    drawn = splitmix64(len(members.dictionary))
+    fingerprint = np.add.reduceat(drawn[member], lists.offsets.to_numpy()[:-1])
+
+    # Braces with a repeated member are a list.
+    pair = combine_codes(owner, member)
+    order = order_by(pair)
+    is_set = np.ones(len(flat), np.bool_)
+    is_set[owner[order[1:][np.diff(pair[order]) == 0]]] = False
+
+    sets = flat[is_set]
+    _, first, alike = np.unique(fingerprint[is_set], return_index=True, return_inverse=True)
+    same[sets] = sets[first[alike]]
+    return same

@@ -142,8 +142,11 @@ class Settling:
         disturbed = np.maximum(disturbed, time[self._faults].max(initial=LONG_AGO))
 
         # Only the declaration says that the system was idle before the very last records.
-        is_at_end = time[last.at] >= time[last.at].max() - min(settle, TOGETHER_NS)
-        is_current = (settled >= change_seen) | (is_at_end & self.ends_idle)
+        end = time[last.at].max()
+        is_at_end = time >= end - min(settle, TOGETHER_NS)
+        was_busy = (time[last.since[~is_at_end[last.since]]] > end - settle).any()
+        is_believed = self.ends_idle & ((last_write > LONG_AGO) | ~was_busy)
+        is_current = (settled >= change_seen) | (is_at_end[last.at] & is_believed)
         is_late: Bool = is_current & (settled >= disturbed)
         return is_late
 

@@ -114,7 +114,7 @@ def strong_eventual(replicas: Replicas) -> Finding:
             text = f"{first} had received {had} at two points, but was in different states: {how}."
 
         facts = {"updates": len(updates), "replicas": sorted({first, second})}
-        steps = [(at, replicas.text(at)) for at in pair.at]
+        steps = replicas.steps(pair.at.tolist())
         missing = f"the delivery of another update at {listed(sorted({first, second}), 'or')}"
         return replicas.violation(
             "states-differ", text, steps, facts, rivals=pair.at, missing=missing

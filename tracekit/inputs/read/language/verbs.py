@@ -80,12 +80,14 @@ def describe_other_rules(claims: Collection[str], checks: Collection[str]) -> It
 
 def describe_verbs() -> str:
     """Lists the verbs, with one line for each subject."""
+    of_domains = {name: list(domain.verbs) for name, domain in vocabularies().items()}
+    single = [own[0] for own in of_domains.values() if len(own) == 1]
     subjects = {
         "clocks": ["event", "send", "receive"],
         "calls": ["read", "write", "cas", "call", "ok", "fail", "info"],
         "isolation": list(verbs.TRANSACTION_VERBS),
-        **{name: list(domain.verbs) for name, domain in vocabularies().items() if domain.verbs},
-        "others": ["crash", "restart", *DIRECTIVES],
+        **{name: own for name, own in of_domains.items() if len(own) > 1},
+        "others": [*single, "crash", "restart", *DIRECTIVES],
     }
     return "\n".join(
         f"{subject + ':':<11}{', '.join(names)}" for subject, names in subjects.items()
