@@ -34,11 +34,14 @@ IMPORTED_ON_USE = {
     "tracekit.checks.isolation",
     "tracekit.checks.durability",
     "tracekit.checks.consistency.causal",
+    "tracekit.checks.consistency.convergence.printed_values",
+    "tracekit.checks.consistency.convergence.states",
+    "tracekit.checks.consistency.reads_from",
     "tracekit.checks.consistency.sessions",
     "tracekit.checks.consistency.linearizability.containers",
     "tracekit.checks.consistency.linearizability.repeated",
 }
-"""The packages that are not scanned for checks. Most runs need few of their modules."""
+"""The packages and modules that are not scanned for checks. Most runs need few of them."""
 
 
 def checks() -> Mapping[str, Check]:

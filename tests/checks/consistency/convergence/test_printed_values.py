@@ -5,8 +5,8 @@ import random
 
 import pytest
 
-from tracekit.checks.consistency.convergence.differences import describe_difference
 from tracekit.checks.consistency.convergence.printed_values import is_torn, parse_value
+from tracekit.checks.consistency.convergence.states.differences import describe_difference
 
 STYLES = {
     "python": ("{%s}", "{%s}", "[%s]", ", ", "%s: %s", repr),

@@ -191,6 +191,6 @@ def test_a_correct_store_passes(seed, check):
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_store_with_a_bug_is_always_decided_and_sometimes_caught(bug):
-    verdicts = {judge(run_store(seed, bug=bug), CC).verdict for seed in range(12)}
+    verdicts = {judge(run_store(seed, bug=bug), CC).verdict for seed in range(40)}
     assert Verdict.UNKNOWN not in verdicts
     assert Verdict.VIOLATED in verdicts

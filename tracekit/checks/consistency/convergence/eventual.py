@@ -66,7 +66,7 @@ def _has_reads(execution: Execution) -> bool:
 def _has_states(execution: Execution) -> bool:
     """Whether replicas record states to compare. Digests count only where no client reads."""
     trace = execution.trace.whole
-    if "replica.state" not in trace.names:
+    if "replica.state" not in trace.names or not trace.named("replica.state").any():
         return False
     return "replica.digest" not in trace or not _has_reads(execution)
 
@@ -89,7 +89,7 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
     """Once writes stop, all replicas eventually return the same value."""
     if not _has_states(execution):
         return _judge_clients(execution, options)
-    from tracekit.checks.consistency.convergence.last_states import judge_last_states
+    from tracekit.checks.consistency.convergence.states.last_states import judge_last_states
 
     by_states = judge_last_states(execution)
     if by_states.violations_total or not _has_reads(execution):

@@ -8,7 +8,6 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
-from tracekit.checks.consistency.convergence.printed_values import Value, parse_value
 from tracekit.checks.consistency.session_history import SessionHistory
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome
 from tracekit.history.sessions import READS, UNWRITTEN
@@ -197,11 +196,11 @@ def _normalize_sets(history: SessionHistory, reads: Int64, value: Int64) -> Int6
     answers = operations.returned
     if f is None or f.texts is None or answers is None or answers.texts is None:
         return value
-    if "add" in f.texts.to_pylist():
-        adds = np.flatnonzero(f.array == f.code("add"))
-    else:
-        adds = np.empty(0, np.int64)
+    if "add" not in f.texts.to_pylist():
+        return value
+    from tracekit.checks.consistency.convergence.printed_values import Value, parse_value
 
+    adds = np.flatnonzero(f.array == f.code("add"))
     set_keys = operations.keys[0][adds]
     of_sets = np.flatnonzero(isin(sessions.key[reads], set_keys) & (value > 0))
 

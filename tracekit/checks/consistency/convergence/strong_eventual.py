@@ -8,7 +8,7 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
-from tracekit.checks.consistency.convergence.replicas import DELIVER, RESET, STATE, Replicas
+from tracekit.checks.consistency.convergence.states.replicas import DELIVER, RESET, STATE, Replicas
 from tracekit.checks.rules.facts import Facts, first_difference
 from tracekit.checks.rules.rule import Finding, one, rule
 from tracekit.checks.rules.timeline import splitmix64

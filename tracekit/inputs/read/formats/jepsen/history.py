@@ -41,7 +41,6 @@ from tracekit.inputs.read.formats.jepsen.pasted import (
 )
 from tracekit.inputs.read.formats.jepsen.scan import REASONS, TYPE, Maps, scan, with_plain_spaces
 from tracekit.inputs.read.formats.jepsen.store import with_test
-from tracekit.inputs.read.formats.native.json_values import Values
 from tracekit.kernels.edn import NO_MAP, TOO_MANY, UNCLOSED
 from tracekit.trace.assemble import assemble, fits
 from tracekit.trace.columns import AnyColumn, Column, texts_of
@@ -385,6 +384,8 @@ def _convert(column: Column, wanted: Type) -> AnyColumn | None:
 
     Returns None if a value has another type. The checks that need the field then say so.
     """
+    from tracekit.inputs.read.formats.native.json_values import Values
+
     if column.texts is None:
         numbers, codes = factorize(column.array)
         distinct = numbers.tolist()

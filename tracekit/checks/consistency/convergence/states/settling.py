@@ -18,7 +18,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.convergence.final_reads import SETTLE, find_writes
-from tracekit.checks.consistency.convergence.replicas import RESET, Replicas
+from tracekit.checks.consistency.convergence.states.replicas import RESET, Replicas
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.real_time import RealTime
 from tracekit.order.episodes import FAULTS, episodes

@@ -9,8 +9,12 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
 from tracekit.base.immutable import immutable
-from tracekit.checks.consistency.convergence.differences import WIDTH, contrast, describe_difference
 from tracekit.checks.consistency.convergence.printed_values import FLAT, Value, parse_value
+from tracekit.checks.consistency.convergence.states.differences import (
+    WIDTH,
+    contrast,
+    describe_difference,
+)
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.timeline import Timeline, splitmix64
 from tracekit.execution import Execution

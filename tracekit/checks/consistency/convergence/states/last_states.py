@@ -13,8 +13,8 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.consistency.convergence.final_reads import DECLARE_SETTLE
 from tracekit.checks.consistency.convergence.printed_values import is_torn
-from tracekit.checks.consistency.convergence.replicas import Replicas
-from tracekit.checks.consistency.convergence.settling import LastStates, Settling
+from tracekit.checks.consistency.convergence.states.replicas import Replicas
+from tracekit.checks.consistency.convergence.states.settling import LastStates, Settling
 from tracekit.checks.rules.facts import first_difference
 from tracekit.checks.rules.incomplete import Scope
 from tracekit.checks.rules.picture_table import MAX_SIZE, PictureTable

@@ -1,0 +1,5 @@
+"""Compares the states that replicas record.
+
+`replicas` reads them, and `differences` says how two differ.
+`last_states` judges the end of a run, and asks `settling` which states are final.
+"""
