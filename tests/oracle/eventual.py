@@ -11,7 +11,7 @@ from tests.oracle.causal import Op
 Row = dict[str, Any]
 
 
-def converged(ops: Iterable[tuple[str, Op]]) -> bool | None:
+def converged(ops: Iterable[tuple[str, Op]], idle: Iterable[str] = ()) -> bool | None:
     """Whether all replicas answer alike in the end; None: it was not looked at, at some written
     key.
 
@@ -21,9 +21,11 @@ def converged(ops: Iterable[tuple[str, Op]]) -> bool | None:
     Operations one after the other, each with its replica, of whose reads at a key the last one
     counts. Open writes are over when they begin; a key that nothing else touches is left out, since
     nothing may have happened there.
+
+    idle: further replicas, whose calls may all have had no effect.
     """
     history = list(ops)
-    replicas = {replica for replica, _ in history}
+    replicas = {replica for replica, _ in history}.union(idle)
     heard_enough = True
     end = max(i for i, (_, op) in enumerate(history) if op.f == "w")
     sure: list[str] = []

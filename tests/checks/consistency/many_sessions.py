@@ -132,7 +132,7 @@ def eventual_problem(names: tuple[str, ...], rng: random.Random, tally: Tally) -
         return ""
     execution = Execution(builder.build())
     found = checks()[name].run(execution, execution.options)
-    agreed = converged(history)
+    agreed = converged(history, idle=[f"s{s}" for s, session in enumerate(calls) if session])
     if agreed is None:
         wanted = Verdict.UNKNOWN
     elif agreed:
