@@ -102,3 +102,15 @@ def test_a_stale_read_during_a_fault_does_not_count_against_the_settling_time():
     claims = ("consistency.eventual", DURABILITY)
     trace = build("register", calls, faults, claims=claims, bounds={"settle_ns": 5 * 10**6})
     assert analyze(trace).verdict is Verdict.HOLDS
+
+
+def test_a_replica_that_is_stale_in_a_fault_and_never_read_again_blocks_a_pass():
+    calls = [
+        Call("c1", "write", 1, 2, server="n1"),
+        Call("c2", "read", None, 20, server="n3"),
+        Call("r1", "read", 1, 40, server="n1"),
+        Call("r2", "read", 1, 40, server="n2"),
+    ]
+    faults = [(1, "partition", ["n1 n2", "n3"]), (30, "heal", [])]
+    trace = build("register", calls, faults, bounds={"settle_ns": 5 * 10**6})
+    assert analyze(trace, expect="eventual").verdict is Verdict.UNKNOWN

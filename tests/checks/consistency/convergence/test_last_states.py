@@ -122,6 +122,24 @@ def test_each_key_is_compared_by_itself(judge):
     assert judge(agreed, KEYED, settle="1s", complete=True).verdict is Verdict.VIOLATED
 
 
+def test_a_written_key_that_no_replica_prints_blocks_a_pass(judge):
+    result = judge("a puts x 1 | a puts y 2 | a has x = 1 | b has x = 1", KEYED, settle="1s")
+    assert result.reasons == ("y was written, but no replica records a value for it",)
+
+
+@pytest.mark.parametrize(("last_read", "verdict"), [(1, "holds"), ("nil", "unknown")])
+def test_equal_states_do_not_hide_reads_that_differ(judge, last_read, verdict):
+    lines = {**KEYED, "{process} gets {key} {value}": "read took=0"}
+    log = f"a puts x 1 | a has x = 1 | b has x = 1 | a gets x 1 | b gets x {last_read}"
+    assert judge(log, lines).verdict == verdict
+
+
+def test_a_stale_read_before_equal_states_does_not_block_a_pass(judge):
+    lines = {**KEYED, "{process} gets {key} {value}": "read took=0"}
+    log = "a puts x 1 | a gets x 1 | b gets x nil | a has x = 1 | b has x = 1"
+    assert judge(log, lines).verdict is Verdict.HOLDS
+
+
 def test_changes_of_other_keys_show_that_the_system_was_not_idle(judge):
     start = "0 a has x = 0 | 0 b has x = 0"
     end = "30 a has x = 1 | 30.1 b has x = 2"

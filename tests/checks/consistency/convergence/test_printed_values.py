@@ -2,6 +2,7 @@
 
 import json
 import random
+import re
 
 import pytest
 
@@ -51,7 +52,8 @@ def test_two_printed_values_are_equal_exactly_if_the_values_are():
     for value, parsed in zip(values, first, strict=True):
         assert [parsed == other for other in second] == [value == other for other in values]
         for other in second[:10]:
-            assert parsed == other or "east" in (text := describe(parsed, other)) or "west" in text
+            if parsed != other:
+                assert re.search("east|west", describe(parsed, other))
 
 
 def describe(first, second):

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, unique
+from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration
@@ -91,10 +91,11 @@ def eventual(execution: Execution, options: Options) -> CheckResult:
         return _judge_clients(execution, options)
     from tracekit.checks.consistency.convergence.states.last_states import judge_last_states
 
-    by_states = judge_last_states(execution)
-    if by_states.violations_total or not _has_reads(execution):
+    by_reads = _judge_clients(execution, options) if _has_reads(execution) else CheckResult()
+    reads_differ = bool(by_reads.facts.get("keys_that_differ"))
+    by_states = judge_last_states(execution, reads_differ=reads_differ)
+    if by_states.violations_total:
         return by_states
-    by_reads = _judge_clients(execution, options)
     return by_reads if by_reads.violations_total or by_reads.suspected else by_states
 
 
@@ -123,6 +124,7 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
     # Without a time to settle, only each replica's last read counts. It proves a violation only if
     # the writes to all keys had stopped.
     final = final_reads(history, settle or 0, real_time.skew_ns)
+    heard = final.replica_counts()
     if settle is None:
         final = final.latest()
         conclusive = final.at_rest()
@@ -137,6 +139,7 @@ def _judge_final_reads(execution: Execution, options: Options) -> CheckResult:
             *_why_unclear(history, final),
             *_why_too_few_reads(history, final),
             *_why_still_writing(history, differing, violated),
+            *_why_only_disturbed(history, final.replica_counts() < heard),
         ]
     else:
         violated = []
@@ -240,6 +243,15 @@ def _why_still_writing(
     return [
         Statement(Why.NOT_SETTLED, f"{seen}, but other keys were still being written at the time")
     ]
+
+
+def _why_only_disturbed(history: SessionHistory, has_lost_a_replica: Bool) -> list[Statement]:
+    """The reason if reads of a key differ, and all those of some replica fall into a fault."""
+    if not has_lost_a_replica.any():
+        return []
+    key = history.key_name(int(has_lost_a_replica.argmax()))
+    why = f"the reads of {key} differ during a fault, and not every replica is read again after it"
+    return [Statement(Why.NOT_SETTLED, why)]
 
 
 def _quiescence_assumption(settle: int | None) -> Statement:

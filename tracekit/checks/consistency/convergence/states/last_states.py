@@ -11,7 +11,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, duration, listed
-from tracekit.checks.consistency.convergence.final_reads import DECLARE_SETTLE
+from tracekit.checks.consistency.convergence.final_reads import DECLARE_SETTLE, find_writes
 from tracekit.checks.consistency.convergence.printed_values import is_torn
 from tracekit.checks.consistency.convergence.states.replicas import Replicas
 from tracekit.checks.consistency.convergence.states.settling import LastStates, Settling
@@ -20,7 +20,7 @@ from tracekit.checks.rules.incomplete import Scope
 from tracekit.checks.rules.picture_table import MAX_SIZE, PictureTable
 from tracekit.checks.rules.rule import Finding, judge_finding
 from tracekit.execution import Execution
-from tracekit.results import CheckResult, Violation
+from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.guesses import Guess
 
 SCOPE = Scope("replica", ("replica.digest", "replica.value"))
@@ -31,8 +31,11 @@ RECORD_AT_THE_END = "log every replica's state again at the end, once the system
 DECLARE_COMPLETE = "--complete, if the replicas log every change of their state"
 
 
-def judge_last_states(execution: Execution) -> CheckResult:
-    """Compares the last states of the replicas, for each key or as a whole."""
+def judge_last_states(execution: Execution, *, reads_differ: bool) -> CheckResult:
+    """Compares the last states of the replicas, for each key or as a whole.
+
+    reads_differ: whether the clients' last reads disagree. Only later states outweigh that.
+    """
     if execution.trace.outline is not None:
         why = "the replicas' last states are compared only if the run is checked as a whole"
         return CheckResult(reasons=(Statement(Why.OTHER_PART, why),))
@@ -44,6 +47,11 @@ def judge_last_states(execution: Execution) -> CheckResult:
 
     comparison = _Comparison(replicas)
     result = judge_finding(replicas, comparison.finding(), SCOPE)
+    if result.verdict is Verdict.HOLDS and reads_differ and comparison.settling.is_read_later():
+        why = "the replicas' last states agree, but clients still read different values"
+        return replace(
+            result, reasons=(Statement(Why.NOT_SETTLED, why),), tried=(RECORD_AT_THE_END,)
+        )
     return result if result.violations_total else replace(result, tried=comparison.advise())
 
 
@@ -182,9 +190,23 @@ class _Comparison:
             yield Statement(
                 Why.EVENTS_MISSING, self._describe_lack(self.last[self.last.key == key])
             )
+        for name in self._written_without_states()[:1]:
+            why = f"{name} was written, but no replica records a value for it"
+            yield Statement(Why.EVENTS_MISSING, why)
         for at in self.last.at[self._is_stale() & ~self.differs][:1]:
             why = f"{replicas.name(at)} may have changed after its last state ({self._place(at)})"
             yield Statement(Why.NOT_SETTLED, why)
+
+    def _written_without_states(self) -> list[str]:
+        """The keys that clients wrote and no state covers. A whole state covers all."""
+        replicas = self.replicas
+        operations = replicas.execution.operations
+        if not len(operations) or (replicas.key[self.last.at] < 0).any():
+            return []
+        key_of, names = operations.keys
+        written = [names[key] for key in unique(key_of[find_writes(operations)[0]]).tolist()]
+        recorded = set(map(replicas.key_name, self.last.first("key").at.tolist()))
+        return [str(name) for name in written if name is not None and str(name) not in recorded]
 
     def _servers(self) -> list[str]:
         return self.replicas.distinct("replica.server")
