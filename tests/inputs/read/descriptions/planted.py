@@ -53,6 +53,16 @@ CASES = {
         ["{process} {index}: {command...} => apply"],
         ("b 0: x=1", "b 0: x=2"),
     ),
+    "state": (
+        "a merged u1 / b merged u1 / a holds {x, y} / b holds {y, x}",
+        ["{process} merged {update} => replica.deliver", "{process} holds {value} => state"],
+        ("{y, x}", "{y, z}"),
+    ),
+    "state of a key": (
+        "a merged u1 / b merged u1 / a has x 1 / b has x 1",
+        ["{process} merged {update} => replica.deliver", "{process} has {key} {value} => state"],
+        ("b has x 1", "b has x 2"),
+    ),
     "apply a term": (
         "a has 1 of 4 / b has 1 of 4",
         ["{process} has {index} of {term} => apply"],
