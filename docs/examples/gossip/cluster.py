@@ -1,11 +1,10 @@
 """The gossip store and its client, for `tracekit record`. The variable BUG plants a bug.
 
-As a script, it runs three replicas under a random load, leaves them idle, and prints their logs.
+As a script, it runs three replicas with a few clients, leaves them idle, and prints their logs.
 """
 
 import json
 import os
-import random
 import socket
 import sys
 import time
@@ -40,18 +39,23 @@ class Store:
         return json.loads(self.stream.readline())
 
 
+def wait_until_visible(store, key, value):
+    while store.read(key) != value:
+        time.sleep(0.01)
+
+
 if __name__ == "__main__":
-    random.seed(1)
-    keys = ["date", "fig", "kiwi", "lime", "pear", "plum"]
     with Replicas(3) as cluster:
-        stores = [Store(cluster.address(node)) for node in cluster.nodes]
-        for number in range(1, 3000):
-            value = number if random.random() < 0.02 else None
-            random.choice(stores).call(random.choice(keys), value)
-            time.sleep(0.001)
-        for key in keys:
-            for number, store in enumerate(stores):  # These writes are concurrent.
-                store.write(key, 3000 + number)
+        n1, n2, n3 = stores = [Store(cluster.address(node)) for node in cluster.nodes]
+        for number in range(1, 21):  # n2 sees the answer, and then looks for the question.
+            n3.write("question", number)
+            wait_until_visible(n1, "question", number)
+            n1.write("answer", number)
+            wait_until_visible(n2, "answer", number)
+            n2.read("question")
+        for key in ("fig", "kiwi", "lime", "pear", "plum"):
+            for number, store in enumerate(stores, 1):  # These writes are concurrent.
+                store.write(key, number)
         time.sleep(3)
         lines = [line for node in cluster.nodes for line in cluster.log(node).read_text().splitlines(True)]
     sys.stdout.writelines(sorted(lines))
