@@ -19,7 +19,7 @@ import numpy as np
 import pytest
 
 from tests.platforms import needs_unix
-from tracekit.kernels import engine, order
+from tracekit.kernels import edn, engine, order
 from tracekit.kernels.compiled import cache, compiler, machine_code, self_test
 from tracekit.kernels.compiled.signatures import signature
 from tracekit.kernels.compiled.symbols import ENTRY, undefined_symbols
@@ -55,6 +55,30 @@ def runs_compiled(work: int) -> bool:
 
 def test_kernels_are_compiled_where_that_pays() -> None:
     assert [runs_compiled(work) for work in (MUCH - 1, MUCH, MUCH - 1)] == [False, True, False]
+
+
+def test_a_long_kernel_needs_a_larger_job_but_is_loaded_for_a_smaller_one():
+    def is_compiled(work):
+        engine._loaded.clear()
+        engine._cache_misses.clear()
+        stack = np.zeros(100, np.int64)
+        assert engine.kernels("edn", work).skip_form(b"[1 [2]] 3", 0, 9, 0, stack) == 7
+        return bool(engine._loaded)
+
+    enough = engine.repaying_work(edn.skip_form)
+    assert enough > MUCH
+    assert [is_compiled(work) for work in (enough - 1, enough, MUCH)] == [False, True, True]
+
+
+def test_a_short_kernel_needs_a_smaller_job_once_llvm_has_started():
+    enough = engine.repaying_work(order.dense)
+    assert enough < MUCH
+    out = np.empty(4, np.int64)
+    engine.kernels("order", enough).dense(VALUES, ALL, 1, out)
+    assert not engine._loaded
+    assert runs_compiled(MUCH)
+    engine.kernels("order", enough).dense(VALUES, ALL, 1, out)
+    assert len(engine._loaded) == 2
 
 
 @pytest.mark.parametrize("in_one_run", [True, False])

@@ -1,9 +1,9 @@
 """Decides whether kernels run interpreted or compiled.
 
-Small jobs run interpreted, because compiling would take longer than the job. A large job gets
-machine code, and so does a kernel whose smaller jobs have added up, in this run or in earlier ones.
-The choice never changes a result. If compiling or loading fails, kernels run interpreted and a note
-says why.
+A kernel is compiled if that takes less time than interpreting its job, so a long kernel needs a
+larger job than a short one. It is also compiled once its smaller jobs have added up, in this run or
+in earlier ones. The choice never changes a result. If compiling or loading fails, kernels run
+interpreted and a note says why.
 """
 
 from __future__ import annotations
@@ -21,8 +21,12 @@ from tracekit.base.threads import require_memory
 from tracekit.kernels.compiled.widening import interpret
 
 COMPILE_FROM = 50_000
-"""The work (events, or search steps) from which it pays to compile a kernel, or to start LLVM to
-load one."""
+"""The work (events, or search steps) from which it pays to start LLVM, and to compile a kernel of
+`TYPICAL_BYTECODE`."""
+TYPICAL_BYTECODE = 2000
+"""The time to compile a kernel grows in proportion to the bytes of its bytecode."""
+OVERHEAD_BYTECODE = 400
+"""Even an empty kernel takes as long as this many bytes would."""
 LOAD_SPEEDUP = 1000
 """Loading a compiled kernel is this many times faster, once LLVM has started."""
 COMPILE_AFTER_MS = 250
@@ -96,8 +100,10 @@ class Kernels:
         key = function, signature(arguments)
         if key in _loaded:
             return _loaded[key]
-        may_compile = self._work >= COMPILE_FROM or _time_interpreted(function) >= COMPILE_AFTER_MS
-        may_load = key not in _cache_misses and bool(_loaded)
+        may_use_llvm = bool(_loaded) or self._work >= COMPILE_FROM
+        repays_now = may_use_llvm and self._work >= repaying_work(function)
+        may_compile = repays_now or _time_interpreted(function) >= COMPILE_AFTER_MS
+        may_load = may_use_llvm and key not in _cache_misses
         if not (may_compile or may_load) or not _has_llvm():
             return function
 
@@ -115,6 +121,19 @@ class Kernels:
             return function
         _loaded[key] = compiled
         return compiled
+
+
+def repaying_work(function: FunctionType) -> int:
+    """The work for which interpreting a kernel takes about as long as compiling it."""
+    bytecode = sum(len(part.__code__.co_code) for part in _with_callees(function))
+    return COMPILE_FROM * (OVERHEAD_BYTECODE + bytecode) // TYPICAL_BYTECODE
+
+
+@cache
+def _with_callees(function: FunctionType) -> frozenset[FunctionType]:
+    named = (function.__globals__.get(name) for name in function.__code__.co_names)
+    callees = (value for value in named if isinstance(value, FunctionType))
+    return frozenset([function]).union(*map(_with_callees, callees))
 
 
 def _time_interpreted(function: FunctionType) -> float:

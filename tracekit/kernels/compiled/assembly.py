@@ -47,6 +47,7 @@ class Assembly:
         """For each enclosing loop, the labels for `continue` and for `break`."""
         self.may_fail = False
         """Whether this function, or one that it calls, allocates memory or checks an index."""
+        self.lines_in_callees = 0
         self._failure = self.variable(ZERO)
 
     def register(self, type: str) -> Scalar:
@@ -115,6 +116,11 @@ class Assembly:
     def jump(self, label: str) -> None:
         """Continues at a label. What follows is unreachable until the next `enter`."""
         self._lines += [f"br label %{label}", f"{self.label()}:"]
+
+    def jump_if(self, condition: Scalar, label: str) -> None:
+        """Continues at a label if the condition is true."""
+        following = self.label()
+        self._lines += [f"br {condition}, label %{label}, label %{following}", f"{following}:"]
 
     def jump_unless(self, condition: Scalar, label: str) -> None:
         """Continues at a label if the condition is false."""
@@ -200,6 +206,11 @@ class Assembly:
             f"define internal {returned.type} @{name}({parameter_list(parameters)}) nounwind {{"
         )
         return "\n".join([header, *self._prologue, *self._lines, f"ret {returned}", "}"])
+
+
+def always_inlined(definition: str) -> str:
+    """Marks a function that `Assembly.finish` has written, so that its calls are replaced by it."""
+    return definition.replace("nounwind {", "nounwind alwaysinline {", 1)
 
 
 def structure(value: Value) -> str:

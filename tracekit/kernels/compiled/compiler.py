@@ -30,15 +30,35 @@ def compile_kernel(function: FunctionType, types: Types) -> bytes:
     body = translate(function, arguments, len(result_types(function)), ENTRY, checks_indices(types))
     module = llvm.parse_assembly(header + body)
     module.verify()
-
-    # Higher settings take twice as long to compile, and the kernels run no faster.
-    options = llvm.create_pipeline_tuning_options(speed_level=1)
-    options.inlining_threshold = 100
-    options.loop_vectorization = True
-    options.loop_unrolling = options.loop_interleaving = False
-    passes = llvm.create_pass_builder(machine, options)
-    passes.getModulePassManager().run(module, passes)
+    _optimize(module, machine)
     return bytes(machine.emit_object(module))
+
+
+def _optimize(module: Any, machine: Any) -> None:
+    """Runs a few passes, each once.
+
+    With LLVM's own lightest pipeline, compiling takes twice as long and the kernels run no faster.
+    """
+    passes = llvm.create_new_module_pass_manager()
+
+    # Move variables into registers.
+    passes.add_sroa_pass()
+    passes.add_simplify_cfg_pass()
+
+    # Inline what the translator has marked, and pass fewer arguments to the rest.
+    passes.add_always_inliner_pass()
+    passes.add_global_dead_code_eliminate_pass()
+    passes.add_ipsccp_pass()
+    passes.add_dead_arg_elimination_pass()
+
+    # Simplify the result, and test a loop's condition at its end.
+    passes.add_instruction_combine_pass()
+    passes.add_jump_threading_pass()
+    passes.add_simplify_cfg_pass()
+    passes.add_loop_rotate_pass()
+    passes.add_simplify_cfg_pass()
+
+    passes.run(module, llvm.create_pass_builder(machine, llvm.create_pipeline_tuning_options()))
 
 
 def load(object_file: bytes) -> tuple[int, object]:

@@ -9,6 +9,8 @@ import ast
 import builtins
 import inspect
 import linecache
+from collections import ChainMap
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache
 from itertools import count
@@ -18,7 +20,13 @@ from typing import Any
 import numpy as np
 
 from tracekit.kernels.compiled import arrays, library, numbers
-from tracekit.kernels.compiled.assembly import DECLARATIONS, Assembly, parameter_list, structure
+from tracekit.kernels.compiled.assembly import (
+    DECLARATIONS,
+    Assembly,
+    always_inlined,
+    parameter_list,
+    structure,
+)
 from tracekit.kernels.compiled.values import (
     INTEGER,
     ONE,
@@ -36,6 +44,12 @@ from tracekit.kernels.compiled.values import (
     scalars,
     type_of,
 )
+
+MAX_INLINED = 400
+"""A function is copied into its callers if it has at most this many lines, with all that it calls,
+or if only one place calls it."""
+
+_MEMBERSHIP = (ast.In, ast.NotIn)
 
 
 def translate(
@@ -80,16 +94,26 @@ define i64 @{entry}(ptr %inputs, ptr %outputs) nounwind {{
 %failure = extractvalue {{i64}} %returned, 0
 ret i64 %failure
 }}"""
-    return "\n".join(
-        [DECLARATIONS, *module.definitions, code.finish("unpack", (inputs, outputs), ()), wrapper]
-    )
+    unpack = code.finish("unpack", (inputs, outputs), ())
+    return "\n".join([DECLARATIONS, *module.tables, *module.definitions(), unpack, wrapper])
 
 
-@dataclass(frozen=True)
+@dataclass
 class _Callee:
+    """A translated function.
+
+    Attributes
+    ----------
+    lines: its size, with that of the functions it calls.
+    calls: the number of places that call it.
+    """
+
     name: str
     result: Value
     may_fail: bool
+    definition: str
+    lines: int
+    calls: int = 0
 
 
 class _Module:
@@ -100,8 +124,14 @@ class _Module:
 
     def __init__(self, checks_indices: bool) -> None:
         self.checks_indices = checks_indices
-        self.definitions: list[str] = []
+        self.tables: list[str] = []
         self._callees: dict[tuple[FunctionType, Value], _Callee | None] = {}
+
+    def definitions(self) -> Iterator[str]:
+        """The text of each function. Call it last, when all calls are known."""
+        for callee in filter(None, self._callees.values()):
+            is_inlined = callee.calls == 1 or callee.lines <= MAX_INLINED
+            yield always_inlined(callee.definition) if is_inlined else callee.definition
 
     def call(self, code: Assembly, function: FunctionType, arguments: tuple[Value, ...]) -> Value:
         """Adds a call, and returns its result."""
@@ -114,6 +144,8 @@ class _Module:
         callee = self._callees[key]
         if callee is None:
             raise Unsupported("a kernel cannot be recursive")
+        callee.calls += 1
+        code.lines_in_callees += callee.lines
         returns = structure(callee.result)
         returned = code.compute(
             returns, f"call {returns} @{callee.name}({parameter_list(arguments)})"
@@ -139,9 +171,9 @@ class _Module:
         if not isinstance(value, bytes | np.ndarray):
             raise Unsupported(f"there are no values of type {type(value).__name__}")
         table = np.array(memoryview(value) if isinstance(value, bytes) else value, order="C")
-        name = f"@table.{len(self.definitions)}"
+        name = f"@table.{len(self.tables)}"
         data = "".join(f"\\{byte:02x}" for byte in table.tobytes())
-        self.definitions.append(f'{name} = private constant [{table.nbytes} x i8] c"{data}"')
+        self.tables.append(f'{name} = private constant [{table.nbytes} x i8] c"{data}"')
         shape = tuple(map(integer, table.shape))
         strides = tuple(map(integer, table.strides))
         return Array(table.dtype, True, Scalar(POINTER, name), shape, strides)
@@ -166,7 +198,7 @@ class _Function:
         self._variables: dict[str, Value] = {}
 
     def translate(self, name: str, arguments: tuple[Value, ...]) -> _Callee:
-        """Adds the function to the module."""
+        """Translates the function for arguments of these types."""
         code = self._code
         source = self._function.__code__
         definition = _definitions(source.co_filename)[source.co_name]
@@ -180,8 +212,9 @@ class _Function:
             self._set(parameter.arg, value)
         self._block(definition.body)
         result = self._variables.get("return", ())
-        self._module.definitions.append(code.finish(name, parameters, result))
-        return _Callee(name, result, code.may_fail)
+        text = code.finish(name, parameters, result)
+        lines = text.count("\n") + code.lines_in_callees
+        return _Callee(name, result, code.may_fail, text, lines)
 
     def _set(self, name: str, value: Value) -> None:
         if name not in self._variables:
@@ -225,7 +258,7 @@ class _Function:
             case ast.If(test, body, otherwise):
                 other = code.label()
                 done = code.label()
-                code.jump_unless(self._condition(test), other)
+                self._branch(test, False, other)
                 self._block(body)
                 code.jump(done)
                 code.enter(other)
@@ -236,7 +269,7 @@ class _Function:
                 done = code.label()
                 code.enter(again)
                 with code.loop(again, done):
-                    code.jump_unless(self._condition(test), done)
+                    self._branch(test, False, done)
                     self._block(body)
                 code.jump(again)
                 code.enter(done)
@@ -332,7 +365,32 @@ class _Function:
         return as_number(self._value(expression))
 
     def _condition(self, expression: ast.expr) -> Scalar:
+        match expression:
+            case ast.Compare(left, [operator], [right]) if type(operator) not in _MEMBERSHIP:
+                operands = self._number(left), self._number(right)
+                return numbers.compare(self._code, type(operator), *operands)
         return numbers.is_true(self._code, self._number(expression))
+
+    def _branch(self, test: ast.expr, outcome: bool, label: str) -> None:
+        """Continues at the label if the test has this outcome.
+
+        Jumping at once, without a variable for each truth value, leaves LLVM much less to simplify.
+        """
+        code = self._code
+        match test:
+            case ast.UnaryOp(ast.Not(), operand):
+                self._branch(operand, not outcome, label)
+            case ast.BoolOp(operator, [*firsts, last]):
+                deciding = isinstance(operator, ast.Or)
+                done = code.label()
+                for operand in firsts:
+                    self._branch(operand, deciding, label if deciding is outcome else done)
+                self._branch(last, outcome, label)
+                code.enter(done)
+            case _ if outcome:
+                code.jump_if(self._condition(test), label)
+            case _:
+                code.jump_unless(self._condition(test), label)
 
     def _global(self, expression: ast.expr) -> Any:
         """What a name outside the function refers to, such as `min`, `np.zeros` or a constant."""
@@ -340,7 +398,7 @@ class _Function:
             case ast.Name(name) if name in self._function.__code__.co_varnames:
                 raise Unsupported(f"{name} is used above its first assignment")
             case ast.Name(name):
-                return {**vars(builtins), **self._function.__globals__}[name]
+                return ChainMap(self._function.__globals__, vars(builtins))[name]
             case ast.Attribute(ast.Name("np"), name):
                 return getattr(np, name)
         raise Unsupported(f"`{ast.unparse(expression)}` is not available")
@@ -394,7 +452,7 @@ class _Function:
         code = self._code
         other = code.label()
         done = code.label()
-        code.jump_unless(self._condition(test), other)
+        self._branch(test, False, other)
         first = self._value(yes)
         result = code.variable(first)
         code.store(result, first)
@@ -423,7 +481,7 @@ class _Function:
     ) -> Value:
         """A chain of comparisons, or a test of membership in a tuple."""
         code = self._code
-        if isinstance(operators[0], ast.In | ast.NotIn):
+        if isinstance(operators[0], _MEMBERSHIP):
             members = self._value(operands[0])
             absent = integer(isinstance(operators[0], ast.NotIn))
             if len(operands) > 1 or not isinstance(members, tuple):

@@ -370,7 +370,7 @@ class Sweep:
         interpreted = work < COMPILE_FROM
         steps = min(INTERPRETED_STEPS_PER_TURN if interpreted else STEPS_PER_TURN, most)
         self.progress[layout.STEPS] = steps
-        run = kernels("linearizability_search", work=max(work, INTERPRETED_STEPS_PER_TURN))
+        run = kernels("linearizability_search", work=max(work, steps, INTERPRETED_STEPS_PER_TURN))
         arrays = (
             self.events,
             self.keys,
