@@ -16,9 +16,10 @@ must exit with 0 if the history is valid and with 1 if not:
     VERISTRONG   github.com/CzxingcHen/VeriStrong, for snapshot isolation
     GO_ELLE      a program with pkg/elle of github.com/pingcap/tipocket, for strict serializability
 
-Other lines are compared with the same run from Parquet, with a later run, or with the unavoidable
-work of reading the columns, parsing the JSON or importing the libraries. If SCALE holds a factor,
-such as 0.1, every line is instead compared with the same workload at that multiple of its size.
+Other lines are compared with the same run from Parquet, with a later run, with a like input, or
+with the unavoidable work of reading the columns, extracting the fields, parsing the JSON or
+importing the libraries. If SCALE holds a factor, such as 0.1, every line is instead compared with
+the same workload at that multiple of its size.
 
 `benchmarks.against` compares the lines with another commit.
 """
@@ -35,6 +36,7 @@ from dataclasses import dataclass
 from importlib.metadata import version
 from pathlib import Path
 
+from benchmarks.everyday import SERVICE_LINES
 from benchmarks.measure import Cost, medians, ratios, run
 
 ROOT = Path(__file__).parents[1]
@@ -50,7 +52,17 @@ PARSE_JSON = (
 )
 PARSE_OTLP = """import sys, opentelemetry.proto.trace.v1.trace_pb2 as otlp
 otlp.TracesData.FromString(open(sys.argv[1], 'rb').read())"""
+EXTRACT_FIELDS = r"""import sys, duckdb, pyarrow
+pattern = r'^(\S+ \S+) .*client=(\S+) op=(get|put) key=(\S+) value=(\S+) status=ok took=(\S+)'
+fields = duckdb.sql(
+    "select unnest(regexp_extract(line, $1, ['time', 'client', 'op', 'key', 'value', 'took'])) "
+    "from read_csv($2, columns = {'line': 'varchar'}, delim = chr(1), quote = '', header = false, "
+    "auto_detect = false) where regexp_matches(line, $1)",
+    params=[pattern, sys.argv[1]],
+)
+pyarrow.table(fields)"""
 BASELINES = {
+    "DuckDB": [*PYTHON, EXTRACT_FIELDS],
     "protobuf": [*PYTHON, PARSE_OTLP],
     "columns": [*PYTHON, READ_COLUMNS],
     "orjson": [*PYTHON, PARSE_JSON],
@@ -68,6 +80,7 @@ PEERS = {
 """The format that each peer reads. Porcupine needs its own only in place of Parquet."""
 PARQUET = "Parquet"
 LATER_RUN = "later run"
+LIKE = "like input"
 SAMPLE = str(ROOT / "sample_traces" / "raft-figure8.parquet")
 
 
@@ -79,22 +92,32 @@ class Line:
         ``--help``.
     other: what tracekit is compared with. Beside `LATER_RUN`, it starts with an empty cache of
         compiled kernels.
+    like: for `LIKE`, the other recording and its options.
+    is_unknown: whether the recording gets no verdict.
     """
 
     work: str
     recording: str
     options: str
     other: str
+    like: tuple[str, str] = ("", "")
+    is_unknown: bool = False
 
     @property
     def exit_code(self) -> int:
-        """1 if the recording has a violation."""
+        """1 if the recording has a violation, and 3 if it gets no verdict."""
+        if self.is_unknown:
+            return 3
         return int("-broken" in self.recording or self.recording == SAMPLE)
 
 
 LINEAR = "--check consistency.linearizable"
 CAUSAL = "--check consistency.causal-convergence"
 SERIALIZABLE = "--expect strong-session-serializable"
+DESCRIBED = " ".join(f"--line {shlex.quote(template)}" for template in SERVICE_LINES)
+KV = "--model 'kv:initial=\"\"'"
+LEADERS = "--line '{process} leads term {term} => leader'"
+SECTIONS = f"{LEADERS} --line 'starting test {{}} => new-run'"
 LINES = (
     Line("register, 1000 keys", "register-1000.parquet", LINEAR, "PORCUPINE"),
     Line("register, a stale read", "register-1000-broken.parquet", LINEAR, "PORCUPINE"),
@@ -145,6 +168,22 @@ LINES = (
     Line("first run: register from EDN", "register-1000.edn", "", LATER_RUN),
     Line("first run: Raft, 1.18M events", "raft.parquet", "", LATER_RUN),
     Line("first run: timeouts, 2k", "timeouts.edn", "", LATER_RUN),
+    Line("first run: hot keys, 20k", "timeouts-hot-keys.edn", "", LATER_RUN),
+    Line("everyday: --line, 50 MB", "service-50MB.log", DESCRIBED, "DuckDB"),
+    Line("everyday: unknown log, 10 MB", "service.log", "",
+         LIKE, ("service.log", DESCRIBED), is_unknown=True),
+    Line("everyday: 30 sections", "tests.log", SECTIONS,
+         LIKE, ("tests.log", LEADERS)),
+    Line("everyday: a timed violation", "set-broken.jsonl", "--model set",
+         LIKE, ("set-broken-numbered.jsonl", "--model set")),
+    Line("everyday: plain appends, 30k", "appends.jsonl", "--model log",
+         LIKE, ("appends-as-txn.jsonl", "--expect strict-serializable")),
+    Line("everyday: read committed, 20k", "read-committed.jsonl", "",
+         LIKE, ("read-committed.jsonl", "--expect read-committed")),
+    Line("everyday: kv, 10 broken keys", "kv-50-broken.jsonl", KV,
+         LIKE, ("kv-50.jsonl", KV)),
+    Line("everyday: the README's report", "raft-readme.parquet", "--report report.html",
+         LIKE, ("raft-readme.parquet", "")),
     Line("small history, start-up", "small.edn", "", "libraries"),
     Line("small trace", SAMPLE, "", "libraries"),
     Line("--help", "", "", "click"),
@@ -200,6 +239,10 @@ def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
         reads_the_same = line.other == "PORCUPINE" and not line.recording.endswith(".parquet")
         own = path if reads_the_same else recording(f"{workload}.{PEERS[line.other]}", folder)
         return line.other, [*peer, own], line.exit_code
+    if line.other == LIKE:
+        like = Line(line.work, *line.like, LIKE)
+        command = [*tracekit_in(ROOT), *arguments(like, recording(like.recording, folder))]
+        return LIKE, command, like.exit_code
     if line.other == PARQUET:
         return (
             PARQUET,

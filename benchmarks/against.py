@@ -32,7 +32,7 @@ from benchmarks.measure import Cost, ratios, run
 TOLERANCE = 1.1
 MIN_PAIRS = 2
 MAX_PAIRS = 7
-NEVER_SCALED = ("small.edn", "timeouts", "documents")
+NEVER_SCALED = ("small.edn", "timeouts", "documents", "set-", "kv-50", "raft-readme")
 """How the names of the recordings start that are small already."""
 
 

@@ -22,7 +22,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from benchmarks import etcd, raft, registers
+from benchmarks import etcd, everyday, raft, registers
 from benchmarks.workloads import WORKLOADS
 from benchmarks.workloads.timeouts import RegisterTest
 
@@ -305,6 +305,15 @@ RECORDINGS: dict[str, tuple[Callable[[Path, int], None], int]] = {
     "timeouts.edn": (register_test, 2000),
     "timeouts-broken.edn": (partial(register_test, bug="wiped-key"), 2000),
     "timeouts-hot-keys.edn": (partial(register_test, clients=30, keys=100, timeouts=0.02), 20_000),
+    "service.log": (everyday.service_log, 10 * MILLION),
+    "service-50MB.log": (everyday.service_log, 50 * MILLION),
+    "tests.log": (everyday.log_of_tests, 30),
+    "set-broken.jsonl": (partial(everyday.set_that_loses_members, is_timed=True), 600),
+    "set-broken-numbered.jsonl": (partial(everyday.set_that_loses_members, is_timed=False), 600),
+    "appends.jsonl": (partial(everyday.appends, as_transactions=False), 30_000),
+    "appends-as-txn.jsonl": (partial(everyday.appends, as_transactions=True), 30_000),
+    "read-committed.jsonl": (everyday.read_committed, 20_000),
+    "raft-readme.parquet": (simulated, 1000),
     "documents.jsonl": (documents, 20_000),
     "small.edn": (partial(register_test, clients=5), 50),
     "small-histories": (small_histories, 50_000),

@@ -18,6 +18,18 @@ from tracekit.cli.main import main
 from tracekit.inputs.whole.one_file import read_trace
 
 SMALL = 2000
+SIZES = {
+    "raft.parquet": 50,
+    "raft-readme.parquet": 50,
+    "etcd.log": 10**5,
+    "etcd.wal": 10**5,
+    "service.log": 10**5,
+    "service-50MB.log": 10**5,
+    "tests.log": 3,
+    "set-broken.jsonl": 200,
+    "small-histories": 200,
+}
+"""The sizes of the recordings whose unit is not an event or a call, or that are slow to check."""
 
 
 def small(name, folder, size=SMALL):
@@ -33,9 +45,7 @@ def small(name, folder, size=SMALL):
 )
 def test_every_line_has_the_verdict_that_the_table_expects(line, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    size = {"raft.parquet": 50, "etcd.log": 10**5, "etcd.wal": 10**5, "small-histories": 200}.get(
-        line.recording, SMALL
-    )
+    size = SIZES.get(line.recording, SMALL)
     path = small(
         line.recording, tmp_path, 60_000 if line.recording.endswith("-broken.parquet") else size
     )

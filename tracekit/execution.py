@@ -121,8 +121,7 @@ class Budget:
     interrupted: bool = False
 
     def __post_init__(self) -> None:
-        counted = _COUNTED.get()
-        if counted is not None:
+        for counted in _COUNTED.get():
             counted.append(self)
 
     def take(self, steps: int) -> None:
@@ -145,7 +144,7 @@ class Budget:
         return Statement(Why.BUDGET, f"the {self.seconds:g} s budget ran out")
 
 
-_COUNTED: ContextVar[list[Budget] | None] = ContextVar("counted budgets", default=None)
+_COUNTED: ContextVar[tuple[list[Budget], ...]] = ContextVar("counted budgets", default=())
 _WATCHER: ContextVar[Callable[[Budget], None] | None] = ContextVar("budget watcher", default=None)
 
 
@@ -163,10 +162,10 @@ def watching_budgets(watch: Callable[[Budget], None]) -> Iterator[None]:
 def counting_budgets() -> Iterator[list[Budget]]:
     """Collects the budgets of all searches that start within the block.
 
-    A caller can then charge for their steps.
+    A caller can then charge for their steps. Blocks may be nested.
     """
     budgets: list[Budget] = []
-    token = _COUNTED.set(budgets)
+    token = _COUNTED.set((*_COUNTED.get(), budgets))
     try:
         yield budgets
     finally:

@@ -42,6 +42,8 @@ WORKLOADS: dict[str, tuple[Callable[[int], Calls | Sessions | ListAppends], int]
     "register-1000-broken": (partial(registers, keys=1000, stale=True), MILLION),
     "kv-100k": (partial(appended_texts, clients=15, keys=15), 100_000),
     "kv-1M": (partial(appended_texts, clients=15, keys=15), MILLION),
+    "kv-50": (partial(appended_texts, clients=50, keys=10), 2000),
+    "kv-50-broken": (partial(appended_texts, clients=50, keys=10, stale_share=0.2), 2000),
     "cas-100k": (compare_and_set, 100_000),
     "cas-1M": (partial(compare_and_set, keys=1000), MILLION),
     "queue": (partial(collection, "queue"), MILLION),

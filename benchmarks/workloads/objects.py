@@ -120,21 +120,29 @@ def compare_and_set(calls: int, keys: int = 10, clients: int = 10, values: int =
     )
 
 
-def appended_texts(calls: int, clients: int, keys: int, put_share: float = 0.1) -> Calls:
+def appended_texts(
+    calls: int, clients: int, keys: int, put_share: float = 0.1, stale_share: float = 0.0
+) -> Calls:
     """The linearizable store of MIT's 6.5840: half of the calls append `x CLIENT NUMBER y`, the
     others put or get.
+
+    stale_share: the share of gets that return what the key held 200 calls earlier at most.
     """
     random = np.random.default_rng(4)
     schedule = Schedule.draw(random, calls, clients)
     function = random.choice(3, calls, p=(0.5 - put_share, put_share, 0.5))
     key = random.integers(0, keys, calls)
+    is_stale = random.random(calls) < stale_share
     state = [""] * keys
+    cached = list(state)
     counts = [0] * clients
     arguments: list[str | None] = [None] * calls
     results: list[str | None] = [None] * calls
     for call, (f, k, client) in enumerate(np.c_[function, key, schedule.client].tolist()):
+        if call % 200 == 0:
+            cached = list(state)
         if f == 0:
-            results[call] = f'"{state[k]}"'
+            results[call] = f'"{cached[k] if is_stale[call] else state[k]}"'
             continue
         piece = f"x {client} {counts[client]} y"
         counts[client] += 1

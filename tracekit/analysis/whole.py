@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence, Set
+from contextlib import nullcontext
 from dataclasses import replace
 
 from tracekit.analysis.blame import assign_blame
@@ -26,6 +27,7 @@ from tracekit.execution import Execution, Interrupted, Options
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import check_names
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import Guess
 from tracekit.trace.memory import is_lack_of_memory
 from tracekit.trace.packed import MIN_PACKED
@@ -148,12 +150,19 @@ def _judge(
     chosen, required = request.choose(applicable, execution)
     if only is not None:
         chosen = {name: candidate for name, candidate in chosen.items() if name in only}
-    spare_s = float("inf") if request.everything else effort.allowance(required, execution)
-    by_name, skipped = run_checks(chosen, execution, required, request.asked, spare_s, progress)
-    results = request.label(by_name, required, execution)
-    return results, describe_unchecked(
-        applicable, execution, skipped, len(applicable) - len(chosen)
-    )
+
+    allowance = effort.Allowance.of_run(request.everything)
+    # Whether a drafted log's violation is believed depends on its witness, so none is cut short.
+    is_drafted = any(account.reader == DRAFTED for account in execution.trace.accounts)
+    with nullcontext() if is_drafted else allowance.in_force():
+        by_name, skipped = run_checks(
+            chosen, execution, required, request.asked, allowance, progress
+        )
+
+    phrases = describe_unchecked(applicable, execution, skipped, len(applicable) - len(chosen))
+    for what in allowance.cut_short:
+        phrases += (Statement(Why.BUDGET, f"{what} (expensive; --all allows more)", skipped=what),)
+    return request.label(by_name, required, execution), phrases
 
 
 def run_checks(
@@ -161,14 +170,13 @@ def run_checks(
     execution: Execution,
     required: Collection[str],
     asked: Collection[str],
-    spare_s: float,
+    allowance: effort.Allowance,
     progress: Progress | None,
 ) -> tuple[dict[str, CheckResult], list[str]]:
     """Returns the results by name, and the optional checks that were skipped as too expensive.
 
     Required checks run first. A check whose result follows from the ladder is not run, unless it is
     `asked` for.
-    spare_s: what the optional checks may cost together, as `effort` estimates it.
     """
     results_by_name: dict[str, CheckResult] = {}
     skipped: list[str] = []
@@ -182,22 +190,29 @@ def run_checks(
         if progress:
             progress(name, done, len(applicable))
         answer = None if name in asked else ladder.follows(name, results_by_name, models)
-        cost = 0.0 if name in required else effort.seconds(name, execution)
+        if name in required:
+            allowance.earn(effort.seconds(name, execution))
+        is_limited = _is_limited(name, required, results_by_name, models)
+        is_too_costly = is_limited and effort.seconds(name, execution) > allowance.left()
         if answer is not None:
             results_by_name[name] = answer
         elif interrupted:
             results_by_name[name] = CheckResult(
                 reasons=(Statement(Why.INTERRUPTED, "interrupted before this check started"),)
             )
-        elif name not in required and (applicable[name].search or cost > spare_s):
+        elif is_too_costly or (name not in required and applicable[name].search):
             skipped.append(name)
         else:
-            spare_s -= cost
             if family not in ("", applicable[name].family) and len(execution.trace) >= MIN_PACKED:
                 execution.release()
             family = applicable[name].family
             try:
-                results_by_name[name] = _run(applicable[name], execution, name in required)
+                if not is_limited:
+                    results_by_name[name] = _run(applicable[name], execution, name in required)
+                elif (result := _run_within(allowance, applicable[name], execution)) is not None:
+                    results_by_name[name] = result
+                else:
+                    skipped.append(name)
             except Interrupted as stopped:
                 interrupted = True
                 results_by_name[name] = stopped.result
@@ -228,12 +243,43 @@ def run_checks(
     return results_by_name, [name for name in skipped if name not in results_by_name]
 
 
-def _run(candidate: Check, execution: Execution, required: bool) -> CheckResult:
+def _is_limited(
+    name: str, required: Collection[str], results: Mapping[str, CheckResult], models: Set[str]
+) -> bool:
+    """Whether a check draws on the allowance for optional work.
+
+    A model that could settle an undecided required one does not, so the allowance changes no verdict.
+    """
+    if name in required or name not in effort.COSTS:
+        return False
+    return name not in models or not any(
+        name in ladder.implied(other) or other in ladder.implied(name)
+        for other, result in results.items()
+        if other in required and other in models and result.verdict is Verdict.UNKNOWN
+    )
+
+
+def _run_within(
+    allowance: effort.Allowance, candidate: Check, execution: Execution
+) -> CheckResult | None:
+    """Runs an optional check. The result is None if only the allowance left it undecided."""
+    most_s = min(execution.options.budget_s, effort.SEARCH_S)
+    search_s = min(most_s, effort.allowance_in_force().left())
+    with allowance.spending(effort.seconds(candidate.name, execution)):
+        result = _run(candidate, execution, False, search_s)
+    ran_out = result.verdict is Verdict.UNKNOWN and has_code(result.reasons, Why.BUDGET)
+    return None if ran_out and search_s < most_s else result
+
+
+def _run(
+    candidate: Check, execution: Execution, required: bool, search_s: float = effort.SEARCH_S
+) -> CheckResult:
+    """search_s: the budget of a check that is not required."""
     started = time.perf_counter()
     missing = _unusable_columns(candidate, execution)
     options = execution.options
     if not required:
-        options = replace(options, budget_s=min(options.budget_s, effort.SEARCH_S), required=False)
+        options = replace(options, budget_s=min(options.budget_s, search_s), required=False)
     try:
         outcome = CheckResult(reasons=missing) if missing else candidate.run(execution, options)
     except (MemoryError, OSError, ImportError) as error:  # the other checks may still fit
@@ -390,10 +436,16 @@ def describe_unchecked(
     elif absent:
         phrases.append(f"{absent[0]}, which has no events here")
 
-    for searches, why in ((True, "NP-hard search"), (False, "expensive")):
-        names = [name for name in skipped if applicable[name].search is searches]
-        if names:
-            phrases.append(
-                f"{', '.join(names)} ({why}, so not run without --check, --expect or --all)"
-            )
+    if searches := ", ".join(name for name in skipped if applicable[name].search):
+        phrases.append(f"{searches} (NP-hard search, so not run without --check or --expect)")
+    if others := [name for name in skipped if not applicable[name].search]:
+        phrase = f"{', '.join(others)} (expensive, so not run without --check, --expect or --all)"
+        phrases.append(Statement(Why.BUDGET, phrase, skipped=_name_briefly(others)))
     return tuple(phrases)
+
+
+def _name_briefly(checks: Sequence[str]) -> str:
+    if len(checks) <= 2:
+        return ", ".join(checks)
+    families = dict.fromkeys(name.partition(".")[0] for name in checks)
+    return f"{len(checks)} optional checks ({', '.join(families)})"

@@ -374,6 +374,9 @@ def _assumptions_block(result: RunResult, verbose: bool, width: int) -> str:
     unsearched = [one for one in result.not_checked if one.startswith(f"{PROGRESS} (")]
     if unsearched and not verbose:
         blocks.append(_labelled_block("NOT CHECKED", unsearched, width))
+    skipped = [what for one in result.not_checked if (what := facts_of(one).get("skipped"))]
+    if skipped and not verbose:
+        blocks.append(_labelled_block("SKIPPED", [f"{'; '.join(skipped)}; use --all"], width))
     already_shown = {violation.broken_assumption for violation in result.violations}
     broken = [
         one

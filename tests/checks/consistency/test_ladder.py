@@ -134,6 +134,7 @@ def test_expensive_optional_checks_are_skipped_and_listed(
 ) -> None:
     stale = history(*STALE)
     monkeypatch.setattr(effort, "MIN_ALLOWANCE_S", 1e-9)
+    monkeypatch.setattr(effort, "SHARE", 1e-9)
     found = analyze(stale)
     names = {c.check for c in found.checks}
     assert names & ladder.RELATED == {"consistency.linearizable"}

@@ -61,10 +61,9 @@ def judge(execution: Execution, job: Job, names: Sequence[str]) -> dict[str, Che
 
     def run(other: Execution, only: Collection[str] | None) -> list[CheckResult]:
         chosen = {name: check for name, check in checks.items() if only is None or name in only}
-        spare_s = float("inf")
-        if not job.everything:
-            spare_s = effort.allowance(job.required & chosen.keys(), other, share)
-        results = run_checks(chosen, other, job.required, job.asked, spare_s, None)[0]
+        # It is not put in force: by estimates alone, every part gets the same checks.
+        allowance = effort.Allowance.of_run(job.everything, share)
+        results = run_checks(chosen, other, job.required, job.asked, allowance, None)[0]
         return [
             replace(result, check=name, required=name in job.required)
             for name, result in results.items()

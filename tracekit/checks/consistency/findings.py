@@ -38,12 +38,15 @@ class Broken:
     describe: builds the witness within a budget.
     count: the number of violations on this key.
     describe_each: yields a witness for each of them, if there may be several.
+    knows_culprit: whether the budget of `describe` only shortens the witness. Otherwise it also
+        goes into finding the culprit and the anomaly.
     """
 
     breaks: int
     describe: Callable[[Budget], Violation]
     count: int = 1
     describe_each: Callable[[Budget], Iterable[Violation]] | None = None
+    knows_culprit: bool = False
 
 
 @immutable

@@ -21,6 +21,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from itertools import pairwise
 
 import numpy as np
 
@@ -66,11 +67,11 @@ def has_phantom(versions: Versions, cycle: Edges) -> bool:
 
 def kind_of(versions: Versions, cycle: Edges) -> str:
     """Classifies a cycle as one of `KINDS` by its read-write edges."""
-    anti = cycle.kind == Kind.RW
-    if not anti.any():
-        return "G1c" if (cycle.kind == Kind.WR).any() else "G0"
-    if not (anti & np.roll(anti, 1)).any():
-        return "G-single" if anti.sum() == 1 else "G-nonadjacent"
+    kinds = cycle.kind.tolist()  # Cycles are short and many, so lists beat arrays.
+    if Kind.RW not in kinds:
+        return "G1c" if Kind.WR in kinds else "G0"
+    if (Kind.RW, Kind.RW) not in pairwise([*kinds, kinds[0]]):
+        return "G-single" if kinds.count(Kind.RW) == 1 else "G-nonadjacent"
     return "G2" if has_phantom(versions, cycle) else "G2-item"
 
 
@@ -193,9 +194,9 @@ def _simplify(all_edges: Edges, cycle: Int64) -> Int64:
 
 def _begins(path: Edges) -> Bool:
     """Which edges start a new dependency, rather than continue session order or real time."""
-    return np.append(True, (path.kind[1:] <= Kind.RW) | (path.kind[1:] != path.kind[:-1]))[
-        : len(path)
-    ]
+    begins = np.ones(len(path), np.bool_)
+    begins[1:] = (path.kind[1:] <= Kind.RW) | (path.kind[1:] != path.kind[:-1])
+    return begins
 
 
 def _merge_stretches(path: Edges) -> Edges:

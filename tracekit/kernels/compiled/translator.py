@@ -45,7 +45,7 @@ from tracekit.kernels.compiled.values import (
     type_of,
 )
 
-MAX_INLINED = 400
+MAX_INLINED = 250
 """A function is copied into its callers if it has at most this many lines, with all that it calls,
 or if only one place calls it."""
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
@@ -17,7 +17,8 @@ class Unsupported(Exception):
     """A kernel uses something that is not part of the language of kernels."""
 
 
-@dataclass(frozen=True)
+# Translating makes very many of these, and frozen ones take three times as long to make.
+@dataclass(slots=True, unsafe_hash=True)
 class Scalar:
     """A register or a literal.
 
@@ -86,7 +87,8 @@ def map_scalars(function: Callable[[Scalar], Scalar], value: Value) -> Value:
     if isinstance(value, Array):
         data = function(value.data)
         shape = tuple(map(function, value.shape))
-        return replace(value, data=data, shape=shape, strides=tuple(map(function, value.strides)))
+        strides = tuple(map(function, value.strides))
+        return Array(value.dtype, value.dense, data, shape, strides)
     return tuple(map_scalars(function, member) for member in value)
 
 

@@ -58,10 +58,16 @@ def _find_more(check: CheckResult, execution: Execution) -> list[Violation]:
     again = checks()[check.check].run(execution, execution.options)
     more = list(again.violations)
     for known in check.violations:
-        same = next((at for at, one in enumerate(more) if one.events == known.events), None)
-        if same is None:
+        # A witness may be shorter now, if the analysis had no allowance left to minimize it.
+        is_unminimized = known.facts.get("minimal") is False
+        same = [
+            at
+            for at, one in enumerate(more)
+            if one.events == known.events or (is_unminimized and one.culprit == known.culprit)
+        ]
+        if not same:
             return []
-        del more[same]
+        del more[same[0]]
     if again.violations_total != check.violations_total:
         return []
     broken = check.violations[0].broken_assumption  # It is the same for all violations of a check.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import nullcontext
 from dataclasses import replace
 from itertools import islice
 from typing import Any
@@ -15,6 +16,7 @@ from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.consistency.client_check import client_check
 from tracekit.checks.consistency.durability import converging
+from tracekit.checks.consistency.effort import OptionalSearches
 from tracekit.checks.consistency.examined import FINER_TIMES, why_no_real_time, why_no_response
 from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
 from tracekit.checks.consistency.history import GIVE_SKEW, History, history_of
@@ -37,7 +39,12 @@ MAX_PICTURES = 8
 PICTURE_BUDGET_S = 0.3
 
 WITNESS_BUDGET_S = 3.0
-"""The budget for minimizing witnesses and for finding the smallest skew that would excuse them."""
+"""The budget for minimizing witnesses, and for finding the smallest skew that would excuse them."""
+
+# The names of the optional searches.
+LATER_WITNESSES = "minimizing further witnesses"
+LATER_PICTURES = "linearization points in further pictures"
+EXCUSING_SKEW = "whether clock skew could explain a violation"
 
 
 def _applies(execution: Execution) -> bool:
@@ -375,20 +382,31 @@ def _violations(
     """
     operations = judgement.subhistories.history.operations
     witness_budget = Budget(min(WITNESS_BUDGET_S, options.budget_s))
+    witnesses = OptionalSearches(LATER_WITNESSES, witness_budget.seconds)
+    pictures = OptionalSearches(LATER_PICTURES, MAX_PICTURES * PICTURE_BUDGET_S)
+    skews = OptionalSearches(EXCUSING_SKEW, witness_budget.seconds)
     keys = sorted(
         findings.broken, key=lambda key: (operations.end[findings.broken[key].breaks], key)
     )
     firsts: dict[int, Violation] = {}
     for key in keys[: options.listed]:
-        violation = findings.broken[key].describe(witness_budget)
-        gap = (
-            {}
-            if skew is None
-            else skewed.find_excusing_skew(judgement.at(key), key, skew, witness_budget)
-        )
+        # The first violation is the answer that the user waits for, so it is not optional.
+        broken = findings.broken[key]
+        is_optional = bool(firsts) and broken.knows_culprit
+        with witnesses.next() if is_optional else nullcontext(witness_budget) as budget:
+            violation = broken.describe(budget)
+
         picture = None
-        if len(firsts) < MAX_PICTURES:
+        if not firsts:
             picture = _draw(judgement.at(key), key, violation, Budget(PICTURE_BUDGET_S))
+        elif len(firsts) < MAX_PICTURES:
+            with pictures.next(PICTURE_BUDGET_S) as budget:
+                picture = _draw(judgement.at(key), key, violation, budget)
+
+        gap = {}
+        if skew is not None:
+            with skews.next() as budget:
+                gap = skewed.find_excusing_skew(judgement.at(key), key, skew, budget)
         firsts[key] = replace(violation, facts={**violation.facts, **gap}, moment=picture)
 
     repeats = (

@@ -236,6 +236,8 @@ def find_excusing_skew(
 
     def broken(skew_ns: int) -> bool | None:
         budget.take(registers.SETUP_STEPS + 5 * len(actions.end))
+        if budget.left < 0:
+            return None
         outcome = judge(ordered, skew_ns, budget)
         return None if outcome.undecided else bool(outcome.broken)
 
@@ -246,7 +248,7 @@ def find_excusing_skew(
     if answer is not False:
         return {"linearizable_from_skew_ns": None} if answer else {"broken_with_skew_ns": low}
 
-    while high - low > 1 and budget.left > 0:
+    while high - low > 1:
         middle = (low + high) // 2
         answer = broken(middle)
         if answer is None:

@@ -84,6 +84,9 @@ def core_of(
     scale: see `exhaustive.decide`.
     nearest: the length of the first window that is tried, in events.
     """
+    budget.take(SETUP_STEPS)
+    if budget.left < 0:
+        return None
     prefix, entries = _until(subhistories, stuck)
 
     # Event 2k is the invocation of entry k, and event 2k + 1 its completion.

@@ -188,6 +188,7 @@ def _search(
                 broken[key] = Broken(
                     int(of_key.actions.operation[outcome.entry]),
                     partial(_describe_stuck, of_key, outcome, total),
+                    knows_culprit=True,
                 )
         if certified:
             orders.update(sweep.orders())

@@ -49,6 +49,9 @@ INTERPRETED_COST = 20
 INTERPRETED_STEPS_PER_TURN = 20_000
 STEPS_PER_TURN = 5_000_000
 
+MIN_STEPS_PER_EVENT = 5
+"""Even a history without concurrency takes this many."""
+
 
 @immutable_value
 class Precision:
@@ -370,7 +373,11 @@ class Sweep:
         interpreted = work < COMPILE_FROM
         steps = min(INTERPRETED_STEPS_PER_TURN if interpreted else STEPS_PER_TURN, most)
         self.progress[layout.STEPS] = steps
-        run = kernels("linearizability_search", work=max(work, steps, INTERPRETED_STEPS_PER_TURN))
+
+        # A sweep that is sure to outgrow the interpreter is compiled at once, at the same charge.
+        is_long = not interpreted or MIN_STEPS_PER_EVENT * len(self.events) >= COMPILE_FROM
+        expected = STEPS_PER_TURN if is_long else INTERPRETED_STEPS_PER_TURN
+        run = kernels("linearizability_search", work=max(work, expected))
         arrays = (
             self.events,
             self.keys,
