@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import bisect
 from collections.abc import Iterable, Mapping
-from functools import partial
+from functools import cache, partial
 from typing import Any
 
 from tracekit.history.models.model import UNKNOWN, Model, Refused, Specification, Unknown
@@ -375,32 +375,52 @@ def _registers(value: Any) -> Record:
     return Record({name: _member(held) for name, held in value.items() if held is not None})
 
 
+class _Prefixes:
+    """Numbers the prefixes of some lists. The empty one is 0.
+
+    Attributes
+    ----------
+    nodes: the number of a prefix, by that of the next shorter one and its last member.
+    path: the inverse of `nodes`.
+    lists: the number of each whole list.
+    """
+
+    def __init__(self, answers: Iterable[Any]) -> None:
+        self.nodes: dict[tuple[int, Any], int] = {}
+        self.path: list[tuple[int, Any]] = [(-1, None)]
+        self.lists: dict[tuple[Any, ...], int] = {}
+        for answer in answers:
+            if isinstance(answer, tuple):
+                self._add(tuple(map(_member, answer)))
+
+    def _add(self, members: tuple[Any, ...]) -> None:
+        node = 0
+        for member in members:
+            if (node, member) not in self.nodes:
+                self.nodes[node, member] = len(self.path)
+                self.path.append((node, member))
+            node = self.nodes[node, member]
+        self.lists[members] = node
+
+
 def _log(answers: Iterable[Any]) -> Specification:
     """The states are the prefixes of the lists that reads returned, plus one for all others.
 
     No read can tell those others apart. Keeping them separate would give 2^n states after n pairs
     of concurrent appends.
     """
-    nodes: dict[tuple[int, Any], int] = {}
-    path: list[tuple[int, Any]] = [(-1, None)]
-    lists: dict[tuple[Any, ...], int] = {}
-    for answer in answers:
-        if isinstance(answer, tuple):
-            node = 0
-            members = tuple(map(_member, answer))
-            for member in members:
-                if (node, member) not in nodes:
-                    nodes[node, member] = len(path)
-                    path.append((node, member))
-                node = nodes[node, member]
-            lists[members] = node
+
+    @cache
+    def prefixes() -> _Prefixes:
+        """Most logs are judged without any step, so their lists are not parsed in advance."""
+        return _Prefixes(answers)
 
     def step(state: int, f: str, argument: Any, answer: Any) -> Any:
         if f == "append":
-            return nodes.get((state, _member(argument)), UNSEEN)
+            return prefixes().nodes.get((state, _member(argument)), UNSEEN)
         if answer is UNKNOWN or (answer is None and state == 0):
             return state
-        if isinstance(answer, tuple) and lists.get(tuple(map(_member, answer))) == state:
+        if isinstance(answer, tuple) and prefixes().lists.get(tuple(map(_member, answer))) == state:
             return state
         return Refused(f"the log was {describe(state)}")
 
@@ -409,11 +429,10 @@ def _log(answers: Iterable[Any]) -> Specification:
             return "a different list"
         members = []
         while state:
-            state, member = path[state]
+            state, member = prefixes().path[state]
             members.append(member)
         return _list(members[::-1])
 
-    answers = {"read": _list_or_null}
     append = frozenset({"append"})
     return Specification(
         0,
@@ -421,7 +440,7 @@ def _log(answers: Iterable[Any]) -> Specification:
         observers=frozenset({"read"}),
         needs_argument=append,
         arguments={},
-        answers=answers,
+        answers={"read": _list_or_null},
         describe=describe,
         narrow=_log,
         acknowledged=append,

@@ -6,7 +6,7 @@ It discovers the model's states as a search needs them.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text
 from tracekit.history.models.actions import ANY, COMPUTED, UNANSWERED, Actions, Calls
@@ -202,6 +203,17 @@ class States:
         )
 
 
+@immutable
+class _Decoded:
+    """Some values, which are decoded whenever they are iterated over."""
+
+    values: Values
+    codes: Int64
+
+    def __iter__(self) -> Iterator[Hashable]:
+        return map(self.values.value, self.codes.tolist())
+
+
 def calls_of(operations: Operations, model: Model, specification: Specification) -> Actions:
     """Encodes every operation as a numbered call. O(m).
 
@@ -257,10 +269,8 @@ def calls_of(operations: Operations, model: Model, specification: Specification)
     # If it is odd, all digits affect the low bits, which the search hashes.
     radix = (len(values) + 1) | 1
     if specification.narrow is not None:
-        observed = unique(answered[kept][is_observer[kept]]).tolist()
-        specification = specification.narrow(
-            values.value(code) for code in observed if code != UNANSWERED
-        )
+        observed = unique(answered[kept][is_observer[kept]])
+        specification = specification.narrow(_Decoded(values, observed[observed != UNANSWERED]))
 
     # An operation is checked if its response could have been refused.
     acknowledgments = () if specification.yes_or_no else values.find(*ACKNOWLEDGEMENTS)

@@ -12,18 +12,22 @@ from typing import Any, NoReturn
 
 import numpy as np
 import orjson
+import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Bytes, Int64, factorize, unique
+from tracekit.base.arrow_functions import take
 from tracekit.base.immutable import immutable
 from tracekit.history.canonical import json_text
 from tracekit.history.models.texts import Texts
 from tracekit.history.operations import Operations
-from tracekit.trace.columns import Column
+from tracekit.trace.columns import Column, matching
 
 ABSENT = 0
 """The code of a missing value: nil, null, or an absent key."""
 BLOCK = 1 << 18
 """Bytes that are scanned at once. Temporary arrays of this size stay in the processor's cache."""
+SCALAR = r'^(null|0|-?[1-9][0-9]{0,18}|"[^"\\\x00-\x1f]*")$'
+"""Matches the most common JSON values: null, integers, and strings without escapes."""
 
 
 class Record(dict[str, Any]):
@@ -127,6 +131,32 @@ class Values:
     def encoded(self) -> tuple[Bytes, Int64]:
         """The `texts` so far in UTF-8, and the offset of each one and of their end."""
         return self.texts.encode()
+
+    def encode_some(self, codes: Int64) -> tuple[Bytes, Int64]:
+        """Like `encoded`, for the JSON of some codes."""
+        _, offsets, data = self._take(codes).buffers()
+        bounds = np.frombuffer(offsets, np.int64, len(codes) + 1)
+        return np.frombuffer(data or b"", np.uint8, bounds[-1]), bounds
+
+    def _take(self, codes: Int64) -> pa.LargeBinaryArray:
+        if self.numbers is not None:
+            distinct, index = factorize(codes)
+            texts = ["null" if code == ABSENT else self.text(code) for code in distinct.tolist()]
+            return Values(Texts(texts))._take(index)
+        data, offsets = self.encoded
+        buffers = [None, pa.py_buffer(offsets), pa.py_buffer(data)]
+        return take(pa.Array.from_buffers(pa.large_binary(), len(offsets) - 1, buffers), codes)
+
+    def are_json(self, codes: Int64) -> Bool:
+        """Which codes stand for valid JSON. A recorder may write any string as a value."""
+        if self.numbers is not None or not len(codes):
+            return np.ones(len(codes), np.bool_)
+        is_json = matching(self._take(codes), SCALAR).copy()
+        for at in np.flatnonzero(~is_json).tolist():
+            # Only a string that cannot be parsed is decoded as itself.
+            text = self.texts[codes[at]]
+            is_json[at] = decoded(text) != text
+        return is_json
 
     def text(self, code: int) -> str:
         """Formats a value for a sentence: ``3``, ``"x"`` or ``nil``."""

@@ -5,11 +5,19 @@ from __future__ import annotations
 import random
 from collections.abc import Callable
 from dataclasses import replace
+from typing import Any
 
 import pytest
 
 from tests.checks.consistency.histories import cells_of_ops, trace_of
-from tests.oracle.linearizability import Op, explains, linearizable
+from tests.oracle.linearizability import (
+    Op,
+    explains,
+    explains_object,
+    linearizable,
+    linearizable_object,
+)
+from tests.oracle.objects import log
 from tests.selection import Search
 from tracekit.checks.consistency.linearizability import appends as chains
 from tracekit.checks.consistency.linearizability.check import linearizable as check
@@ -17,6 +25,7 @@ from tracekit.checks.consistency.linearizability.search import exhaustive
 from tracekit.execution import Budget, Execution, Options
 from tracekit.kernels import engine
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.builder import TraceBuilder
 
 PIECES: dict[str, Callable[[random.Random, int], str]] = {
     "distinct": lambda rng, number: f"x {number} y",
@@ -184,3 +193,89 @@ def test_many_keys_and_clients_need_no_search(
 @pytest.mark.parametrize("other", [Op("write", 1), Op("read", None, 1), Op("cas", ["a", "b"])])
 def test_numbers_and_conditional_updates_are_left_to_the_search(other: Op) -> None:
     assert not chains.decidable(cells_of_ops([Op("append", "a"), other], "kv")).any()
+
+
+ENTRIES: dict[str, Callable[[random.Random, int], Any]] = {
+    "numbers": lambda rng, number: int("1" * (number % 3 + 1) + str(number)),
+    "strings": lambda rng, number: f'{number}","é]',
+    "nested": lambda rng, number: [[], [1], [1, 2], 1, 2, {"a": [1]}, [[1]], "1"][number % 8],
+    "repeated": lambda rng, number: rng.choice((1, 11, None)),
+}
+
+
+def append_to_log(rng: random.Random, size: int, entries: str, spread: int) -> list[Op]:
+    """A linearizable history of one log. Some appends time out, and half of those are lost."""
+    ops: list[Op] = []
+    state: list[Any] = []
+    for number in range(size):
+        start = number - rng.randint(0, spread)
+        end = number + rng.randint(0, spread)
+        if rng.random() < 0.45:
+            ops.append(Op("read", None, list(state), "ok", start, end))
+            continue
+        entry = ENTRIES[entries](rng, number)
+        timed_out = rng.random() < 0.15
+        ops.append(Op("append", entry, None, "info" if timed_out else "ok", start, end))
+        if not timed_out or rng.random() < 0.5:
+            state.append(entry)
+    return ops
+
+
+def damage_log(rng: random.Random, ops: list[Op]) -> list[Op]:
+    """Changes the result of one read, if there is any."""
+    reads = [at for at, op in enumerate(ops) if op.f == "read"]
+    if not reads:
+        return ops
+    at = rng.choice(reads)
+    old = ops[at].answer
+    other = ops[rng.choice(reads)].answer
+    answer = rng.choice((other, old[1:], old[:-1], old[::-1], [*old, rng.choice(ops).argument]))
+    return [*ops[:at], replace(ops[at], answer=answer), *ops[at + 1 :]]
+
+
+@pytest.mark.parametrize("entries", ENTRIES)
+def test_chains_of_a_log_agree_with_the_definition(entries: str, search: Search) -> None:
+    rng = random.Random(entries)
+    for _ in search.trials(200):
+        ops = append_to_log(rng, rng.randint(3, 8), entries, rng.choice((0, 1, 3)))
+        ops = damage_log(rng, ops) if rng.random() < 0.6 else ops
+        subhistories = cells_of_ops(ops, "log")
+        assert chains.decidable(subhistories).all()
+        findings = chains.decide(subhistories, Budget(20))
+        if findings.declined:
+            assert entries == "repeated" or not linearizable_object(ops, (), log), ops
+            continue
+        history = subhistories.history
+        order = [int(history.client(operation)[1:]) for operation in findings.orders[0]]
+        assert {at for at, op in enumerate(ops) if op.outcome == "ok"} <= set(order)
+        assert explains_object([ops[at] for at in order], (), log), ops
+
+
+@pytest.mark.parametrize("compiled", [False, pytest.param(True, marks=pytest.mark.slow)])
+def test_only_the_violated_log_is_searched(compiled: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(engine, "COMPILE_FROM", 0 if compiled else 10**9)
+    rng = random.Random(1)
+    ops = [op for _ in range(3) for op in append_to_log(rng, 40, "numbers", 4)]
+    ops.append(Op("read", None, [], "ok", 100, 101))
+    options = Options(model="log")
+    trace = trace_of(ops, [at // 40 % 3 for at in range(len(ops))], clock="true_time_ns")
+    result = check(Execution(trace, options), options)
+    assert [violation.anomaly for violation in result.violations] == ["no-linearization"]
+    assert (result.facts["keys_by_appends"], result.facts["keys_by_search"]) == (2, 1)
+
+
+@pytest.mark.parametrize(("entry", "read"), [("1,2", "[1,2]"), ('"a","b"', '["a","b"]')])
+def test_an_entry_that_is_not_json_is_not_taken_for_several(entry: str, read: str) -> None:
+    builder = TraceBuilder()
+    calls = [("invoke", "append", entry), ("ok", "append", entry)]
+    calls += [("invoke", "read", ""), ("ok", "read", read)]
+    for index, (kind, f, value) in enumerate(calls):
+        builder.add({"process": "c", "kind": kind, "f": f, "value": value or None, "index": index})
+    options = Options(model="log")
+    assert check(Execution(builder.build(), options), options).verdict is Verdict.VIOLATED
+
+
+def test_only_an_empty_log_may_be_read_as_nil() -> None:
+    read = Op("read", None, None, "ok", 2, 3)
+    assert judge([read, Op("append", 1, None, "ok", 4, 5)], "log").verdict is Verdict.HOLDS
+    assert judge([Op("append", 1), read], "log").verdict is Verdict.VIOLATED

@@ -1,4 +1,4 @@
-"""Linearizability of appends to strings, where each read spells out the order of earlier updates.
+"""Linearizability of appends, where each read spells out the order of earlier updates.
 
 A read is split into a put and the appends after it. A put, those appends and their reads form a
 *chain*, which is contiguous in a linearization and ordered by the length of the string. An append
@@ -9,6 +9,8 @@ Splitting is a guess if pieces repeat or are prefixes of others, so it never pro
 Whatever the guess, every read in the resulting order returns the string that the updates before it
 built. So the key holds if that order also respects real time. Otherwise the search decides, first
 on the operations around the first conflict.
+
+A log is treated as the string of its entries' JSON, with a comma after each.
 """
 
 from __future__ import annotations
@@ -17,12 +19,21 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by, unique
+from tracekit.base.arrays import (
+    Bool,
+    Bytes,
+    Int64,
+    factorize,
+    inverse_permutation,
+    order_by,
+    unique,
+)
+from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.findings import Broken, Findings, Undecided, keeps_orders
 from tracekit.checks.consistency.linearizability.search import exhaustive
 from tracekit.checks.consistency.subhistories import Subhistories, each_key, of_keys, select_entries
 from tracekit.execution import Budget
-from tracekit.history.models import ABSENT, ANY, COMPUTED, Values
+from tracekit.history.models import ABSENT, ANY, COMPUTED, MODELS, UNANSWERED, Values
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.kernels import linearizability_appends as layout
 from tracekit.kernels.engine import kernels
@@ -38,8 +49,10 @@ MIN_BEFORE = 256
 
 
 def decidable(subhistories: Subhistories) -> Bool:
-    """Shape (keys,): the keys with appends, only strings or nil, and no conditional update."""
+    """Shape (keys,): logs, and keys with appends, only strings or nil, and no conditional update."""
     actions = subhistories.actions
+    if subhistories.history.model is MODELS["log"]:
+        return _decidable_logs(subhistories)
     keys = subhistories.having(actions.effect == COMPUTED)
     if not isinstance(actions.values, Values) or not keys.any():
         return np.zeros(len(subhistories), np.bool_)
@@ -51,10 +64,71 @@ def decidable(subhistories: Subhistories) -> Bool:
     return keys & ~subhistories.having(conditional | others)
 
 
+def _decidable_logs(subhistories: Subhistories) -> Bool:
+    """An entry that is not JSON, such as ``1,2``, could be mistaken for several."""
+    calls = subhistories.calls
+    is_append = subhistories.actions.effect == COMPUTED
+    is_unfit = calls.answered == UNANSWERED
+    is_unfit[is_append] = ~calls.values.are_json(calls.given[is_append])
+    return ~subhistories.having(is_unfit)
+
+
 def _value(subhistories: Subhistories) -> Int64:
     """Shape (k,): the code of what each operation puts, appends or reads."""
     actions = subhistories.actions
     return np.maximum(np.maximum(actions.effect, actions.argument), actions.equals)
+
+
+@immutable
+class _Strings:
+    """What each entry puts, appends or reads, followed by the initial value of each key.
+
+    offset, size: where each string is in `text`.
+    """
+
+    text: Bytes
+    offset: Int64
+    size: Int64
+    is_nil: Bool
+
+
+def _spell_strings(subhistories: Subhistories) -> _Strings:
+    values = subhistories.actions.values
+    assert isinstance(values, Values), "appends are guarded assignments"
+    text, offsets = values.encoded
+    value = np.append(_value(subhistories), subhistories.initial)
+    is_nil = value == ABSENT
+    offset = offsets[value] + 1  # The quotes are left out.
+    size = np.where(is_nil, 0, offsets[value + 1] - 1 - offset)
+    return _Strings(text, offset, size, is_nil)
+
+
+def _spell_logs(subhistories: Subhistories) -> _Strings:
+    """Spells a read of ``[1,2]`` as ``1,2,`` and an append of ``1`` as ``1,``."""
+    calls = subhistories.calls
+    is_append = subhistories.actions.effect == COMPUTED
+    appends = np.flatnonzero(is_append)
+    reads = np.flatnonzero(~is_append & (calls.answered != ABSENT))
+    offset = np.zeros(len(is_append) + len(subhistories), np.int64)
+    size = np.zeros(len(offset), np.int64)
+
+    appended, append_bounds = calls.values.encode_some(calls.given[appends])
+    appended = np.insert(appended, append_bounds[1:], ord(","))
+    offset[appends] = append_bounds[:-1] + np.arange(len(appends))
+    size[appends] = np.diff(append_bounds) + 1
+
+    # A list loses its opening bracket, and its closing bracket becomes a comma.
+    codes, list_of_read = factorize(calls.answered[reads])
+    lists, list_bounds = calls.values.encode_some(codes)
+    text = np.concatenate([appended, lists])
+    list_bounds = list_bounds + len(appended)
+    text[list_bounds[1:] - 1] = ord(",")
+    list_size = np.diff(list_bounds)
+    offset[reads] = list_bounds[list_of_read] + 1
+    size[reads] = np.where(list_size == len("[]"), 0, list_size - 1)[list_of_read]
+
+    # An empty log may be read as nil or as an empty list.
+    return _Strings(text, offset, size, is_nil=np.zeros(len(offset), np.bool_))
 
 
 def decide(subhistories: Subhistories, budget: Budget) -> Findings:
@@ -69,11 +143,10 @@ def decide(subhistories: Subhistories, budget: Budget) -> Findings:
     order, conflict = _linearize(subhistories)
     orders = {}
     if keeps_orders(subhistories):
-        orders = {
-            k: actions.operation[order[key[order] == k]]
-            for k in unique(key).tolist()
-            if conflict[k] == NEVER
-        }
+        by_key = np.split(
+            actions.operation[order], np.searchsorted(key[order], np.arange(1, len(subhistories)))
+        )
+        orders = {k: by_key[k] for k in unique(key).tolist() if conflict[k] == NEVER}
     if (conflict == NEVER).all():
         return Findings(orders=orders)
     return Findings(orders=orders) | _search_near(subhistories, conflict, budget)
@@ -84,15 +157,15 @@ def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
 
     Also returns the time of each key's first conflict, or `NEVER`.
     """
-    entry, key, calls, bounds = _table(subhistories)
-    values = subhistories.actions.values
-    assert isinstance(values, Values), "appends are guarded assignments"
+    is_log = subhistories.actions.calls is not None
+    strings = _spell_logs(subhistories) if is_log else _spell_strings(subhistories)
+    entry, key, calls, bounds = _table(subhistories, strings)
     start = calls[layout.START]
     end = calls[layout.END]
 
     run = kernels("linearizability_appends", work=20 * len(entry))
     chains = np.full((layout.FIELDS, len(entry)), -1, np.int64)
-    run.split_reads(calls, values.encoded[0], bounds, chains)
+    run.split_reads(calls, strings.text, bounds, chains)
 
     # A call that joined no chain is its own root. If it is a read, nothing explains it.
     root = chains[layout.ROOT]
@@ -122,17 +195,19 @@ def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
     # Reads of one string keep the order of their ends, and follow the update that built it.
     rows = order_by(position[root], chains[layout.LENGTH])
     run.first_conflicts(rows, key, start, end, conflict)
-    order = entry[rows]
-    return order[order >= 0], conflict
+
+    # An append without a response need not take effect if no read shows it.
+    takes_effect = entry >= 0
+    takes_effect[alone[end[alone] == NEVER]] = False
+    return entry[rows[takes_effect[rows]]], conflict
 
 
-def _table(subhistories: Subhistories) -> tuple[Int64, Int64, Int64, Int64]:
+def _table(subhistories: Subhistories, strings: _Strings) -> tuple[Int64, Int64, Int64, Int64]:
     """The entry and key of each row, and the kernel's `calls` and `bounds`.
 
     An initial value is a put with entry -1.
     """
     actions = subhistories.actions
-    assert isinstance(actions.values, Values), "appends are guarded assignments"
     is_append = actions.effect == COMPUTED
     kind = np.full(len(actions.end), layout.PUT, np.int8)
     kind[is_append] = layout.APPEND
@@ -152,17 +227,16 @@ def _table(subhistories: Subhistories) -> tuple[Int64, Int64, Int64, Int64]:
     bounds = np.append(0, np.cumsum(sizes))
     initial_rows = bounds[first_groups]
 
-    value = _value(subhistories)[entry]
-    value[initial_rows] = subhistories.initial[keys]
-    offsets = actions.values.encoded[1]
+    string = entry.copy()
+    string[initial_rows] = len(actions.end) + keys
     calls = np.empty((layout.NIL + 1, len(entry)), np.int64)
     calls[layout.START] = actions.start[entry]
     calls[layout.END] = actions.end[entry]
     calls[layout.START, initial_rows] = BEGINNING - 1
     calls[layout.END, initial_rows] = BEGINNING - 1
-    calls[layout.NIL] = value == ABSENT
-    calls[layout.OFFSET] = offsets[value] + 1  # The quotes are left out.
-    calls[layout.SIZE] = np.where(value == ABSENT, 0, offsets[value + 1] - 1 - calls[layout.OFFSET])
+    calls[layout.NIL] = strings.is_nil[string]
+    calls[layout.OFFSET] = strings.offset[string]
+    calls[layout.SIZE] = strings.size[string]
 
     key = np.repeat(np.arange(len(subhistories)), np.diff(bounds[:: layout.KINDS]))
     return entry, key, calls, bounds
@@ -173,6 +247,8 @@ def _search_near(subhistories: Subhistories, conflict: Int64, budget: Budget) ->
 
     Declines the keys for which that finds no violation.
     """
+    if subhistories.actions.calls is not None:  # A log has no put at which a search could begin.
+        return Findings(declined=frozenset(np.flatnonzero(conflict != NEVER).tolist()))
     broken: dict[int, Broken] = {}
     undecided: dict[int, Undecided] = {}
     declined: set[int] = set()

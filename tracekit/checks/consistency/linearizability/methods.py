@@ -35,8 +35,8 @@ def judge(subhistories: Subhistories, budget: Budget) -> Findings:
     """Judges every key with the first method that accepts it.
 
     The store's own revisions may already be a linearization. Zones and containers need values that
-    are written or inserted only once. Reads of a string show the order of its appends. Other long
-    queues and stacks are swept, and everything else is searched.
+    are written or inserted only once. Reads of a string or a log show the order of its appends.
+    Other long queues and stacks are swept, and everything else is searched.
     """
     choice = subhistories.history.choice
     left = subhistories.sizes > 0
