@@ -228,7 +228,7 @@ class History:
 
         f = self.call(operation)
         target = self.object_name(operation)
-        outcome = self.operations.outcome[operation]
+        outcome = int(self.operations.outcome[operation])  # NumPy is slow to compare with an enum.
 
         if f == "cas" and self.model.make is None:
             old, new = self._pair(operation)

@@ -7,7 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
+from itertools import islice
+from operator import itemgetter
 
 import numpy as np
 
@@ -25,7 +27,6 @@ from tracekit.explain.why.explanation import Explanation, Phrases
 from tracekit.explain.why.linearizable import explain_position
 from tracekit.explain.why.orders import linearize, timed_subhistories
 from tracekit.explain.why.sessions import RULES, SessionCertificate
-from tracekit.explain.why.transactions import CommitOrder
 from tracekit.history.models import ANY
 from tracekit.history.operations import NEVER
 from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
@@ -82,10 +83,11 @@ class _Explainer:
             for violation in check.violations:
                 finding = replace(violation, check=check.check)
                 self.findings.setdefault(violation.culprit or "", finding)
+        self._assumed: dict[str, tuple[str, ...]] = {}
         budget_s = execution.options.budget_s
         self.budget = Budget(budget_s if thorough else min(budget_s, QUICK_BUDGET_S))
 
-    @property
+    @cached_property
     def phrases(self) -> Phrases:
         return self.execution.derive(_phrases)
 
@@ -115,8 +117,12 @@ class _Explainer:
         for operation in left():
             sentences = tuple(self._why_none(operation))
             explained[operation] = Explanation(self._subject(operation), "", sentences)
+        weakest_first = ladder.in_turn(ladder.RELATED & self.checks.keys())[::-1]
+        models = [self.checks[name] for name in weakest_first]
+        optional = [check for check in models if check.violations and not check.required]
         return {
-            operation: self._with_context(operation, one) for operation, one in explained.items()
+            operation: self._with_context(operation, one, optional)
+            for operation, one in explained.items()
         }
 
     def _attempts(self) -> list[Callable[[list[int]], Iterable[tuple[int, Explanation]]]]:
@@ -262,6 +268,8 @@ class _Explainer:
     def _by_certificate(
         self, check: CheckResult, operations: list[int]
     ) -> Iterator[tuple[int, Explanation]]:
+        from tracekit.explain.why.transactions import CommitOrder
+
         certificate_type = CommitOrder if check.check in LEVELS else SessionCertificate
         certificate = certificate_type(self.execution, check)
         for operation in operations:
@@ -280,38 +288,57 @@ class _Explainer:
             if check.reasons and (check.required or check.check == ladder.LINEARIZABLE):
                 yield f"{check.check} is undecided: {check.reasons[0].rstrip('.')}."
 
-    def _with_context(self, operation: int, explanation: Explanation) -> Explanation:
-        """Adds what the explanation assumes, and keeps it from being read as a pass of the run."""
-        check = self.checks.get(explanation.check, CheckResult())
-        assumed = list(check.rests_on)
+    def _with_context(
+        self, operation: int, explanation: Explanation, optional: list[CheckResult]
+    ) -> Explanation:
+        """Adds what the explanation assumes, and keeps it from being read as a pass of the run.
+
+        optional: the violated models that are not required, weakest first.
+        """
         if explanation.violation is not None:
+            check = self.checks.get(explanation.check, CheckResult())
             return replace(explanation, rests_on=check.rests_on)
-        if explanation.check and all(code_of(one) is not Assumed.REAL_TIME for one in assumed):
-            assumed.append(self.execution.operations.real_time.text)
-        context = [*self._in_findings(self._events(operation))] or [*self._other_violations()]
-        context += self._forbidden_by(self._events(operation))
-        return replace(
-            explanation, sentences=(*explanation.sentences, *context), rests_on=frozen(assumed)
-        )
+        events = self._events(operation)
+        context = [*self._in_findings(events)] or [*self._other_violations()]
+        context += _forbidden_by(optional, events)
+        sentences = (*explanation.sentences, *context)
+        return replace(explanation, sentences=sentences, rests_on=self._assume(explanation.check))
+
+    def _assume(self, name: str) -> tuple[str, ...]:
+        """What an explanation by this check rests on."""
+        if name not in self._assumed:
+            assumed = list(self.checks.get(name, CheckResult()).rests_on)
+            if name and all(code_of(one) is not Assumed.REAL_TIME for one in assumed):
+                assumed.append(self.execution.operations.real_time.text)
+            self._assumed[name] = frozen(assumed)
+        return self._assumed[name]
 
     def _in_findings(self, events: set[str]) -> Iterator[str]:
-        for violation in self.findings.values():
-            if any(step.event in events for step in violation.events):
-                yield f"It is part of the evidence for a violation of {violation.check} at {_place(violation)}."
-                return
+        citing = [self._first_citing[event] for event in events if event in self._first_citing]
+        if citing:
+            _, violation = min(citing, key=itemgetter(0))
+            yield f"It is part of the evidence for a violation of {violation.check} at {_place(violation)}."
 
-    def _forbidden_by(self, events: set[str]) -> Iterator[str]:
-        """Names the weakest model that is not required and has a finding at one of the events."""
-        for name in ladder.in_turn(ladder.RELATED & self.checks.keys())[::-1]:
-            check = self.checks[name]
-            has_finding = any(violation.culprit in events for violation in check.violations)
-            if has_finding and not check.required:
-                yield f"This response violates {name}, which is not required of this run."
-                return
+    @cached_property
+    def _first_citing(self) -> dict[str, tuple[int, Violation]]:
+        """By event, the first finding that has it as evidence, and the number of that finding."""
+        first: dict[str, tuple[int, Violation]] = {}
+        for number, violation in enumerate(self.findings.values()):
+            for step in violation.events:
+                first.setdefault(step.event, (number, violation))
+        return first
 
     def _other_violations(self) -> Iterator[str]:
-        for violation in list(self.findings.values())[:1]:
+        for violation in islice(self.findings.values(), 1):
             yield f"The run still violates {violation.check}, as the finding at {_place(violation)} shows."
+
+
+def _forbidden_by(optional: list[CheckResult], events: set[str]) -> Iterator[str]:
+    """Names the first of these models that has a finding at one of the events."""
+    for check in optional:
+        if any(violation.culprit in events for violation in check.violations):
+            yield f"This response violates {check.check}, which is not required of this run."
+            return
 
 
 def _phrases(execution: Execution) -> Phrases:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from enum import Enum, auto
+from functools import cache
 
-from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.immutable import immutable_value
 from tracekit.base.words import duration
 from tracekit.checks.consistency.history import History
 from tracekit.history.operations import BEGINNING, NEVER, Outcome
@@ -48,15 +49,19 @@ class Timing(Enum):
     UNKNOWN = auto()
 
 
-@immutable
 class Phrases:
     """Names the operations of a history, and compares their times.
 
     transactions: whether to call them that.
     """
 
-    history: History
-    transactions: bool = False
+    def __init__(self, history: History, transactions: bool = False) -> None:
+        self.history = history
+        self.transactions = transactions
+        # An operation appears in the explanations of many others.
+        self.noun = cache(self._noun)
+        self.name = cache(self._name)
+        self._steps = cache(self._step)
 
     def place(self, operation: int, completed: bool = False) -> str:
         """Where to find an operation: ``api.log:19``, or else the event's name."""
@@ -64,11 +69,11 @@ class Phrases:
         row = self.history.row(operation, completed)
         return trace.source(row) or trace.event(row)
 
-    def noun(self, operation: int) -> str:
+    def _noun(self, operation: int) -> str:
         """The kind of operation, such as ``read``."""
         return "transaction" if self.transactions else self.history.call(operation)
 
-    def name(self, operation: int) -> str:
+    def _name(self, operation: int) -> str:
         """A noun phrase, such as ``c1's write of 3 (api.log:19)``."""
         history = self.history
         value = ""
@@ -85,10 +90,13 @@ class Phrases:
 
     def step(self, operation: int, remark: str = "") -> WitnessEvent:
         """An operation as one line of an order."""
+        return self._steps(operation, remark)
+
+    def _step(self, operation: int, remark: str) -> WitnessEvent:
         history = self.history
         row = self.history.row(operation)
         text = (remark or "runs a transaction") if self.transactions else history.does(operation)
-        outcome = history.operations.outcome[operation]
+        outcome = int(history.operations.outcome[operation])
         if (
             outcome == Outcome.FAIL
             and self.noun(operation) == "cas"
@@ -105,7 +113,7 @@ class Phrases:
 
     def is_open(self, operation: int) -> bool:
         """Whether the client never learned the outcome."""
-        return bool(self.history.operations.outcome[operation] == Outcome.INFO)
+        return int(self.history.operations.outcome[operation]) == Outcome.INFO
 
     def unanswered(self, operation: int) -> str:
         """What the recording shows of an open operation: ``timed out at api.log:19``."""
@@ -128,9 +136,13 @@ class Phrases:
         An open one never finishes.
         """
         operations = self.history.operations
-        start = self.history.operations.start
-        end = self.history.operations.end
-        if self.history.skew is None or operations.doubtful[one] or operations.doubtful[other]:
+        start = operations.start
+        end = operations.end
+        if (
+            operations.real_time.skew_ns is None
+            or operations.doubtful[one]
+            or operations.doubtful[other]
+        ):
             return Timing.UNKNOWN
         if end[one] < start[other]:
             return Timing.BEFORE

@@ -36,7 +36,7 @@ def explain_position(
 
 def _why_absent(phrases: Phrases, operation: int) -> str:
     noun = phrases.noun(operation)
-    outcome = phrases.history.operations.outcome[operation]
+    outcome = int(phrases.history.operations.outcome[operation])
     if outcome == Outcome.INFO:
         unanswered = phrases.unanswered(operation)
         return (
@@ -132,7 +132,7 @@ class _Story:
     def _updates_around(self, position: int) -> tuple[list[int], list[int]]:
         """The nearest updates of other operations before and after a position, nearest first."""
         updates = self.linearization.updates
-        index = int(np.searchsorted(updates, position))
+        index = int(updates.searchsorted(position))
         before = updates[max(index - NEARBY, 0) : index][::-1]
         after = updates[index : index + NEARBY + 1]
 

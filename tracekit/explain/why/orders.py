@@ -71,7 +71,7 @@ class Linearization:
     def position(self, operation: int) -> int | None:
         """Where an operation takes effect, or None if it does not."""
         operations, positions = self._by_operation
-        at = int(np.searchsorted(operations, operation))
+        at = int(operations.searchsorted(operation))
         return int(positions[at]) if at < len(operations) and operations[at] == operation else None
 
 
