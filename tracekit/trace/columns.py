@@ -16,7 +16,7 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64
-from tracekit.base.arrow_functions import call_function, cast, match_regex
+from tracekit.base.arrow_functions import call_function, cast, from_integers, match_regex
 from tracekit.base.threads import parallel_map, slices
 from tracekit.trace.packed import Packed, Writable, expanded, in_runs, indices
 
@@ -152,12 +152,12 @@ class Column:
 
     def to_arrow(self) -> pa.Array:
         """Returns the column as an Arrow array. Strings are dictionary-encoded."""
-        mask = None if self.mask is None else ~self.mask
-        if self.texts is None:
-            return pa.array(self.array, mask=mask)
-        return pa.DictionaryArray.from_arrays(
-            pa.array(self.array.astype(np.int32), mask=mask), self.texts
-        )
+        if self.texts is not None:
+            codes = from_integers(self.array.astype(np.int32), self.mask)
+            return pa.DictionaryArray.from_arrays(codes, self.texts)
+        if self.dtype.kind == "i":
+            return from_integers(self.array, self.mask)
+        return pa.array(self.array, mask=None if self.mask is None else ~self.mask)
 
 
 @dataclass(frozen=True, eq=False)

@@ -31,7 +31,7 @@ diagram:
 ``part.py`` chooses the events to embed and ``server.py`` serves the others.
 
 ``scripts.py`` bundles the modules into one script. The Content-Security-Policy allows that script
-by its hash and forbids network requests.
+by its hash and forbids network requests. ``cached.py`` keeps what all pages share between runs.
 """
 
 from tracekit.report.html.page import render_report, write_report

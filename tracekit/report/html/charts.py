@@ -9,12 +9,15 @@ interprets some markup.
 from __future__ import annotations
 
 import html
+from collections.abc import Callable
+from functools import wraps
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
+import orjson
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.arrays import Int64, isin, order_by, unique
 from tracekit.base.words import count, duration
 from tracekit.checks.consistency.session_history import applies
 from tracekit.checks.consistency.staleness.measure import staleness_of
@@ -44,13 +47,50 @@ SECONDS = {"tickformat": "~s", "ticksuffix": "s"}
 """The format of an axis in seconds: ``20ms``, ``1.5s``."""
 
 
+Chart = dict[str, Any]
+"""The ``data`` and the ``layout`` of a Plotly figure."""
+_Draw = Callable[[Execution], Chart | None]
+_CHARTS: list[_Draw] = []
+
+
 def charts(execution: Execution) -> list[Figure]:
     """All charts for which the run has data."""
-    figures = (draw(execution) for draw in (latency, staleness, messages, progress, offsets, drift))
-    return [figure for figure in figures if figure is not None]
+    return [_as_figure(chart) for chart in _draw_all(execution)]
 
 
-def latency(execution: Execution) -> Figure | None:
+def charts_as_json(execution: Execution) -> bytes:
+    """The same charts as a JSON list, or nothing if there are none.
+
+    It does without Plotly, which takes longer to load than the charts take to compute.
+    """
+    drawn = _draw_all(execution)
+    return orjson.dumps(drawn, default=lambda numbers: numbers.tolist()) if drawn else b""
+
+
+def _draw_all(execution: Execution) -> list[Chart]:
+    return [chart for draw in _CHARTS if (chart := draw(execution))]
+
+
+def _chart(draw: _Draw) -> Callable[[Execution], Figure | None]:
+    """Adds a chart to the report, and makes its function return a figure."""
+    _CHARTS.append(draw)
+
+    @wraps(draw)
+    def draw_figure(execution: Execution) -> Figure | None:
+        chart = draw(execution)
+        return None if chart is None else _as_figure(chart)
+
+    return draw_figure
+
+
+def _as_figure(chart: Chart) -> Figure:
+    from plotly.graph_objects import Figure
+
+    return Figure(chart["data"], chart["layout"] | {"template": "none"})
+
+
+@_chart
+def latency(execution: Execution) -> Chart | None:
     """The latency of successful operations in seconds, by start time.
 
     Of many, the slowest per interval is shown.
@@ -84,10 +124,11 @@ def latency(execution: Execution) -> Figure | None:
             latency_ns = times.values[ended[matching]] - times.values[begun[matching]]
             dots.append(_dots(execution, begun[matching], latency_ns / 1e9, name))
 
-    figure = _over_time(
+    chart = _over_time(
         "Operation latency (log scale)", times, dots, {"hoverformat": ".3~s"} | _log_scale(dots)
     )
-    return figure.update_layout(shapes=_fault_bands(execution), showlegend=True)
+    chart["layout"] |= {"shapes": _fault_bands(execution), "showlegend": True}
+    return chart
 
 
 def _log_scale(dots: list[dict[str, Any]]) -> dict[str, Any]:
@@ -147,7 +188,8 @@ def _fault_bands(execution: Execution) -> list[dict[str, Any]]:
     return bands
 
 
-def staleness(execution: Execution) -> Figure | None:
+@_chart
+def staleness(execution: Execution) -> Chart | None:
     """A lower bound in seconds on how long each stale read's value had been overwritten.
 
     It is measured at the start of the read.
@@ -166,7 +208,8 @@ def staleness(execution: Execution) -> Figure | None:
     return _over_time("Minimum age of the value in each stale read", times, [dots], SECONDS)
 
 
-def messages(execution: Execution) -> Figure | None:
+@_chart
+def messages(execution: Execution) -> Chart | None:
     """A heat map of the number of messages between each pair of the busiest processes."""
     names = execution.trace.processes
     process = execution.trace.process
@@ -224,7 +267,8 @@ def messages(execution: Execution) -> Figure | None:
     )
 
 
-def progress(execution: Execution) -> Figure | None:
+@_chart
+def progress(execution: Execution) -> Chart | None:
     """Each process's progress over time (`Vocabulary.progress`), such as Raft's commit index."""
     trace = execution.trace
     times = execution.derive(Times)
@@ -241,13 +285,14 @@ def progress(execution: Execution) -> Figure | None:
         rows = rows[column.filled[rows] & times.present[rows]]
         rows = rows[np.flatnonzero(np.diff(column.array[rows], prepend=-1))]
         if len(rows) and len(lines) < MAX_PROCESSES:
-            rows = rows[np.unique(np.linspace(0, len(rows) - 1, MAX_POINTS).astype(np.int64))]
+            rows = rows[unique(np.linspace(0, len(rows) - 1, MAX_POINTS).astype(np.int64))]
             line = _dots(execution, rows, column.array[rows], process)
             lines.append(line | {"mode": "lines", "line": {"shape": "hv"}})
     return _over_time(f"Progress of each process: {name}", times, lines, {}) if lines else None
 
 
-def offsets(execution: Execution) -> Figure | None:
+@_chart
+def offsets(execution: Execution) -> Chart | None:
     """Bounds on the offset between each pair of clocks at the start of the run.
 
     They are derived from the processes' messages.
@@ -260,7 +305,8 @@ def offsets(execution: Execution) -> Figure | None:
     return _ranges("Clock offset at the start (possible range)", bounds, SECONDS)
 
 
-def drift(execution: Execution) -> Figure | None:
+@_chart
+def drift(execution: Execution) -> Chart | None:
     """Bounds on how much faster one clock ran than another, in parts per million."""
     bounds = []
     for name, line in execution.derive(_clock_lines):
@@ -286,7 +332,7 @@ def _clock_lines(execution: Execution) -> list[tuple[str, Any]]:
 
 def _ranges(
     title: str, bounds: list[tuple[str, float, float]], unit: dict[str, Any]
-) -> Figure | None:
+) -> Chart | None:
     if not bounds:
         return None
     names, low, high = zip(*bounds, strict=True)
@@ -339,17 +385,13 @@ def _dots(execution: Execution, rows: Int64, height: NDArray[Any], name: str) ->
 
 def _over_time(
     title: str, times: Times, traces: list[dict[str, Any]], height: dict[str, Any]
-) -> Figure:
+) -> Chart:
     xaxis = SECONDS | {"range": [0, (times.end - times.origin) / 1e9]}
     return _figure(title, traces, xaxis=xaxis, yaxis=height | {"rangemode": "tozero"})
 
 
-def _figure(title: str, traces: list[dict[str, Any]], **layout: Any) -> Figure:
-    from plotly.graph_objects import Figure
-
-    return Figure(
-        traces, {"title": {"text": title}, "barmode": "overlay", "template": "none", **layout}
-    )
+def _figure(title: str, traces: list[dict[str, Any]], **layout: Any) -> Chart:
+    return {"data": traces, "layout": {"title": {"text": title}, "barmode": "overlay", **layout}}
 
 
 def _label(text: object, longest: int) -> str:

@@ -15,7 +15,7 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Rows, difference, order_by
+from tracekit.base.arrays import Rows, difference, order_by, unique
 from tracekit.execution import Execution
 from tracekit.order.happens_before import Edges
 from tracekit.report.html.axis import Numbering
@@ -178,7 +178,7 @@ class Columns:
                 np.arange(max(0, at - DESCRIBED_AROUND), min(n, at + DESCRIBED_AROUND))
                 for at in named
             ]
-            chosen = np.unique(
+            chosen = unique(
                 np.concatenate(
                     [np.empty(0, np.int64), *around[: MAX_DESCRIBED // DESCRIBED_AROUND]]
                 )

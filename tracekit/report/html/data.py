@@ -13,21 +13,20 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
 from itertools import accumulate
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.causes import FAMILIES, with_server_events
-from tracekit.analysis.causes.around import Nearby, find_surroundings
+from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.base import shell
 from tracekit.base.statements import code_of, facts_of
 from tracekit.execution import Execution
 from tracekit.order.matching import Origin
-from tracekit.registry import checks
+from tracekit.registry import find_check
 from tracekit.report.accounts import describe_accounts
-from tracekit.report.divergence import Divergence
 from tracekit.report.headline import verdict_line, warn_of_stall
 from tracekit.report.html import overview
 from tracekit.report.html.allowed import explanations
@@ -35,7 +34,7 @@ from tracekit.report.html.arrows import add_story_arrows, pack_message_types
 from tracekit.report.html.article import Article
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.bands import faults, phases
-from tracekit.report.html.charts import charts
+from tracekit.report.html.charts import charts_as_json
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
@@ -56,6 +55,10 @@ from tracekit.results import CheckResult, Step, Verdict
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.schema import Kind
+
+if TYPE_CHECKING:
+    from tracekit.analysis.causes.around import Nearby
+    from tracekit.report.divergence import Divergence
 
 SIZE = 12_000_000
 """The approximate maximum size of a page, in characters."""
@@ -109,6 +112,9 @@ class Report:
     @cached_property
     def drawn(self) -> Execution:
         """The run together with what the servers' searched logs show. No check has seen that."""
+        has_findings = any(check.violations for check in self.checks)
+        if not has_findings and not LogFiles(self.execution.trace).with_other_lines():
+            return self.execution  # There is nothing to add, so the search need not be imported.
         return with_server_events(self.execution, self.checks)
 
     @cached_property
@@ -120,13 +126,12 @@ class Report:
     @cached_property
     def articles(self) -> list[Article]:
         """All articles: required violations first, then unknown verdicts, then the rest."""
-        known = checks()
         articles: list[Article] = []
         results = causes_first(self.checks)
         if self.warning:
             results = [check for check in results if check.check != PROGRESS]
         for check in sorted(results, key=lambda c: (not c.required, ORDER.index(c.verdict))):
-            about = known.get(check.check)
+            about = find_check(check.check)
             listed = [
                 Article(f"{self.prefix}{check.check}/{k}", check, about, violation, k)
                 for k, violation in enumerate(check.violations, 1)
@@ -166,7 +171,11 @@ class Report:
         stories = {
             a.id: a.story for a in self.articles if a.story and a.check.check.startswith(FAMILIES)
         }
-        return find_surroundings(stories, self.execution, self.drawn) if stories else {}
+        if not stories:
+            return {}
+        from tracekit.analysis.causes.around import find_surroundings
+
+        return find_surroundings(stories, self.execution, self.drawn)
 
     def having(self, verdict: str, required: bool = True) -> list[Article]:
         """The first article of each check that has this verdict."""
@@ -321,8 +330,8 @@ class Report:
     @cached_property
     def charts(self) -> str:
         """The packed charts, or an empty string if the run has data for none."""
-        figures = [figure.to_json() for figure in charts(self.execution)]
-        return compress(f"[{','.join(figures)}]".encode()) if figures else ""
+        figures = charts_as_json(self.execution)
+        return compress(figures) if figures else ""
 
     @cached_property
     def _explanations(self) -> list[str]:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import isin
-from tracekit.checks.lock.holdings import Holdings, decided, held
 from tracekit.order.shared_clock import MAX_READING
-from tracekit.registry import checks
+from tracekit.registry import checks_about
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import numbers, shorten
+
+if TYPE_CHECKING:
+    from tracekit.checks.lock.holdings import Holdings
 
 SUBDIVISIONS = 1000
 """A lease expires between two events, so the ends of a band are given in fractions of an event
@@ -25,10 +27,12 @@ def holdings(columns: Columns) -> list[dict[str, Any]]:
     O(n log n).
     """
     execution = columns.execution
-    if not any(
-        checks()[name].applies(execution) for name in ("lock.mutual-exclusion", "lock.lease")
-    ):
+    related = checks_about(execution.topics)
+    names = ("lock.mutual-exclusion", "lock.lease")
+    if not any(name in related and related[name].applies(execution) for name in names):
         return []
+    from tracekit.checks.lock.holdings import decided, held
+
     own = execution.derive(held)
     granted = execution.derive(decided)
     sources = (

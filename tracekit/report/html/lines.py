@@ -13,10 +13,10 @@ from typing import Any
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
 from tracekit.analysis.causes.log_files import LogFiles, read_pieces
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.arrow_functions import call_function
 from tracekit.base.words import count, listed
 from tracekit.execution import Execution
 from tracekit.inputs.parse.lines import joined_lines
@@ -153,7 +153,7 @@ class OriginalLines:
             indexes = np.concatenate([indexes, more_indexes])
             texts = pa.concat_arrays([texts, _cut_long_lines(more_texts)])
             order = order_by(indexes)
-            lengths = numbers_of(pc.binary_length(texts))
+            lengths = numbers_of(call_function("binary_length", [texts]))
             kept = order[np.cumsum(lengths[order]) <= MAX_TEXT]
             indexes = indexes[kept]
             texts = texts.take(kept)
@@ -230,6 +230,8 @@ def _weigh_distances(places: Int64, centres: Int64) -> Int64:
 
 
 def _cut_long_lines(texts: pa.Array) -> pa.Array:
+    import pyarrow.compute as pc
+
     is_long = pc.greater(pc.utf8_length(texts), MAX_LINE_LENGTH)
     if not pc.any(is_long).as_py():
         return texts

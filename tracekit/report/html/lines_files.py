@@ -14,11 +14,9 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from tracekit.analysis.causes.lines import read_times
 from tracekit.analysis.causes.log_files import LogFiles, read_pieces
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
-from tracekit.inputs.recognize.server_line import SKIPPED
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, Trace
@@ -154,6 +152,9 @@ def _is_unused_log(trace: Trace, path: Path) -> bool:
 
     A folder may also hold settings, keys and converted traces.
     """
+    from tracekit.analysis.causes.lines import read_times
+    from tracekit.inputs.recognize.server_line import SKIPPED
+
     if ".log" in path.suffixes or f"skipped {path}: {SKIPPED}" in trace.notes:
         return True
     if any(account.source == path.name and account.used for account in trace.accounts):
@@ -206,6 +207,8 @@ def _list_lines(sources: Sources, path: Path, room: int) -> FileLines:
 
 def _read_needed_times(texts: pa.Array, has_event: Bool, is_other: Bool) -> Int64:
     """Reads the times of the lines without an event, and of a sample of the rest."""
+    from tracekit.analysis.causes.lines import read_times
+
     needed = np.concatenate([np.flatnonzero(has_event)[:TIMED_SAMPLE], np.flatnonzero(is_other)])
     times = np.zeros(len(texts), np.int64)
     if len(needed):

@@ -6,43 +6,80 @@ A long list is cut short, and says how many entries it has.
 from __future__ import annotations
 
 import json
-from itertools import pairwise
+from collections.abc import Mapping
+from itertools import islice, pairwise
 
 import numpy as np
 
-from tracekit.base.arrays import Rows
+from tracekit.base.arrays import Int64, Rows, factorize
+from tracekit.checks.rules.facts import expand_ranges
 from tracekit.kernels.engine import kernels
 from tracekit.report.html.packing import MAX_LIST_LENGTH, SAFE_INTEGER, plain
 from tracekit.trace.columns import Column, ListColumn
 
+_ENCODER = json.JSONEncoder(ensure_ascii=False)
+
 
 def lists_as_json(column: ListColumn, rows: Rows) -> list[str]:
-    """The JSON of the lists in some rows, as `plain` bounds them.
-
-    Vector clocks and their like are written in bulk.
-    """
+    """The JSON of the lists in some rows, as `plain` bounds them."""
     items = column.items
-    if not isinstance(items, Column) or not _are_counts(items):
-        return [
-            json.dumps(plain(column.at(row)), ensure_ascii=False, separators=(",", ":"))
-            for row in rows.tolist()
-        ]
-
     begins = column.bounds[rows]
     lengths = column.bounds[rows + 1] - begins
     shown = np.minimum(lengths, MAX_LIST_LENGTH)
+    if isinstance(items, Column) and _are_counts(items):
+        contents = _write_counts(items, begins, shown)
+    else:
+        members = _write_members(items, expand_ranges(begins, begins + shown)[1])
+        ends = np.cumsum(shown).tolist()
+        contents = [",".join(members[begin:end]) for begin, end in pairwise([0, *ends])]
+    return [
+        f'[{content},"… ({length:,} entries)"]' if length > MAX_LIST_LENGTH else f"[{content}]"
+        for content, length in zip(contents, lengths.tolist(), strict=True)
+    ]
+
+
+def _write_members(items: Column | Mapping[str, Column], chosen: Rows) -> list[str]:
+    """The JSON of some members, which are scalars or objects."""
+    if isinstance(items, Column):
+        return _write_scalars(items, chosen)
+    fields = [
+        _write_scalars(column, chosen, prefix=f"{_to_json(name)}:")
+        for name, column in islice(items.items(), MAX_LIST_LENGTH)
+    ]
+    if not fields:
+        return ["{}"] * len(chosen)
+    return [f"{{{','.join(member)}}}" for member in zip(*fields, strict=True)]
+
+
+def _write_scalars(column: Column, chosen: Rows, prefix: str = "") -> list[str]:
+    """Each distinct value is written once."""
+    is_filled = column.filled[chosen]
+    filled = chosen[is_filled]
+    values = column.array[filled]
+    # Floats are told apart by their bits, since 0.0 equals -0.0.
+    distinct, codes = factorize(values.view(np.int64) if values.dtype == np.float64 else values)
+    example = np.empty(len(distinct), np.int64)
+    example[codes] = filled
+
+    texts = [prefix + _to_json(column.at(row)) for row in example.tolist()]
+    written = np.full(len(chosen), f"{prefix}null", object)
+    written[is_filled] = np.array(texts, object)[codes]
+    return list(written)
+
+
+def _to_json(value: object) -> str:
+    return _ENCODER.encode(plain(value))
+
+
+def _write_counts(items: Column, begins: Int64, shown: Int64) -> list[str]:
+    """The numbers of each list, separated by commas."""
     members = int(shown.sum())
     widest = len(str(items.array.max(initial=0)))
     buffer = np.empty(members * (widest + 1), np.uint8)
-    ends = np.zeros(len(rows) + 1, np.int64)
+    ends = np.zeros(len(begins) + 1, np.int64)
     kernels("number_lists", members).write_lists(items.array, begins, shown, buffer, ends[1:])
     text = str(buffer[: ends[-1]].data, "ascii")
-    return [
-        f'[{text[begin:end]},"… ({length:,} entries)"]'
-        if length > MAX_LIST_LENGTH
-        else f"[{text[begin:end]}]"
-        for (begin, end), length in zip(pairwise(ends.tolist()), lengths.tolist(), strict=True)
-    ]
+    return [text[begin:end] for begin, end in pairwise(ends.tolist())]
 
 
 def _are_counts(items: Column) -> bool:

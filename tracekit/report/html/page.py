@@ -15,7 +15,7 @@ from collections.abc import Sequence
 from functools import cache
 from operator import methodcaller
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import jinja2
 from markupsafe import Markup
@@ -25,13 +25,16 @@ from tracekit.base.statements import facts_of
 from tracekit.base.words import as_sentence, duration
 from tracekit.execution import Execution
 from tracekit.inputs.find.paths import relative
-from tracekit.report.divergence import Divergence
+from tracekit.report.html.cached import CompiledTemplates, compress_script
 from tracekit.report.html.data import SIZE, Report
 from tracekit.report.html.lines_privacy import validate_choice
-from tracekit.report.html.packing import compress, visible
+from tracekit.report.html.packing import visible
 from tracekit.report.html.scripts import STYLE, page_script, page_style, static
 from tracekit.report.measurements import extent
 from tracekit.trace.output import unwritable, write_whole
+
+if TYPE_CHECKING:
+    from tracekit.report.divergence import Divergence
 
 Runs = Sequence[tuple[RunResult, Execution]]
 PathLike = os.PathLike[str] | str
@@ -130,7 +133,7 @@ def page(
     """
     script = page_script()
     plotly = static(f"vendor/{PLOTLY}")
-    packed = _compress_script(plotly) if assets is None else ""
+    packed = compress_script(plotly) if assets is None else ""
     if assets is None:
         allowed = f"script-src {_hash(script)} {_hash(plotly)}; style-src 'unsafe-inline'"
     else:
@@ -162,6 +165,8 @@ def page(
 def _template() -> jinja2.Template:
     environment = jinja2.Environment(
         loader=jinja2.FunctionLoader(static),
+        bytecode_cache=CompiledTemplates(),
+        optimized=False,  # Folding constants takes longer than it saves.
         autoescape=True,
         trim_blocks=True,
         lstrip_blocks=True,
@@ -178,11 +183,6 @@ def _template() -> jinja2.Template:
         "sentence": as_sentence,
     }
     return environment.get_template("page.html")
-
-
-@cache
-def _compress_script(script: str) -> str:
-    return compress(script.encode())
 
 
 def _paragraphs(text: str) -> list[tuple[bool, str]]:

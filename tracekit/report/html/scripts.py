@@ -7,8 +7,11 @@ from functools import cache
 from importlib import resources
 from posixpath import dirname, join, normpath
 
-IMPORT = re.compile(r'^import (\{[^}]*\}) from "(\.[\w./-]+)\.js";\n', re.MULTILINE)
-EXPORT = re.compile(r"^export (?=(?:async )?(?:function\*?|class|const) (\w+))", re.MULTILINE)
+# A pattern that begins with a word is much faster to search for than one that begins with "^".
+IMPORT = re.compile(r'import (?<=^import )(\{[^}]*\}) from "(\.[\w./-]+)\.js";\n', re.MULTILINE)
+EXPORT = re.compile(
+    r"export (?<=^export )(?=(?:async )?(?:function\*?|class|const) (\w+))", re.MULTILINE
+)
 STYLE = "style.css"
 FAMILIES = "families"
 """The folder of the families' pictures. Each file exports ``draw(moment, data)`` and is discovered
@@ -53,7 +56,9 @@ def _escape(source: str, pattern: str) -> str:
 
     HTML's own escapes have no effect in a script or a style sheet.
     """
-    return re.sub(r"[\x80-\uffff]", lambda match: pattern.format(ord(match[0])), source)
+    return re.sub(
+        r"[^\x00-\x7f\U00010000-\U0010ffff]", lambda match: pattern.format(ord(match[0])), source
+    )
 
 
 def bundle(*names: str) -> str:

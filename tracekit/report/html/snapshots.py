@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -14,14 +15,15 @@ from tracekit.analysis.result import RunResult
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count
 from tracekit.checks.rules.gaps import Gaps
-from tracekit.checks.snapshot.catalog import JUDGES, Catalog, Verdicts
-from tracekit.checks.snapshot.ledger import Ledger, Ledgers
-from tracekit.checks.snapshot.picture import snapshot_picture
 from tracekit.execution import Execution
 from tracekit.report.html.article import Article
 from tracekit.report.html.packing import shorten
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.guesses import PASS, guesses_among
+
+if TYPE_CHECKING:
+    from tracekit.checks.snapshot.catalog import Verdicts
+    from tracekit.checks.snapshot.ledger import Ledger, Ledgers
 
 MAX_LISTED = 200
 MAX_ENTRIES = 10_000
@@ -87,6 +89,8 @@ class SnapshotList:
         self.by_article: dict[str, Snapshot] = {}
         if not any(name.startswith("snapshot.") for name in execution.trace.names):
             return
+        from tracekit.checks.snapshot.catalog import JUDGES, Catalog, Verdicts
+        from tracekit.checks.snapshot.ledger import Ledgers
 
         findings = [article for article in articles if article.check.check in JUDGES]
         checks = [article.check for article in findings if article.number == 1]
@@ -154,6 +158,8 @@ class SnapshotList:
 def _build_snapshots(
     ledgers: Ledgers, verdicts: Verdicts, wanted: Sequence[int], prefix: str
 ) -> dict[int, Snapshot]:
+    from tracekit.checks.snapshot.picture import snapshot_picture
+
     built: dict[int, Snapshot] = {}
     entries = 0
     for number in dict.fromkeys(wanted):

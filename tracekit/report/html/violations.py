@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from tracekit.analysis.causes import explain
 from tracekit.execution import Execution
-from tracekit.registry import checks
+from tracekit.registry import find_check
 from tracekit.results import CheckResult, Violation
 
 # How many violations of a check are listed, and how many are added for all checks of a run
@@ -48,14 +48,15 @@ def list_violations(results: Sequence[CheckResult], execution: Execution) -> lis
 
 
 def _is_cut_short(check: CheckResult) -> bool:
-    return (
-        0 < len(check.violations) < min(check.violations_total, LISTED) and check.check in checks()
-    )
+    has_more = 0 < len(check.violations) < min(check.violations_total, LISTED)
+    return has_more and find_check(check.check) is not None
 
 
 def _find_more(check: CheckResult, execution: Execution) -> list[Violation]:
     """The violations that a second run of a check adds, if it agrees with the first."""
-    again = checks()[check.check].run(execution, execution.options)
+    known = find_check(check.check)
+    assert known is not None, "monitors are not run again"
+    again = known.run(execution, execution.options)
     more = list(again.violations)
     for known in check.violations:
         # A witness may be shorter now, if the analysis had no allowance left to minimize it.

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from tracekit.analysis.causes.drawn import DrawnRun
 from tracekit.execution import Execution
 from tracekit.report.times import Times
 
@@ -10,9 +9,17 @@ from tracekit.report.times import Times
 def describe_caveats(execution: Execution) -> str:
     """A sentence for each caveat, or an empty string."""
     sentences = [_describe_order(execution)]
-    if isinstance(execution, DrawnRun) and "replica.deliver" in execution.trace.names:
+    if _has_guessed_values(execution):
         sentences.append("Replicas' values are guessed from the words in their logs.")
     return " ".join(filter(None, sentences))
+
+
+def _has_guessed_values(execution: Execution) -> bool:
+    if "replica.deliver" not in execution.trace.names:
+        return False
+    from tracekit.analysis.causes.drawn import DrawnRun
+
+    return isinstance(execution, DrawnRun)
 
 
 def _describe_order(execution: Execution) -> str:

@@ -8,6 +8,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, Rows, combine_codes, factorize, order_by
+from tracekit.base.arrow_functions import cast
 from tracekit.report.state.model import ALL_KEYS, Keys, Series, Values
 from tracekit.trace.columns import Column, from_arrow
 from tracekit.trace.schema import Kind
@@ -140,7 +141,7 @@ def _gather_values(
     for assignment, is_chosen in used:
         piece = pa.array([assignment.text])
         if column := trace.get(assignment.field):
-            piece = column.take(rows[is_chosen]).to_arrow().cast(pa.string())
+            piece = cast(column.take(rows[is_chosen]).to_arrow(), pa.string())
         offset: int = sum(map(len, pieces))
         index[is_chosen] = offset + np.arange(len(piece))
         pieces.append(piece)
