@@ -196,6 +196,8 @@ class _Explainer:
         return {self.phrases.history.event(operation, completed) for completed in (False, True)}
 
     def _finding_at(self, operation: int) -> Explanation | None:
+        if not self.violated:
+            return None
         events = sorted(self._events(operation))
         violation = next((self.findings[event] for event in events if event in self.findings), None)
         if violation is None and self.thorough:

@@ -62,6 +62,7 @@ class Phrases:
         self.noun = cache(self._noun)
         self.name = cache(self._name)
         self._steps = cache(self._step)
+        self._interval = cache(self._find_interval)
 
     def place(self, operation: int, completed: bool = False) -> str:
         """Where to find an operation: ``api.log:19``, or else the event's name."""
@@ -135,21 +136,25 @@ class Phrases:
 
         An open one never finishes.
         """
-        operations = self.history.operations
-        start = operations.start
-        end = operations.end
-        if (
-            operations.real_time.skew_ns is None
-            or operations.doubtful[one]
-            or operations.doubtful[other]
-        ):
+        interval = self._interval(one)
+        other_interval = self._interval(other)
+        if interval is None or other_interval is None:
             return Timing.UNKNOWN
-        if end[one] < start[other]:
+        start, end = interval
+        other_start, other_end = other_interval
+        if end < other_start:
             return Timing.BEFORE
-        if end[other] < start[one]:
+        if other_end < start:
             return Timing.AFTER
-        unbounded = BEGINNING in (start[one], start[other]) or NEVER in (end[one], end[other])
+        unbounded = BEGINNING in (start, other_start) or NEVER in (end, other_end)
         return Timing.UNKNOWN if unbounded else Timing.OVERLAPS
+
+    def _find_interval(self, operation: int) -> tuple[int, int] | None:
+        """An operation's start and end, unless they cannot be compared with those of others."""
+        operations = self.history.operations
+        if self.history.skew is None or operations.doubtful[operation]:
+            return None
+        return int(operations.start[operation]), int(operations.end[operation])
 
     def compare(self, one: int, other: int, other_name: str) -> str:
         """A verb phrase about the first operation, such as ``overlapped the read``.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
@@ -106,7 +107,7 @@ class _Story:
         return self.phrases.step(operation, f"{self.object} is then {state}" if state else "")
 
     def _operation(self, position: int) -> int:
-        return int(self.actions.operation[position])
+        return self.linearization.operations[position]
 
     def _name(self, position: int) -> str:
         self.mentioned.add(position)
@@ -132,13 +133,16 @@ class _Story:
     def _updates_around(self, position: int) -> tuple[list[int], list[int]]:
         """The nearest updates of other operations before and after a position, nearest first."""
         updates = self.linearization.updates
-        index = int(updates.searchsorted(position))
+        index = bisect_left(updates, position)
         before = updates[max(index - NEARBY, 0) : index][::-1]
         after = updates[index : index + NEARBY + 1]
 
         own = self._operation(position)
-        operation = self.actions.operation
-        return before[operation[before] != own].tolist(), after[operation[after] != own].tolist()
+        operations = self.linearization.operations
+        return (
+            [at for at in before if operations[at] != own],
+            [at for at in after if operations[at] != own],
+        )
 
     def _say_where(self, before: list[int], after: list[int], sees_last_update: bool) -> str:
         if not before:

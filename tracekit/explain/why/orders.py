@@ -5,6 +5,7 @@ Each is replayed against the model before anything is said about it.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import cached_property
@@ -59,20 +60,30 @@ class Linearization:
     is_prefix: bool
 
     @cached_property
-    def updates(self) -> Int64:
+    def updates(self) -> memoryview:
         """The positions of the operations that may change the state."""
-        return np.flatnonzero(self.part.actions.effect != ANY)
+        return _as_integers(np.flatnonzero(self.part.actions.effect != ANY))
 
     @cached_property
-    def _by_operation(self) -> tuple[Int64, Int64]:
+    def operations(self) -> memoryview:
+        """The operation at each position."""
+        return _as_integers(self.part.actions.operation)
+
+    @cached_property
+    def _by_operation(self) -> tuple[memoryview, memoryview]:
         order = order_by(self.part.actions.operation)
-        return self.part.actions.operation[order], order
+        return _as_integers(self.part.actions.operation[order]), _as_integers(order)
 
     def position(self, operation: int) -> int | None:
         """Where an operation takes effect, or None if it does not."""
         operations, positions = self._by_operation
-        at = int(operations.searchsorted(operation))
-        return int(positions[at]) if at < len(operations) and operations[at] == operation else None
+        at = bisect_left(operations, operation)
+        return positions[at] if at < len(operations) and operations[at] == operation else None
+
+
+def _as_integers(array: Int64) -> memoryview:
+    """A view that gives Python integers, much faster than the array would."""
+    return np.ascontiguousarray(array).data
 
 
 def timed_subhistories(execution: Execution) -> Subhistories | None:
