@@ -54,9 +54,9 @@ def _is_cut_short(check: CheckResult) -> bool:
 
 def _find_more(check: CheckResult, execution: Execution) -> list[Violation]:
     """The violations that a second run of a check adds, if it agrees with the first."""
-    known = find_check(check.check)
-    assert known is not None, "monitors are not run again"
-    again = known.run(execution, execution.options)
+    rule = find_check(check.check)
+    assert rule is not None, "monitors are not run again"
+    again = rule.run(execution, execution.options)
     more = list(again.violations)
     for known in check.violations:
         # A witness may be shorter now, if the analysis had no allowance left to minimize it.
