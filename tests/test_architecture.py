@@ -282,6 +282,17 @@ def test_the_command_line_does_without_pandas() -> None:
 
 
 @pytest.mark.slow
+def test_a_report_imports_only_what_its_run_is_about(tmp_path: Path) -> None:
+    arguments = ["analyze", "raft-healthy", "--report", str(tmp_path / "page.html")]
+    loaded = loaded_by(
+        f"from tracekit.cli.main import main\ntry: main({arguments!r})\nexcept SystemExit: 0"
+    )
+    assert "jinja2" in loaded
+    unrelated = {"plotly", "pysat", "tracekit.checks.lock", "tracekit.checks.snapshot"}
+    assert not loaded & unrelated
+
+
+@pytest.mark.slow
 def test_a_small_analysis_imports_only_what_the_run_is_about() -> None:
     loaded = loaded_by(
         "from tracekit.cli.main import main\ntry: main(['analyze', 'raft-figure8'])\n"

@@ -1,4 +1,4 @@
-"""A report loads only what its run needs, and reuses what all reports share."""
+"""The shortcuts of a report: the cache, charts without Plotly, and lists by column."""
 
 from __future__ import annotations
 
@@ -13,7 +13,6 @@ import pyarrow as pa
 import pytest
 
 from tests.report.runs import figure8, hostile, stale_read
-from tests.test_architecture import loaded_by
 from tracekit.report.html import cached, charts, page, render_report
 from tracekit.report.html.lists import lists_as_json
 from tracekit.report.html.packing import plain
@@ -97,14 +96,3 @@ def test_lists_are_written_as_the_json_encoder_writes_them(members: list[Any]) -
             for row in rows
         ]
         assert lists_as_json(column, np.array(rows, np.int64)) == expected
-
-
-@pytest.mark.slow
-def test_a_report_imports_only_what_its_run_is_about(tmp_path: Path) -> None:
-    arguments = ["analyze", "raft-healthy", "--report", str(tmp_path / "page.html")]
-    loaded = loaded_by(
-        f"from tracekit.cli.main import main\ntry: main({arguments!r})\nexcept SystemExit: 0"
-    )
-    assert "jinja2" in loaded
-    unrelated = {"plotly", "pysat", "tracekit.checks.lock", "tracekit.checks.snapshot"}
-    assert not loaded & unrelated
