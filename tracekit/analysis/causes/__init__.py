@@ -107,7 +107,12 @@ def with_server_events(execution: Execution, checks: Iterable[CheckResult]) -> E
 
     Do not run checks on it.
     """
-    from tracekit.analysis.causes.drawn import draw_run
+    from tracekit.analysis.causes.log_files import LogFiles
 
     required_first = sorted(checks, key=lambda check: not check.required)
-    return draw_run(execution, [one for check in required_first for one in check.violations])
+    violations = [one for check in required_first for one in check.violations]
+    if not violations and not LogFiles(execution.trace).with_other_lines():
+        return execution  # There is nothing to add, so the search need not be imported.
+    from tracekit.analysis.causes.drawn import draw_run
+
+    return draw_run(execution, violations)

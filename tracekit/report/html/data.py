@@ -19,7 +19,6 @@ import numpy as np
 
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.causes import FAMILIES, with_server_events
-from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.base import shell
 from tracekit.base.statements import code_of, facts_of
@@ -112,9 +111,6 @@ class Report:
     @cached_property
     def drawn(self) -> Execution:
         """The run together with what the servers' searched logs show. No check has seen that."""
-        has_findings = any(check.violations for check in self.checks)
-        if not has_findings and not LogFiles(self.execution.trace).with_other_lines():
-            return self.execution  # There is nothing to add, so the search need not be imported.
         return with_server_events(self.execution, self.checks)
 
     @cached_property
