@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from itertools import chain, pairwise
 from pathlib import Path
 
 import numpy as np
@@ -17,7 +18,7 @@ from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.history.operations import client_rows
-from tracekit.inputs.open.pieces import Text
+from tracekit.inputs.open.pieces import Piece, Text
 from tracekit.inputs.open.text import head_of, is_binary
 from tracekit.inputs.parse.lines import split_lines
 from tracekit.trace.accounts import DRAFTED, Account
@@ -139,13 +140,30 @@ def as_quoted(line: str) -> str:
     return shorten(line.strip().replace("\t", " "), MAX_QUOTED)
 
 
-def read_pieces(path: Path) -> Iterator[tuple[Int64, pa.Array]]:
+def read_pieces(path: Path, last: int | None = None) -> Iterator[tuple[Int64, pa.Array]]:
     """Yields the numbers and the texts of a file's lines.
 
     A file that cannot be read any more ends early.
+
+    last: only this many lines at the end are needed, so earlier ones may be left out.
     """
+    pieces = _readable_pieces(path)
+    if last is not None:
+        pieces = _near_end(pieces, last)
+    for piece in pieces:
+        numbers, texts = split_lines(piece.data)
+        if len(numbers):
+            yield numbers + piece.line - 1, texts
+
+
+def _readable_pieces(path: Path) -> Iterator[Piece]:
     with suppress(TracekitError, OSError):
-        for piece in Text(path).pieces():
-            numbers, texts = split_lines(piece.data)
-            if len(numbers):
-                yield numbers + piece.line - 1, texts
+        yield from Text(path).pieces()
+
+
+def _near_end(pieces: Iterator[Piece], lines: int) -> Iterator[Piece]:
+    """Leaves out each piece whose successor has at least this many lines that are not empty."""
+    for piece, following in pairwise(chain(pieces, [None])):
+        is_filled = np.diff(following.feeds) > len(b"\r\n") if following else []
+        if piece and np.count_nonzero(is_filled) < lines:
+            yield piece

@@ -37,11 +37,13 @@ class Text:
     read: yields the numbers and the texts of the lines, piece by piece.
     length: the number of its last line, or 0 if that is not known.
     file: the name of its file, if other logs are in there too.
+    read_ending: like `read`, but faster, since it need only yield the last `ENDING` lines.
     """
 
     read: Callable[[], Iterable[tuple[Int64, pa.Array]]]
     length: int = 0
     file: str = ""
+    read_ending: Callable[[], Iterable[tuple[Int64, pa.Array]]] | None = None
 
     def between(self, first: int, stop: int) -> Text:
         """Only the lines from one number up to another, which is left out."""
@@ -60,7 +62,7 @@ class Text:
         """The last lines. They are all that most healthy runs need, so these are read only once."""
         numbers = np.empty(0, np.int64)
         texts = pa.array([], pa.large_string())
-        for more_numbers, more_texts in self.read():
+        for more_numbers, more_texts in (self.read_ending or self.read)():
             numbers = np.append(numbers, more_numbers)[-ENDING:]
             latest = more_texts[-ENDING:].cast(pa.large_string())
             texts = pa.concat_arrays([texts, latest])[-ENDING:]
@@ -119,7 +121,8 @@ def open_texts(path: Path, name: str, length: int = 0) -> dict[str, Text]:
     with suppress(TracekitError, OSError):
         if is_wrapped(head_of(path)) and size_of(path)[0] <= MAX_UNWRAPPED:
             return _unwrap(path, name)
-    return {name: Text(partial(read_pieces, path), length)}
+    read = partial(read_pieces, path)
+    return {name: Text(read, length, read_ending=partial(read, last=ENDING))}
 
 
 def _unwrap(path: Path, name: str) -> dict[str, Text]:

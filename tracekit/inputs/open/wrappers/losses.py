@@ -7,7 +7,11 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import NamedTuple
 
+import numpy as np
+
 from tracekit.base.words import shorten
+from tracekit.inputs.parse.lines import slices
+from tracekit.trace.columns import matching
 from tracekit.trace.trace import DROPPED_EARLIER, WITHHELD, SetAside, SetAsides
 
 SUPPRESSED = r'Suppressed (?P<count>\d{1,10}) messages from (?P<unit>[^\s"]+\.[a-z]+|/[^\s"]*)'
@@ -38,7 +42,10 @@ class Loss(NamedTuple):
 
 def may_report_loss(data: bytes) -> bool:
     """Whether it is worth searching the lines of a text for `LOSS`."""
-    return any(sign in data for sign in (b" messages from ", b" blob data]", b'"MESSAGE"'))
+    # RE2 jumps from one first letter to the next, which is several times as fast as `in`.
+    text = slices(data, np.zeros(1, np.int64))
+    signs = (r"Suppressed \d", r"blob data\]", 'MESSAGE"')
+    return any(matching(text, sign)[0] for sign in signs)
 
 
 def parse_loss(line: int, text: str) -> Loss:

@@ -33,7 +33,7 @@ from tracekit.inputs.parse.numbers import Notation, in_plain_notation, parse_dec
 from tracekit.inputs.parse.regex.captures import bytes_of
 from tracekit.inputs.parse.times.rollovers import LEAP_YEAR, YEAR, period_of
 from tracekit.inputs.parse.values import Values, are_int64, label
-from tracekit.trace.columns import numbers_of
+from tracekit.trace.columns import matching, numbers_of
 
 UNITS = {"ns": 1, "us": 1_000, "ms": 1_000_000, "s": 1_000_000_000, "iso": 0}
 """The units that a mapping can name, in nanoseconds."""
@@ -109,6 +109,8 @@ def nanoseconds(values: Values, unit: str, zone: int | None = None) -> pa.Array:
     times = _scale_column(values.distinct, UNITS[unit]) if unit in UNITS else None
     if times is not None:
         return times
+    if values.is_text:
+        return _convert_texts(values.distinct, unit)
     return pa.array([_convert(item, unit) for item in values.items], pa.int64())
 
 
@@ -407,12 +409,32 @@ def _scale_column(distinct: pa.Array | list[Any], factor: int) -> pa.Array | Non
         return pc.multiply(distinct, factor)
     if pa.types.is_floating(distinct.type):
         return _scale_floats(numbers_of(distinct), factor)
+    decimal = pa.decimal128(38, len(str(factor)) - 1)
     try:
-        decimals = distinct.cast(pa.decimal128(38, len(str(factor)) - 1))
+        distinct[:1].cast(decimal)  # A cast that fails still goes through all values.
+        decimals = distinct.cast(decimal)
     except pa.ArrowInvalid:
         return None
     low, high = np.frombuffer(decimals.buffers()[1], np.int64).reshape(-1, 2)[: len(distinct)].T
     return pa.array(low) if bool((high == low >> 63).all()) else None
+
+
+def _convert_texts(texts: pa.Array, unit: str) -> pa.Array:
+    """Does what `_convert` does for an array. Durations such as ``1.5ms`` are converted in bulk."""
+    times = np.zeros(len(texts), np.int64)
+    is_left = np.ones(len(texts), np.bool_)
+    for suffix in ("ms", "s", "µs", "μs", "us", "ns"):
+        decimals = len(str(SUFFIXES[suffix])) - 1
+        fraction = rf"(?:\.\d{{1,{decimals}}})?" if decimals else ""
+        is_plain = matching(texts, rf"^\d{{1,9}}{fraction} ?{suffix}$")
+        if is_plain.any():
+            numbers = pc.utf8_rtrim(texts.filter(is_plain), f" {suffix}")
+            times[is_plain] = numbers_of(_scale_column(numbers, SUFFIXES[suffix]))
+            is_left &= ~is_plain
+        if not is_left.any():
+            return pa.array(times)
+    others = [_convert(text, unit) for text in texts.filter(is_left).to_pylist()]
+    return pc.replace_with_mask(pa.array(times), pa.array(is_left), pa.array(others, pa.int64()))
 
 
 def _convert(item: Any, unit: str) -> int | None:

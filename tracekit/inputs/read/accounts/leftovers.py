@@ -19,13 +19,16 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, Bytes, Int64
 from tracekit.base.immutable import immutable_value
 from tracekit.inputs.open.encodings import GARBAGE
-from tracekit.inputs.parse.values import Values
+from tracekit.inputs.parse.lines import slices
+from tracekit.inputs.parse.regex.captures import bytes_of
+from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.parse.words import WORDS, split_words, word_list
 from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.rejects import Clues
+from tracekit.kernels.characters import LOWERCASE
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.schema import Kind
@@ -40,6 +43,8 @@ STACK_FRAME = (
 MAX_LINE = 2000
 """A line's shape and words are taken from this many characters. The rest is only searched for an
 event."""
+BATCH = 2048
+"""Lines that are masked at once. Their intermediate arrays fit in the processor's cache."""
 MODEL_START = 200
 """In the rest, a used line is recognized by this many characters."""
 # The limits on shapes of used lines and on keys to compare with, and on shapes that are compared
@@ -84,19 +89,46 @@ def mask(texts: pa.Array) -> Values:
     masked = pc.replace_substring_regex(
         pc.utf8_slice_codeunits(alike.distinct, 0, MAX_LINE), STACK_FRAME, r"\1 ..."
     )
-    masked = pc.replace_substring_regex(masked, VARIABLE, "#")
-    shapes = Values.of_texts(
-        pc.utf8_trim_whitespace(pc.replace_substring_regex(masked, r"\s+", " "))
-    )
-    return shapes.take(alike.codes)
+    # Each step leaves fewer distinct strings for the next, slower one.
+    batches = (masked[start : start + BATCH] for start in range(0, len(masked) or 1, BATCH))
+    shapes = with_strings(alike, pa.concat_arrays(list(map(_with_zeros_for_ids, batches))))
+    shapes = with_strings(shapes, pc.replace_substring_regex(shapes.distinct, VARIABLE, "#"))
+    spaced = pc.replace_substring_regex(shapes.distinct, r"\s+", " ")
+    return with_strings(shapes, pc.utf8_trim_whitespace(spaced))
 
 
 def _with_zeros(texts: pa.Array) -> pa.Array:
     """Replaces every digit by 0."""
-    texts = pa.concat_arrays([texts.cast(pa.large_string()).fill_null("")])
-    _, offsets, data = texts.buffers()
-    zeros = (data.to_pybytes() if data else b"").translate(bytes.maketrans(b"123456789", b"0" * 9))
-    return pa.LargeStringArray.from_buffers(len(texts), offsets, pa.py_buffer(zeros))
+    text, offsets = _own_bytes(texts.cast(pa.large_string()).fill_null(""))
+    zeros = text - np.uint8(ord("0"))
+    zeros *= (zeros < 10).view(np.uint8)
+    np.subtract(text, zeros, out=zeros)
+    return slices(zeros.data, offsets[:-1])
+
+
+def _with_zeros_for_ids(texts: pa.Array) -> pa.Array:
+    """Replaces the letters near a 0 in the same word by 0, so that hexadecimal ids become alike.
+
+    `VARIABLE` matches such a word as a whole, so its shape stays the same.
+    """
+    text, offsets = _own_bytes(texts)
+    is_zero = text == ord("0")
+    is_in_word = is_zero | ((text | np.uint8(LOWERCASE)) - np.uint8(ord("a")) < 26)
+    is_joined = np.append(False, is_in_word[1:] & is_in_word[:-1])
+    is_joined[offsets[offsets < len(text)]] = False
+    # `is_joined` says whether a byte is in one word with the byte that is `step` before it.
+    for step in (1, 2, 4, 8):
+        is_zero[step:] |= is_zero[:-step] & is_joined[step:]
+        is_zero[:-step] |= is_zero[step:] & is_joined[step:]
+        is_joined[step:] &= is_joined[:-step].copy()
+    zeros = text - (text - np.uint8(ord("0"))) * is_zero.view(np.uint8)
+    return slices(zeros.data, offsets[:-1])
+
+
+def _own_bytes(texts: pa.Array) -> tuple[Bytes, Int64]:
+    """Does what `bytes_of` does, without the rest of a buffer that the strings share."""
+    text, offsets = bytes_of(texts)
+    return text[offsets[0] : offsets[-1]], offsets - offsets[0]
 
 
 def dismissal(shape: str) -> str:

@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.words import shorten
-from tracekit.inputs.parse.regex.expressions import Expression
+from tracekit.inputs.parse.regex.prefilter import have_words
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.leftovers import mask
@@ -49,7 +49,7 @@ class Shapes:
             {word[:STEM] for line in lines for word in fixed_words(line) if len(word) >= STEM}
         )
         if len(rows) > MANY_ROWS and stems:
-            related = rows[Expression(f"(?i){'|'.join(stems)}", ()).found_in(log.texts)[rows]]
+            related = rows[have_words(stems, log.texts)[rows]]
             rows = related if len(related) else rows[:1]
         shapes = mask(log.texts_at(rows))
         self.texts = pc.utf8_lower(shapes.distinct)

@@ -13,6 +13,7 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
 from tracekit.inputs.parse.regex.expressions import Expression
+from tracekit.inputs.parse.regex.prefilter import have_words
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.damage import Damage, hold_any
 from tracekit.inputs.read.accounts.ledger import sample
@@ -212,10 +213,9 @@ def _find_candidates(log: Log, lines: Sequence[Line]) -> Bool:
     If most lines are chatter, that saves many passes.
     """
     if len(log) > SLICE and all(_longest_word(line) and line.height == 1 for line in lines):
-        stems = (stem_of(_longest_word(line)) for line in lines)
-        expression = Expression(f"(?i){'|'.join(stems)}", ())
-        if expression.found_in(log.texts_at(sample(np.arange(len(log))))).mean() < 0.5:
-            return expression.found_in(log.texts)
+        stems = [stem_of(_longest_word(line)) for line in lines]
+        if have_words(stems, log.texts_at(sample(np.arange(len(log))))).mean() < 0.5:
+            return have_words(stems, log.texts)
     return np.ones(len(log), np.bool_)
 
 

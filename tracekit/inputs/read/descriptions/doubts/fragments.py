@@ -67,6 +67,14 @@ class Fragments:
             return self._compile(little)
         return ["".join(map(self._translate, self.parts[:little]))]
 
+    @property
+    def sign_word(self) -> str:
+        """The longest piece of fixed text that each of the `signs` has. It may be empty."""
+        little, _ = self._lengths
+        shown = self.parts[:little][:: -1 if self.are_ends else 1]
+        pieces = "".join(part["text"] or " " for part in shown).split()
+        return max(pieces, key=len, default="")
+
     @cached_property
     def _lengths(self) -> tuple[int, int]:
         """How many parts are a little of the template, and how many are most of it."""

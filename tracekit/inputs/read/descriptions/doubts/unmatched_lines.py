@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, partial
 
 import numpy as np
 import pyarrow as pa
@@ -14,6 +14,7 @@ from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.immutable import immutable
 from tracekit.inputs.open.encodings import UNDECODED, may_be_undecoded
 from tracekit.inputs.parse.regex.expressions import Expression
+from tracekit.inputs.parse.regex.prefilter import search_with_words
 from tracekit.inputs.read.accounts.damage import GLUE, hold_any
 from tracekit.inputs.read.accounts.ledger import sample
 from tracekit.inputs.read.descriptions.doubts.fragments import Fragments
@@ -74,7 +75,8 @@ class UnmatchedLines:
         near_misses = [] if is_drafted else self._find_near_misses()
         for some in near_misses:
             is_left[some.covered] = False
-        is_misfit, mistyped = self._find_misfits(is_left)
+        is_ascii = data.isascii()
+        is_misfit, mistyped = self._find_misfits(is_left, is_ascii=is_ascii)
         is_left &= ~is_misfit
         for some in near_misses:  # A second reading would take only the first record of these.
             is_misfit[some.glued] = True
@@ -117,11 +119,11 @@ class UnmatchedLines:
             is_left[near.covered] = False
         return near_misses
 
-    def _find_misfits(self, among: Bool) -> tuple[Bool, list[Matches]]:
+    def _find_misfits(self, among: Bool, *, is_ascii: bool) -> tuple[Bool, list[Matches]]:
         """Returns which rows have all of a template's fixed text, and the mistyped among them."""
         is_misfit = np.zeros(len(self.log), np.bool_)
         mistyped = []
-        unusual, normalized = self._normalize(among)
+        unusual, normalized = self._normalize(among & (not is_ascii))
         for some in self.worded:
             expressions = self.matcher.expressions_of(some.line)
             rows, texts = self.matcher.search(some.line, expressions.near, among)
@@ -165,7 +167,9 @@ class UnmatchedLines:
     def _have_signs(self, texts: pa.Array) -> Bool:
         """Rules out nearly all strings that hold no fragment, in few passes."""
         fragments = self._fragments if len(texts) else ()
-        return hold_any([sign for some in fragments for sign in some.signs], texts)
+        signs = [sign for some in fragments for sign in some.signs]
+        words = [some.sign_word for some in fragments if some.signs]
+        return search_with_words(partial(hold_any, signs), words, texts)
 
     def _find_undecoded(self, among: Bool) -> Int64:
         """Returns the rows that are not text, or that may match a template in another encoding."""
