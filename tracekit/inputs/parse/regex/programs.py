@@ -30,6 +30,7 @@ _TOKEN = re.compile(
 _ANCHORS = {"^": BEGIN, r"\A": BEGIN, "$": END, r"\z": END, r"\b": BOUNDARY}
 """The kernel knows only the start and end of a line. In a string without line feeds, these are all
 the same."""
+_CHARACTERS = pa.array([chr(min(byte, 128)) for byte in range(256)])
 
 Code = list[tuple[int, int, int, int]]
 
@@ -99,9 +100,7 @@ class _Parser:
 
         The bytes beyond ASCII are in a set if the first character beyond it is.
         """
-        characters = pa.array([chr(min(byte, 128)) for byte in range(256)])
-        members = [matching(characters, rf"\A(?:{atom})\z") for atom in self.atoms]
-        sets = np.array(members, np.bool_).reshape(-1, 256)
+        sets = np.array(list(map(_members_of, self.atoms)), np.bool_).reshape(-1, 256)
         return Program(np.array([*code, (ACCEPT, 0, 0, 0)], np.int64), sets, self.groups)
 
     def atom(self, text: str) -> _Piece:
@@ -145,6 +144,11 @@ class _Parser:
         self.groups.append(name)
         body = self.alternatives(ignore_case)
         return _Piece([(SAVE, slot, 0, 0), *body.code, (SAVE, slot + 1, 0, 0)], body.may_be_empty)
+
+
+@lru_cache(maxsize=1024)
+def _members_of(atom: str) -> Bool:
+    return matching(_CHARACTERS, rf"\A(?:{atom})\z")
 
 
 def _counts(repeat: re.Match[str]) -> tuple[int, int]:

@@ -24,7 +24,7 @@ from tracekit.base.immutable import immutable_value
 from tracekit.inputs.open.encodings import GARBAGE
 from tracekit.inputs.parse.lines import slices
 from tracekit.inputs.parse.regex.captures import bytes_of
-from tracekit.inputs.parse.values import Values, with_strings
+from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.words import WORDS, split_words, word_list
 from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.rejects import Clues
@@ -43,10 +43,10 @@ STACK_FRAME = (
 MAX_LINE = 2000
 """A line's shape and words are taken from this many characters. The rest is only searched for an
 event."""
-BATCH = 2048
-"""Lines that are masked at once. Their intermediate arrays fit in the processor's cache."""
 MODEL_START = 200
 """In the rest, a used line is recognized by this many characters."""
+BLOCK = 1 << 16
+"""Bytes that are masked at once. Their intermediate arrays fit in the processor's cache."""
 # The limits on shapes of used lines and on keys to compare with, and on shapes that are compared
 # letter by letter.
 MAX_MODELS = 300
@@ -84,51 +84,50 @@ _JSON_KEY = re.compile(r'"[^"]*"\s*:')
 
 
 def mask(texts: pa.Array) -> Values:
-    """Returns each string's shape. O(bytes). Strings that differ only in digits are masked once."""
+    """Returns each string's shape. O(bytes). Strings that differ only in ids are masked once."""
+    texts = texts.cast(pa.large_string()).fill_null("")
+    if numbers_of(pc.binary_length(texts)).max(initial=0) > MAX_LINE:
+        texts = pc.utf8_slice_codeunits(texts, 0, MAX_LINE)
     alike = Values.of_texts(_with_zeros(texts))
-    masked = pc.replace_substring_regex(
-        pc.utf8_slice_codeunits(alike.distinct, 0, MAX_LINE), STACK_FRAME, r"\1 ..."
+    masked = pc.replace_substring_regex(alike.distinct, STACK_FRAME, r"\1 ...")
+    masked = pc.replace_substring_regex(masked, VARIABLE, "#")
+    shapes = Values.of_texts(
+        pc.utf8_trim_whitespace(pc.replace_substring_regex(masked, r"\s+", " "))
     )
-    # Each step leaves fewer distinct strings for the next, slower one.
-    batches = (masked[start : start + BATCH] for start in range(0, len(masked) or 1, BATCH))
-    shapes = with_strings(alike, pa.concat_arrays(list(map(_with_zeros_for_ids, batches))))
-    shapes = with_strings(shapes, pc.replace_substring_regex(shapes.distinct, VARIABLE, "#"))
-    spaced = pc.replace_substring_regex(shapes.distinct, r"\s+", " ")
-    return with_strings(shapes, pc.utf8_trim_whitespace(spaced))
+    return shapes.take(alike.codes)
 
 
 def _with_zeros(texts: pa.Array) -> pa.Array:
-    """Replaces every digit by 0."""
-    text, offsets = _own_bytes(texts.cast(pa.large_string()).fill_null(""))
-    zeros = text - np.uint8(ord("0"))
-    zeros *= (zeros < 10).view(np.uint8)
-    np.subtract(text, zeros, out=zeros)
-    return slices(zeros.data, offsets[:-1])
+    """Replaces by 0 every digit, and the letters near it in the same word, as in a hexadecimal id.
 
-
-def _with_zeros_for_ids(texts: pa.Array) -> pa.Array:
-    """Replaces the letters near a 0 in the same word by 0, so that hexadecimal ids become alike.
-
-    `VARIABLE` matches such a word as a whole, so its shape stays the same.
+    `VARIABLE` matches such a word as a whole, so the shape stays the same.
     """
-    text, offsets = _own_bytes(texts)
-    is_zero = text == ord("0")
-    is_in_word = is_zero | ((text | np.uint8(LOWERCASE)) - np.uint8(ord("a")) < 26)
-    is_joined = np.append(False, is_in_word[1:] & is_in_word[:-1])
-    is_joined[offsets[offsets < len(text)]] = False
-    # `is_joined` says whether a byte is in one word with the byte that is `step` before it.
-    for step in (1, 2, 4, 8):
-        is_zero[step:] |= is_zero[:-step] & is_joined[step:]
-        is_zero[:-step] |= is_zero[step:] & is_joined[step:]
-        is_joined[step:] &= is_joined[:-step].copy()
-    zeros = text - (text - np.uint8(ord("0"))) * is_zero.view(np.uint8)
-    return slices(zeros.data, offsets[:-1])
-
-
-def _own_bytes(texts: pa.Array) -> tuple[Bytes, Int64]:
-    """Does what `bytes_of` does, without the rest of a buffer that the strings share."""
     text, offsets = bytes_of(texts)
-    return text[offsets[0] : offsets[-1]], offsets - offsets[0]
+    zeros = text[offsets[0] : offsets[-1]].copy()
+    starts = offsets[:-1] - offsets[0]
+    for at in range(0, len(zeros), BLOCK):
+        block = zeros[at : at + BLOCK]
+        first, stop = np.searchsorted(starts, [at, at + len(block)])
+        is_variable = _find_near_digits(block, starts[first:stop] - at)
+        block -= (block - np.uint8(ord("0"))) * is_variable.view(np.uint8)
+    return slices(zeros.data, starts)
+
+
+def _find_near_digits(text: Bytes, starts: Int64) -> Bool:
+    """Returns which bytes are in one word with a digit that is at most 15 bytes away.
+
+    starts: the offsets at which strings start. No word goes on across them.
+    """
+    is_near: Bool = text - np.uint8(ord("0")) < 10
+    is_in_word = is_near | ((text | np.uint8(LOWERCASE)) - np.uint8(ord("a")) < 26)
+    # Whether a byte is in one word with the byte that is `step` before it.
+    is_joined = np.append(False, is_in_word[1:] & is_in_word[:-1])
+    is_joined[starts] = False
+    for step in (1, 2, 4, 8):
+        is_near[step:] |= is_near[:-step] & is_joined[step:]
+        is_near[:-step] |= is_near[step:] & is_joined[step:]
+        is_joined[step:] = is_joined[step:] & is_joined[:-step]
+    return is_near
 
 
 def dismissal(shape: str) -> str:
