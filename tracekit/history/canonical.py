@@ -120,8 +120,8 @@ def rewrite_in_bulk(
         data, spans, np.empty(edn.MAX_DEPTH, np.int64), 0, counts, types, cells
     )
     nested = np.flatnonzero((types == json_values.LIST) | (types == json_values.OBJECT))
-    kind, _, texts = write_canonical(
-        kernels("edn", work), data, edn.VALID_JSON, cells[nested, :2].copy(), False, exact
+    kind, texts = write_canonical(
+        kernels("edn", work), data, edn.VALID_JSON, cells[nested, :2].copy(), exact
     )
     is_written[nested[kind == edn.TEXT]] = True
     return is_written, texts
@@ -132,30 +132,24 @@ def write_canonical(
     data: bytes | bytearray,
     syntax: int,
     spans: Int64,
-    as_numbers: bool,
-    exact: bool,
-) -> tuple[Int8, Int64, pa.LargeStringArray]:
+    exact: bool
+) -> tuple[Int8, pa.LargeStringArray]:
     """Calls ``canonical`` of kernels/edn.py.
 
-    Returns each value's kind and number, and the JSON of each TEXT.
+    Returns each value's kind, and the JSON of each TEXT.
     """
     sizes = spans[:, 1] - spans[:, 0]
     longest = int(sizes.max(initial=0))
     out = np.empty(3 * (int(sizes.sum()) + longest) + 8, np.uint8)
     marks = np.empty((longest, 2), np.int64)
     kind = np.empty(len(spans), np.int8)
-    number = sizes
     ends = np.empty(len(spans) + 1, np.int64)
     ends[0] = 0
     stack = np.empty(edn.MAX_DEPTH, np.int64)
     count = kernel.canonical(
-        data, syntax, spans, int(as_numbers), int(exact), kind, number, out, ends[1:], stack, marks
+        data, syntax, spans, int(exact), kind, out, ends[1:], stack, marks
     )
-    return (
-        kind,
-        number,
-        pa.LargeStringArray.from_buffers(count, pa.py_buffer(ends), pa.py_buffer(out)),
-    )
+    return kind, pa.LargeStringArray.from_buffers(count, pa.py_buffer(ends), pa.py_buffer(out))
 
 
 def json_text(value: Any) -> str:

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import numpy as np
+
 from tracekit.kernels.engine import kernel
 
 from .characters import (
@@ -62,6 +64,10 @@ GOOD, UNUSUAL, NO_MAP, UNCLOSED, ODD, TWICE, TOO_MANY = range(7)
 
 NULL, INTEGER, TEXT, OTHER = range(4)
 """The type of a value. OTHER is left to the full parser."""
+FIRST_OF_REST = 2
+"""What `sift` calls the first value that is neither NULL nor INTEGER."""
+SLOTS = 1 << 12
+"""`sift` remembers this many values."""
 
 OFFSET, KNOWN, MAPS, USED, OPEN, STATUS, LINE = range(7)
 """The entries of `state` in `scan`."""
@@ -96,6 +102,10 @@ ENDS_ATOM = bytes(map(_list_syntaxes_that_stop_at, range(256)))
 """For each byte, whether it ends an atom, with one bit for each value of `json`."""
 UNSIGNED = (1 << 63) - 1
 """An index that is masked with this cannot be negative, which spares the innermost loops a test."""
+FIRST_BYTES = np.frombuffer(b"".join(b"\xff" * n + bytes(8 - n) for n in range(9)), np.int64)
+"""For each n, the mask of the first n bytes of a word."""
+IS_FLAT = bytes(c not in b'"#;\\()[]{}' for c in range(256))
+"""For each byte, whether it can only be blank or a part of an atom."""
 
 Array = Any
 
@@ -220,6 +230,17 @@ def skip_form(text: Array, i: int, end: int, json: int, stack: Array) -> int:
 
 
 @kernel
+def skip_flat_vector(text: Array, i: int, end: int) -> int:
+    """The offset after a vector of nothing but atoms at `i`, or -1 for any other form."""
+    if text[i & UNSIGNED] != OPEN_BRACKET:
+        return -1
+    i += 1
+    while i < end and IS_FLAT[text[i & UNSIGNED]]:
+        i += 1
+    return i + 1 if i < end and text[i & UNSIGNED] == CLOSE_BRACKET else -1
+
+
+@kernel
 def skip_prefix(text: Array, i: int, end: int, after: int) -> int:
     """The offset after a tag, a discard or the ``#`` of a set, which belong to the next form.
 
@@ -252,6 +273,18 @@ def same_bytes(text: Array, words: Array, a: int, b: int, length: int) -> bool:
 
 
 @kernel
+def same_words(words: Array, a: int, b: int, length: int) -> bool:
+    """Like `same_bytes`, but faster, and False within eight bytes of the end of the text."""
+    if max(a, b) + length >= len(words):
+        return False
+    while length > 8 and words[a & UNSIGNED] == words[b & UNSIGNED]:
+        a += 8
+        b += 8
+        length -= 8
+    return length <= 8 and not (words[a & UNSIGNED] ^ words[b & UNSIGNED]) & FIRST_BYTES[length]
+
+
+@kernel
 def key_number(text: Array, words: Array, start: int, end: int, keys: Array, known: int) -> int:
     """The number of a key among the `known` ones, or else `known`.
 
@@ -266,18 +299,57 @@ def key_number(text: Array, words: Array, start: int, end: int, keys: Array, kno
 
 
 @kernel
-def after_expected_key(
-    text: Array, words: Array, i: int, end: int, keys: Array, previous: int
-) -> int:
+def after_expected_key(words: Array, i: int, end: int, keys: Array, previous: int) -> int:
     """The offset after the text that last led from a value of key `previous` to the next, or -1.
 
     Most maps have their keys in the same order. Equal bytes split in the same way, so they need
     only be compared.
     """
     size = keys[previous, GAP_SIZE]
-    if 0 < size < end - i and same_bytes(text, words, keys[previous, GAP], i, size):
+    if 0 < size < end - i and same_words(words, keys[previous, GAP], i, size):
         return int(i + size)
     return -1
+
+
+@kernel
+def follow_keys(
+    text: Array,
+    words: Array,
+    i: int,
+    limit: int,
+    json: int,
+    stack: Array,
+    keys: Array,
+    key: int,
+    seen_keys: int,
+    out: Array,
+) -> tuple[int, int, int]:
+    """Records values for as long as the text before each is what last followed the previous key.
+
+    Anything unusual is left to `scan_map`. Returns the new `i`, `key` and `seen_keys`.
+    """
+    while True:
+        value = after_expected_key(words, i, limit, keys, key)
+        following = keys[key, NEXT]
+        if value < 0 or seen_keys >> following & 1:
+            break
+        c = text[value & UNSIGNED]
+        if is_plain(c) and not (json and c == COLON):
+            stop = skip_atom(text, value, limit, json)
+        elif c in (OPEN_BRACKET, OPEN_BRACE, QUOTE):
+            stop = skip_flat_vector(text, value, limit)
+            if stop < 0:
+                stop = skip_form(text, value, limit, json, stack)
+        else:
+            break
+        if stop < 0:
+            break
+        i = stop
+        key = following
+        seen_keys |= 1 << key
+        out[key, 0] = value
+        out[key, 1] = stop
+    return i, key, seen_keys
 
 
 @kernel
@@ -303,40 +375,37 @@ def scan_map(
     status = GOOD
     i += 1
     while True:
-        # Find the key, unless it is the one that followed the previous key last time.
+        if status == GOOD:
+            i, key, seen_keys = follow_keys(
+                text, words, i, limit, json, stack, keys, key, seen_keys, out[:, row]
+            )
+
+        # Find the key.
         gap = i
         previous = key
-        key_start = 0
-        key_end = 0
-        value = after_expected_key(text, words, i, limit, keys, previous)
-        if value < 0:
-            key_start = skip_blank(text, i, limit, json)
-            if key_start >= limit:
-                i = limit
-                status = UNCLOSED
-                break
-            if text[key_start] == CLOSE_BRACE:
-                i = key_start + 1
-                break
-            key_end = skip_form(text, key_start, limit, json, stack)
-            if key_end < 0:
-                i = ~key_end
-                status = UNCLOSED
-                break
-            if text[key_start] != QUOTE and (json or text[key_start] != COLON):
-                status = UNUSUAL
-            value = key_end
+        key_start = skip_blank(text, i, limit, json)
+        if key_start >= limit:
+            i = limit
+            status = UNCLOSED
+            break
+        if text[key_start] == CLOSE_BRACE:
+            i = key_start + 1
+            break
+        key_end = skip_form(text, key_start, limit, json, stack)
+        if key_end < 0:
+            i = ~key_end
+            status = UNCLOSED
+            break
+        if text[key_start] != QUOTE and (json or text[key_start] != COLON):
+            status = UNUSUAL
 
         # Skip the value.
-        value = skip_blank(text, value, limit, json)
+        value = skip_blank(text, key_end, limit, json)
         if value >= limit or text[value] == CLOSE_BRACE:
             i = value
             status = ODD if value < limit else UNCLOSED
             break
-        if is_plain(text[value]):
-            i = skip_atom(text, value, limit, json)
-        else:
-            i = skip_form(text, value, limit, json, stack)
+        i = skip_form(text, value, limit, json, stack)
         if i < 0:
             i = ~i
             status = UNCLOSED
@@ -346,10 +415,7 @@ def scan_map(
             continue
 
         # Number the key, and remember what led to it.
-        if key_end:
-            key = key_number(text, words, key_start, key_end, keys, known)
-        else:
-            key = int(keys[previous, NEXT])
+        key = key_number(text, words, key_start, key_end, keys, known)
         if key == MAX_KEYS:
             status = TOO_MANY
             break
@@ -359,7 +425,7 @@ def scan_map(
             known += 1
             out[key, :row] = -1
         # Without a blank after it, the key could be the start of a longer one.
-        if 0 < key_end < value:
+        if key_end < value:
             keys[previous, NEXT] = key
             keys[previous, GAP] = gap
             keys[previous, GAP_SIZE] = value - gap
@@ -484,8 +550,8 @@ def integer_at(text: Array, start: int, end: int) -> tuple[bool, int]:
         return False, 0
 
     number = 0
-    for i in range(first, end):
-        digit = int(text[i & UNSIGNED]) - ZERO
+    for c in text[first:end]:
+        digit = int(c) - ZERO
         if digit < 0 or digit > 9:
             return False, 0
         number = number * 10 + digit
@@ -944,14 +1010,66 @@ def write_value(
 
 
 @kernel
+def sift(
+    text: Array, words: Array, spans: Array, which_out: Array, number_out: Array, rest_out: Array
+) -> int:
+    """Reads the integers, and lists the other values without most of their repetitions.
+
+    Returns the length of that list.
+
+    Parameters
+    ----------
+    text, words: see `same_bytes`.
+    spans: int64, shape (n, 2): the start and end of each value. A negative start means NULL.
+    which_out: int64, shape (n,): NULL, INTEGER, or FIRST_OF_REST plus a position in `rest_out`.
+    number_out: int64, shape (n,): the value of each INTEGER, and else 0.
+    rest_out: int64, shape (n, 2): the spans of the list.
+    """
+    latest = np.full(SLOTS, -1, np.int64)
+    count = 0
+    for row in range(len(spans)):
+        start = spans[row, 0]
+        end = spans[row, 1]
+        which_out[row] = NULL
+        number_out[row] = 0
+        if start < 0:
+            continue
+        is_integer, number = integer_at(text, start, end)
+        if is_integer:
+            which_out[row] = INTEGER
+            number_out[row] = number
+            continue
+
+        slot = slot_of(text, start, end)
+        known = latest[slot]
+        size = end - start
+        has_size = known >= 0 and rest_out[known, 1] - rest_out[known, 0] == size
+        if not (has_size and same_words(words, rest_out[known, 0], start, size)):
+            rest_out[count, 0] = start
+            rest_out[count, 1] = end
+            known = latest[slot] = count
+            count += 1
+        which_out[row] = FIRST_OF_REST + known
+    return count
+
+
+@kernel
+def slot_of(text: Array, start: int, end: int) -> int:
+    """A hash of a value's size, and of the bytes in which short values usually differ."""
+    second = int(text[min(start + 1, end - 1)])
+    middle = int(text[(start + end - 1) >> 1])
+    last_but_one = int(text[max(end - 2, start)])
+    mixed = (((end - start) * 37 + second) * 37 + middle) * 37 + last_but_one
+    return mixed & (SLOTS - 1)
+
+
+@kernel
 def canonical(
     text: Array,
     json: int,
     spans: Array,
-    as_numbers: int,
     exact: int,
     kind_out: Array,
-    number_out: Array,
     bytes_out: Array,
     ends_out: Array,
     stack: Array,
@@ -963,10 +1081,8 @@ def canonical(
     ----------
     spans: int64, shape (n, 2): the start and end of each value, which is one whole form. A negative
         start means NULL.
-    as_numbers: whether integers are INTEGER and not TEXT.
     exact: whether fractions keep their spelling.
-    kind_out: int8, shape (n,): NULL, INTEGER, TEXT or OTHER.
-    number_out: int64, shape (n,): the value of each INTEGER, and else 0.
+    kind_out: int8, shape (n,): NULL, TEXT or OTHER.
     bytes_out: uint8, with three bytes for each byte of input, as many again for the longest value,
         and 8 more.
     ends_out: int64, shape (n,): where the k-th TEXT ends in `bytes_out`.
@@ -978,19 +1094,9 @@ def canonical(
         start = spans[row, 0]
         end = spans[row, 1]
         kind_out[row] = NULL
-        number_out[row] = 0
-        if start < 0:
+        if start < 0 or word(text, start, end, json) == NIL_WORD:
             continue
-        written = -1 if json else write_keyword(text, start, end, bytes_out, o)
-        if written < 0:
-            is_integer, number = integer_at(text, start, end)
-            if as_numbers and is_integer:
-                kind_out[row] = INTEGER
-                number_out[row] = number
-                continue
-            if word(text, start, end, json) == NIL_WORD:
-                continue
-            written = write_value(text, start, end, json, exact, bytes_out, o, stack, marks)
+        written = write_value(text, start, end, json, exact, bytes_out, o, stack, marks)
         kind_out[row] = OTHER if written < 0 else TEXT
         if written >= 0:
             o = ends_out[texts] = written

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import facts_of
 from tracekit.errors import TracekitError
@@ -46,14 +46,19 @@ def analysis_bytes(
     chosen = (
         column for name, column in sample.columns.items() if columns is None or name in columns
     )
-    return round(
-        PER_EVENT * int(weights.sum()) + sum(_column_bytes(column, weights) for column in chosen)
-    )
+    rows = int(weights.sum())
+    return round(PER_EVENT * rows + sum(_column_bytes(column, weights, rows) for column in chosen))
 
 
-def _column_bytes(column: AnyColumn, weights: Int64) -> float:
-    values = float(weights.sum(where=column.filled))
-    own = PER_ABSENT_VALUE * float(weights.sum()) + PER_VALUE * values
+def _weigh(weights: Int64, chosen: Bool) -> float:
+    """The sum of the weights of some rows."""
+    is_constant = len(weights) > 0 and weights.strides == (0,)
+    return float(weights[0] * np.count_nonzero(chosen) if is_constant else weights.sum(where=chosen))
+
+
+def _column_bytes(column: AnyColumn, weights: Int64, rows: int) -> float:
+    values = _weigh(weights, column.filled)
+    own = PER_ABSENT_VALUE * rows + PER_VALUE * values
     if isinstance(column, Column):
         return own + _string_bytes(column, values)
 

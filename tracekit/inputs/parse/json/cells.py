@@ -222,7 +222,7 @@ class Cells(NamedTuple):
         exact: numbers keep their spelling.
         """
         spans = self.spans
-        kind, _, texts = self.text.source._replace(exact=exact).canonical(spans, as_numbers=False)
+        kind, texts = self.text.source._replace(exact=exact).canonical(spans)
         if len(texts) < len(kind):
             encoded = self.text.source.gather(spans[kind == edn.OTHER]).dictionary_encode()
             write = exact_json.dumps if exact else json_text

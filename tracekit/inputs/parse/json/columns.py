@@ -19,7 +19,7 @@ from tracekit.history.canonical import BYTES_PER_STEP as BYTES_PER_STEP
 from tracekit.history.canonical import rewrite_in_bulk, write_canonical
 from tracekit.inputs.parse.columns import coded
 from tracekit.kernels.edn import INTEGER, JSON, MAX_DEPTH, NULL, OTHER, TEXT
-from tracekit.kernels.engine import Kernels
+from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.columns import Column, numbers_of
 
 Bad = Callable[[int, str], object]
@@ -29,6 +29,10 @@ ROWS = 1 << 16
 """Values that are converted at once."""
 LONG_MAP = 100
 """From this many bytes on, it pays to convert equal maps only once."""
+FEW_BYTES = 256
+REPETITIVE = 4
+"""Values that recur this often on average, and have only `FEW_BYTES` together, are converted by the
+interpreter. Then a history of keywords and integers never compiles its largest kernel."""
 NO_TEXTS = pa.nulls(0, pa.large_string())
 
 
@@ -76,12 +80,12 @@ class Source(NamedTuple):
         self.kernel.gather(self.data, spans, out, ends[1:])
         return pa.LargeStringArray.from_buffers(len(spans), pa.py_buffer(ends), pa.py_buffer(out))
 
-    def canonical(self, spans: Int64, as_numbers: bool) -> tuple[Int8, Int64, pa.LargeStringArray]:
-        """Returns each value's kind and number, and the JSON of those that are TEXT.
+    def canonical(self, spans: Int64) -> tuple[Int8, pa.LargeStringArray]:
+        """Returns each value's kind, and the JSON of those that are TEXT.
 
         See the kernel. O(bytes).
         """
-        return write_canonical(self.kernel, self.data, self.json, spans, as_numbers, self.exact)
+        return write_canonical(self.kernel, self.data, self.json, spans, self.exact)
 
 
 class Part(NamedTuple):
@@ -144,12 +148,32 @@ class Part(NamedTuple):
 
 def _convert(source: Source, spans: Int64) -> tuple[Int8, Int64, pa.Array]:
     """Returns each value's kind and number, and the distinct strings that those of TEXT index."""
+    which = np.empty(len(spans), np.int64)
+    number = np.empty(len(spans), np.int64)
+    rest = np.empty((len(spans), 2), np.int64)
+    count = source.kernel.sift(source.data, source.words, spans, which, number, rest)
+    if not count:
+        return which.astype(np.int8), number, NO_TEXTS
+
+    rest = rest[:count]
+    is_repetitive = len(spans) > REPETITIVE * count
+    if is_repetitive and (rest[:, 1] - rest[:, 0]).sum() <= FEW_BYTES:
+        source = source._replace(kernel=kernels("edn", work=0))
+    kinds, codes, distinct = _convert_rest(source, rest)
+    if len(distinct) > 1:
+        number += np.append([0, 0], codes).take(which)
+    return np.append(np.array([NULL, INTEGER], np.int8), kinds).take(which), number, distinct
+
+
+def _convert_rest(source: Source, spans: Int64) -> tuple[Int8, Int64, pa.Array]:
+    """Does what `_convert` does, for values that are not integers."""
     repeats, originals = _find_repeated_maps(source, spans)
     if len(repeats):
         spans = spans.copy()
         spans[repeats] = -1
 
-    kind, number, texts = source.canonical(spans, as_numbers=True)
+    kind, texts = source.canonical(spans)
+    number = np.zeros(len(spans), np.int64)
     distinct = NO_TEXTS
     if len(texts):
         encoded = dictionary_encode(texts)

@@ -120,7 +120,7 @@ def _members(sources: Sequence[Source], parts: Int64) -> list[Part]:
     """
     members = (parts[k::3] for k in range(3))
     return [
-        Part.of(source, own.copy()) if own[:, 0].max(initial=-1) >= 0 else Part.absent(len(own))
+        Part.of(source, own) if own[:, 0].max(initial=-1) >= 0 else Part.absent(len(own))
         for source, own in zip(sources, members, strict=True)
     ]
 
