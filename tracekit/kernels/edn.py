@@ -370,16 +370,10 @@ def scan_map(
     """
     known = int(state[KNOWN])
     row = int(state[MAPS])
-    key = MAX_KEYS
-    seen_keys = 0
+    spans = out[:, row]
     status = GOOD
-    i += 1
+    i, key, seen_keys = follow_keys(text, words, i + 1, limit, json, stack, keys, MAX_KEYS, 0, spans)
     while True:
-        if status == GOOD:
-            i, key, seen_keys = follow_keys(
-                text, words, i, limit, json, stack, keys, key, seen_keys, out[:, row]
-            )
-
         # Find the key.
         gap = i
         previous = key
@@ -434,8 +428,11 @@ def scan_map(
             status = TWICE
             break
         seen_keys |= 1 << key
-        out[key, row, 0] = value
-        out[key, row, 1] = i
+        spans[key, 0] = value
+        spans[key, 1] = i
+        i, key, seen_keys = follow_keys(
+            text, words, i, limit, json, stack, keys, key, seen_keys, spans
+        )
 
     state[KNOWN] = known
     state[USED] = seen_keys if status == GOOD else 0
