@@ -164,6 +164,6 @@ def _readable_pieces(path: Path) -> Iterator[Piece]:
 def _near_end(pieces: Iterator[Piece], lines: int) -> Iterator[Piece]:
     """Leaves out each piece whose successor has at least this many lines that are not empty."""
     for piece, following in pairwise(chain(pieces, [None])):
-        is_filled = np.diff(following.feeds) > len(b"\r\n") if following else []
-        if piece and np.count_nonzero(is_filled) < lines:
+        filled = np.count_nonzero(np.diff(following.feeds) > len(b"\r\n")) if following else 0
+        if piece and filled < lines:
             yield piece
