@@ -88,7 +88,7 @@ def mask(texts: pa.Array) -> Values:
     texts = texts.cast(pa.large_string()).fill_null("")
     if numbers_of(pc.binary_length(texts)).max(initial=0) > MAX_LINE:
         texts = pc.utf8_slice_codeunits(texts, 0, MAX_LINE)
-    alike = Values.of_texts(_with_zeros(texts))
+    alike = Values.of_texts(_with_zeros_for_ids(texts))
     masked = pc.replace_substring_regex(alike.distinct, STACK_FRAME, r"\1 ...")
     masked = pc.replace_substring_regex(masked, VARIABLE, "#")
     shapes = Values.of_texts(
@@ -97,7 +97,7 @@ def mask(texts: pa.Array) -> Values:
     return shapes.take(alike.codes)
 
 
-def _with_zeros(texts: pa.Array) -> pa.Array:
+def _with_zeros_for_ids(texts: pa.Array) -> pa.Array:
     """Replaces by 0 every digit, and the letters near it in the same word, as in a hexadecimal id.
 
     `VARIABLE` matches such a word as a whole, so the shape stays the same.
@@ -237,7 +237,7 @@ class Judge:
         rows, heads, _ = self.damage.split(texts, after=".")
         # The used lines may themselves have a second time at that point.
         if len(rows) and not self.damage.find_glued(self.damage.lines, after=".").any():
-            alike = Values.of_texts(_with_zeros(heads))
+            alike = Values.of_texts(pc.replace_substring_regex(heads, "[1-9]", "0"))
             are_starts = [f"\n{_plain(head)}" in self.lines for head in alike.labels]
             hiding[rows] = np.array(are_starts)[alike.codes]
         return hiding
