@@ -57,8 +57,8 @@ pattern = r'^(\S+ \S+) .*client=(\S+) op=(get|put) key=(\S+) value=(\S+) status=
 fields = duckdb.sql(
     "select unnest(regexp_extract(line, $1, ['time', 'client', 'op', 'key', 'value', 'took'])) "
     "from read_csv($2, columns = {'line': 'varchar'}, delim = chr(1), quote = '', header = false, "
-    "auto_detect = false) where regexp_matches(line, $1)",
-    params=[pattern, sys.argv[1]],
+    "auto_detect = false) where regexp_matches(line, $3)",
+    params=[pattern, sys.argv[1], r'client=\S+ op=(get|put) key=\S+ value=\S+ status=ok took='],
 )
 pyarrow.table(fields)"""
 BASELINES = {

@@ -279,26 +279,3 @@ def gather(text: Bytes, starts: Int64, offsets: Int64, text_out: Bytes) -> None:
         target = text_out[offsets[row] : offsets[row + 1]]
         for at in range(len(target)):
             target[at] = source[at]
-
-
-@kernel
-def mark_words(text: Bytes, words: Bytes, marks_out: Bool) -> None:
-    """Marks the positions at which any of some words starts. The loop suits vector instructions.
-
-    text: three bytes longer than `marks_out`.
-    words: shape (n, 2, 4): for each of four bytes, the bits that are set before it is compared, and
-        what it must then be.
-    marks_out: False on entry.
-    """
-    second = text[1:]
-    third = text[2:]
-    fourth = text[3:]
-    for word in range(len(words)):
-        bits = words[word, 0]
-        wanted = words[word, 1]
-        bits_0, bits_1, bits_2, bits_3 = bits[0], bits[1], bits[2], bits[3]
-        byte_0, byte_1, byte_2, byte_3 = wanted[0], wanted[1], wanted[2], wanted[3]
-        for at in range(len(marks_out)):
-            has_start = (text[at] | bits_0 == byte_0) & (second[at] | bits_1 == byte_1)
-            has_end = (third[at] | bits_2 == byte_2) & (fourth[at] | bits_3 == byte_3)
-            marks_out[at] |= has_start & has_end

@@ -372,9 +372,7 @@ def scan_map(
     row = int(state[MAPS])
     spans = out[:, row]
     status = GOOD
-    i, key, seen_keys = follow_keys(
-        text, words, i + 1, limit, json, stack, keys, MAX_KEYS, 0, spans
-    )
+    i, key, seen_keys = follow_keys(text, words, i + 1, limit, json, stack, keys, MAX_KEYS, 0, spans)
     while True:
         # Find the key.
         gap = i
@@ -919,8 +917,6 @@ def write_value(
     stack: for each open bracket, its closer, and `inside` and `first_mark` as they were outside it.
     marks: where the members of the open sets and maps start in `out`, so that they can be sorted.
     """
-    # LLVM inlines any function that has a single call. Calling `sort_members` and `write_scalar`
-    # twice each saves a third of the time to compile this one.
     i = start
     depth = 0
     inside = VECTOR
@@ -941,9 +937,7 @@ def write_value(
                 return -1
             is_map = inside == KEY_NEXT
             has_several = mark_count - first_mark > 1
-            if has_several and not is_map:
-                sort_members(out, o, marks, first_mark, mark_count, 0)
-            elif has_several and not sort_members(out, o, marks, first_mark, mark_count, 1):
+            if has_several and not sort_members(out, o, marks, first_mark, mark_count, int(is_map)):
                 return -1
             out[o] = CLOSE_BRACE if is_map else CLOSE_BRACKET
             o += 1
@@ -1000,11 +994,9 @@ def write_value(
         if stop < 0:
             return -1
         written = write_atom(text, i, stop, json, out, o)
-        is_rich = is_rich or written < 0
-        if written < 0 and is_key:
-            written = write_scalar(text, i, stop, json, exact, True, True, out, o)
-        elif written < 0:
-            written = write_scalar(text, i, stop, json, exact, False, depth > 0, out, o)
+        if written < 0:
+            is_rich = True
+            written = write_scalar(text, i, stop, json, exact, is_key, depth > 0, out, o)
         elif is_key and not json and integer(text, i, stop):
             written = write_quoted(text, i, stop, out, o)
         if written < 0 or (is_key and out[o] != QUOTE):
