@@ -2,7 +2,7 @@
 
 They run interpreted on small traces, and compiled on large ones.
 
-A kernel file imports numpy, array type aliases, the decorator from `tracekit.kernels.engine` and,
+A kernel file imports numpy, array type aliases, a decorator from `tracekit.kernels.engine` and,
 by a relative import, other kernels. Kernels take integers and few arrays, write results into arrays
 named ``*_out``, and return integers and truth values. They are written in this part of Python:
 

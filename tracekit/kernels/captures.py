@@ -8,7 +8,7 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.base.arrays import Bool, Bytes, Int8, Int64
-from tracekit.kernels.engine import kernel
+from tracekit.kernels.engine import hot_kernel, kernel
 
 from .characters import (
     APOSTROPHE,
@@ -138,7 +138,7 @@ def push_choice(choices: Int64, depth: int, target: int, highest: int, lowest: i
     return depth + 1
 
 
-@kernel
+@hot_kernel
 def match_all(
     program: Int64, sets: Bool, text: Bytes, offsets: Int64, outcome_out: Int8, slots_out: Int64
 ) -> None:
@@ -163,7 +163,7 @@ def match_all(
             outcome_out[row] = outcome
 
 
-@kernel
+@hot_kernel
 def search(program: Int64, sets: Bool, text: Bytes, slots_out: Int64) -> int:
     """Finds the matches in a text of many lines that are not empty, from left to right.
 
@@ -271,7 +271,7 @@ def values_of_key(text: Bytes, offsets: Int64, key: Bytes, spans_out: Int64) -> 
                 break
 
 
-@kernel
+@hot_kernel
 def gather(text: Bytes, starts: Int64, offsets: Int64, text_out: Bytes) -> None:
     """Copies from each start to the string of `text_out` that the offsets delimit."""
     for row in range(len(starts)):
@@ -279,3 +279,26 @@ def gather(text: Bytes, starts: Int64, offsets: Int64, text_out: Bytes) -> None:
         target = text_out[offsets[row] : offsets[row + 1]]
         for at in range(len(target)):
             target[at] = source[at]
+
+
+@hot_kernel
+def mark_words(text: Bytes, words: Bytes, marks_out: Bool) -> None:
+    """Marks the positions at which any of some words starts. The loop suits vector instructions.
+
+    text: three bytes longer than `marks_out`.
+    words: shape (n, 2, 4): for each of four bytes, the bits that are set before it is compared, and
+        what it must then be.
+    marks_out: False on entry.
+    """
+    second = text[1:]
+    third = text[2:]
+    fourth = text[3:]
+    for word in range(len(words)):
+        bits = words[word, 0]
+        wanted = words[word, 1]
+        bits_0, bits_1, bits_2, bits_3 = bits[0], bits[1], bits[2], bits[3]
+        byte_0, byte_1, byte_2, byte_3 = wanted[0], wanted[1], wanted[2], wanted[3]
+        for at in range(len(marks_out)):
+            has_start = (text[at] | bits_0 == byte_0) & (second[at] | bits_1 == byte_1)
+            has_end = (third[at] | bits_2 == byte_2) & (fourth[at] | bits_3 == byte_3)
+            marks_out[at] |= has_start & has_end

@@ -17,7 +17,7 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.kernels.engine import kernel
+from tracekit.kernels.engine import hot_kernel, kernel
 
 Array = NDArray[np.int32]
 
@@ -101,7 +101,7 @@ def merge_predecessors(v: int, first_edge: Array, tails: Array, slot: Array, clo
             now[c] = 0
 
 
-@kernel
+@hot_kernel
 def precedes(
     first_edge: Array,
     tails: Array,
@@ -140,7 +140,7 @@ def last_below(members: Array, low: int, high: int, bound: int) -> int:
     return low - 1
 
 
-@kernel
+@hot_kernel
 def conflicts(
     first_edge: Array,
     tails: Array,

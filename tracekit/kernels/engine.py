@@ -56,6 +56,15 @@ def kernel(function: F) -> F:
     return function
 
 
+def hot_kernel(function: F) -> F:
+    """Marks a kernel that gains much from vector instructions or from optimized loops.
+
+    It takes twice as long to compile, so measure first.
+    """
+    vars(function)["is_hot"] = True
+    return function
+
+
 def kernels(name: str, work: int) -> Kernels:
     """The kernels and constants of a file. They run compiled if the caller's task is large enough.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from tracekit.kernels.engine import kernel
+from tracekit.kernels.engine import hot_kernel, kernel
 
 from .characters import (
     BACKSLASH,
@@ -70,7 +70,7 @@ def token_end(text: bytes, at: int) -> int:
     return len(text)
 
 
-@kernel
+@hot_kernel
 def json_fields(text: bytes, out: Array, stack: Array) -> int:
     """Records every value in a JSON array, at any depth.
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from tracekit.kernels.engine import kernel
+from tracekit.kernels.engine import hot_kernel, kernel
 
 from .characters import (
     BACKSLASH,
@@ -70,7 +70,7 @@ def close_run(runs_out: Array, runs: int, start: int, end: int, records: int) ->
     return add_run(runs_out, runs, start, end, records) if records else runs
 
 
-@kernel
+@hot_kernel
 def record_runs(
     text: Array,
     key: Array,

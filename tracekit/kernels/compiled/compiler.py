@@ -30,14 +30,15 @@ def compile_kernel(function: FunctionType, types: Types) -> bytes:
     body = translate(function, arguments, len(result_types(function)), ENTRY, checks_indices(types))
     module = llvm.parse_assembly(header + body)
     module.verify()
-    _optimize(module, machine)
+    optimize = _optimize_loops if getattr(function, "is_hot", False) else _optimize
+    optimize(module, machine)
     return bytes(machine.emit_object(module))
 
 
 def _optimize(module: Any, machine: Any) -> None:
     """Runs a few passes, each once.
 
-    With LLVM's own lightest pipeline, compiling takes twice as long and the kernels run no faster.
+    Most kernels run no faster with `_optimize_loops`.
     """
     passes = llvm.create_new_module_pass_manager()
 
@@ -59,6 +60,16 @@ def _optimize(module: Any, machine: Any) -> None:
     passes.add_simplify_cfg_pass()
 
     passes.run(module, llvm.create_pass_builder(machine, llvm.create_pipeline_tuning_options()))
+
+
+def _optimize_loops(module: Any, machine: Any) -> None:
+    """Runs LLVM's own lightest pipeline. Higher settings make the kernels no faster."""
+    options = llvm.create_pipeline_tuning_options(speed_level=1)
+    options.inlining_threshold = 100
+    options.loop_vectorization = True
+    options.loop_unrolling = options.loop_interleaving = False
+    passes = llvm.create_pass_builder(machine, options)
+    passes.getModulePassManager().run(module, passes)
 
 
 def load(object_file: bytes) -> tuple[int, object]:

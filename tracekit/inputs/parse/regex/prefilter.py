@@ -1,6 +1,6 @@
 """Spares RE2 the strings that lack a word which every match has.
 
-RE2 takes a step for each byte, while NumPy looks for a word at dozens of positions at once.
+RE2 takes a step for each byte, while a kernel looks for a word at dozens of positions at once.
 """
 
 from __future__ import annotations
@@ -10,14 +10,15 @@ from collections.abc import Callable, Collection
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Bytes, Int64
+from tracekit.base.arrays import Bool, Bytes
 from tracekit.base.arrow_functions import take
 from tracekit.inputs.parse.regex.captures import by_slices, bytes_of
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.kernels.characters import LOWERCASE
+from tracekit.kernels.engine import kernels
 
-PREFILTER_FROM = 1 << 20
-"""With fewer bytes, there is little to save."""
+PREFILTER_FROM = 1 << 24
+"""With fewer bytes, too little is saved to pay for compiling the kernel."""
 MAX_WORDS = 12
 """With more words, RE2 is no slower."""
 WIDTH = 4
@@ -45,10 +46,11 @@ def search_with_words(
     if not are_usable or texts.nbytes < PREFILTER_FROM:
         return search(texts)
     starts |= {other for letter, other in _OTHER_CASES.items() if letter in "".join(starts)}
-    folded = [bytes(byte | LOWERCASE for byte in start.encode()) for start in starts]
+    table = np.array([_as_row(start.encode()) for start in starts], np.uint8)
+    run = kernels("captures", texts.nbytes)
 
     def search_slice(some: pa.Array) -> Bool:
-        is_found = _may_have_words(folded, some)
+        is_found = _may_have_words(run.mark_words, table, some)
         rows = np.flatnonzero(is_found)
         if 2 * len(rows) > len(some):  # Searching all strings is cheaper than copying most.
             return search(some)
@@ -58,26 +60,20 @@ def search_with_words(
     return np.concatenate(by_slices(search_slice, texts))
 
 
-def _may_have_words(words: Collection[bytes], texts: pa.Array) -> Bool:
-    """Returns all strings that have one of the words, and a few others.
+def _as_row(word: bytes) -> list[list[int]]:
+    """Returns a word as `mark_words` takes it. Any byte fits after the end of a short one."""
+    padding = [0xFF] * (WIDTH - len(word))
+    return [[LOWERCASE] * len(word) + padding, [byte | LOWERCASE for byte in word] + padding]
 
-    words: of at most `WIDTH` bytes, each with the bit `LOWERCASE`.
-    """
+
+def _may_have_words(mark_words: Callable[..., None], table: Bytes, texts: pa.Array) -> Bool:
+    """Returns all strings that have one of the words, and a few others."""
     text, offsets = bytes_of(texts)
     stop = max(int(offsets[-1]) - (WIDTH - 1), 0)
     may_have: Bool = offsets[1:] > stop  # The last bytes are too few to be compared.
     for start in range(offsets[0], stop, BLOCK):
-        block = text[start : min(start + BLOCK, stop) + WIDTH - 1] | np.uint8(LOWERCASE)
-        for word in words:
-            positions = start + _find(word, block)
-            may_have[np.searchsorted(offsets, positions, "right") - 1] = True
+        marks = np.zeros(min(BLOCK, stop - start), np.bool_)
+        mark_words(text[start:], table, marks)
+        positions = start + np.flatnonzero(marks)
+        may_have[np.searchsorted(offsets, positions, "right") - 1] = True
     return may_have
-
-
-def _find(word: bytes, block: Bytes) -> Int64:
-    """Returns where a word starts, except in the last bytes of the block."""
-    size = len(block) - (WIDTH - 1)
-    is_start = block[:size] == word[0]
-    for offset, byte in enumerate(word[1:], 1):
-        is_start &= block[offset : offset + size] == byte
-    return np.flatnonzero(is_start)
