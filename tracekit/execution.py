@@ -29,6 +29,7 @@ from tracekit.results import CheckResult, Edge, WitnessEvent
 from tracekit.trace.assemble import describe as describe_column
 from tracekit.trace.assemble import fits
 from tracekit.trace.excerpt import Mark, mark_of
+from tracekit.trace.memory import ShortageError
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import describe, find_field
@@ -230,7 +231,18 @@ class Execution:
     @cached_property
     def happens_before(self) -> HappensBefore:
         """Lamport's partial order over the events."""
-        return HappensBefore.of(self.trace, self.program_order, self.messages)
+        order = self._order_or_shortage
+        if isinstance(order, ShortageError):
+            raise order
+        return order
+
+    @cached_property
+    def _order_or_shortage(self) -> HappensBefore | ShortageError:
+        """A refusal is kept too, because it takes several passes over all clocks to reach it."""
+        try:
+            return HappensBefore.of(self.trace, self.program_order, self.messages)
+        except ShortageError as shortage:
+            return shortage
 
     @cached_property
     def operations(self) -> Operations:

@@ -31,7 +31,7 @@ from tracekit.inputs.whole.one_file import Reader, read_file
 from tracekit.inputs.whole.runs import Inputs, read_runs
 from tracekit.inputs.whole.workers import share
 from tracekit.registry import has_plugins
-from tracekit.trace.memory import BASE, MINIMUM, allowed
+from tracekit.trace.memory import BASE, MINIMUM, allowed, sharing_results
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
@@ -290,6 +290,7 @@ class Analyst:
         def show_waiting(number: int) -> None:
             self.progress(f"checking {len(traces):,} runs", number, len(traces))
 
+        shared_results: dict[object, Any] = {}
         with share(
             check_in_worker, len(traces), in_parallel=self._may_share(traces, settings)
         ) as workers:
@@ -297,9 +298,10 @@ class Analyst:
                 try:
                     if is_stopped():
                         raise KeyboardInterrupt
-                    result = workers.result(
-                        number, partial(check_here, number), partial(show_waiting, number)
-                    )
+                    with sharing_results(shared_results):
+                        result = workers.result(
+                            number, partial(check_here, number), partial(show_waiting, number)
+                        )
                 except TracekitError as error:
                     yield paths, error
                 except KeyboardInterrupt:

@@ -22,7 +22,7 @@ import tracekit.cli
 from tracekit.cli.encoding import escape_unencodable
 from tracekit.cli.output import emit
 from tracekit.errors import TracekitError, nearest
-from tracekit.trace.memory import is_lack_of_memory, save_address_space, too_large
+from tracekit.trace.memory import ShortageError, is_lack_of_memory, save_address_space, too_large
 from tracekit.version import TOOL
 
 EXIT_USAGE = 2
@@ -166,6 +166,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
         sys.exit(code if isinstance(code, int) else 0)
     except TracekitError as error:
         _fail(str(error), EXIT_USAGE)
+    except ShortageError as shortage:
+        _fail(str(shortage.error), EXIT_USAGE)
     except click.ClickException as error:
         message = io.StringIO()
         error.show(message)

@@ -9,7 +9,7 @@ from tracekit.order.fitting import ABSENT, STRANGER, Fits, read_ends
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.trace.vectors import as_matrix
+from tracekit.trace.vectors import as_matrix, require_room
 
 MOST = 0.9
 """The share of receives that some send must fit. If fewer do, logs are missing or sends record
@@ -61,6 +61,9 @@ def read_stamps(trace: Trace) -> Int64 | None:
         sends = np.flatnonzero(trace.is_kind(Kind.SEND) & own.filled)
         receives = np.flatnonzero(trace.is_kind(Kind.RECEIVE) & carried.filled)
         if isinstance(own, ListColumn) and isinstance(carried, ListColumn):
+            clocks = len(sends) + len(receives)
+            # The matrices are held twice, at 8 bytes a cell.
+            require_room(16 * clocks * trace.components, clocks, trace.components, trace.path)
             sent = as_matrix(own, sends, trace.components)
             received = as_matrix(carried, receives, trace.components)
             values = combine_codes(*np.concatenate([sent, received]).T)

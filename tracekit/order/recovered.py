@@ -21,6 +21,7 @@ from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+from tracekit.trace.vectors import require_room
 
 NO_LIMIT = np.iinfo(np.int64).max
 FEW_PROCESSES = 32
@@ -165,6 +166,8 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     a vector decreases within its process, if it knows an event but not all of that event's past, or
     if two events know each other. So is knowing more events of a process than were recorded, unless
     that process's end may be missing.
+
+    Raises ShortageError if the vectors of the joins do not fit in memory.
     """
     column = trace.lists("vclock")
     assert column is not None and isinstance(column.items, Column), (
@@ -185,6 +188,8 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     # Only joins, which learn something about another process, keep their vectors.
     is_join = np.zeros(len(chain), np.bool_)
     count = loops.joins(chain, starts, known_from, offsets, values, is_join)
+    # A cell takes 4 bytes, and 1 more while `_edges` compares the rows.
+    require_room(5 * count * processes, count, processes, trace.path)
     vectors = np.zeros((count, processes + 1), np.int32)
     in_chain = np.zeros(n, np.bool_)
     in_chain[chain] = True

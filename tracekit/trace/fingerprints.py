@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import hashlib
 import zlib
 from contextlib import suppress
+from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
@@ -39,6 +41,19 @@ def take_fingerprint(path: Path) -> Fingerprint | None:
                 path, status.st_size, status.st_mtime_ns, _sum_ends(path, status.st_size)
             )
     return None
+
+
+def digest_of(path: Path) -> str:
+    """Returns a file's hexadecimal SHA-256. The runs in one file share the work."""
+    status = path.stat()
+    return _hash_version(path, (take_fingerprint(path), status.st_ino, status.st_ctime_ns))
+
+
+@lru_cache(maxsize=64)
+def _hash_version(path: Path, version: object) -> str:
+    """version: whatever changes when the file does."""
+    with path.open("rb") as stream:
+        return hashlib.file_digest(stream, "sha256").hexdigest()
 
 
 def _sum_ends(path: Path, size: int) -> int:

@@ -6,12 +6,18 @@ import errno
 import os
 import sys
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from functools import lru_cache
+from contextvars import ContextVar
+from functools import lru_cache, wraps
 from pathlib import Path
+from typing import Any, ParamSpec, TypeVar
 
+from tracekit.base.threads import require_memory
 from tracekit.errors import TracekitError
+
+P = ParamSpec("P")
+R = TypeVar("R")
 
 CONTAINER = (Path("/sys/fs/cgroup/memory.max"), Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"))
 """Where Linux publishes a container's limit. A process that exceeds it is killed without a
@@ -36,6 +42,29 @@ M_MMAP_THRESHOLD = -3
 M_ARENA_MAX = -8
 
 _keeps_freed = False
+_shared_results: ContextVar[dict[object, Any] | None] = ContextVar("shared results", default=None)
+
+
+class ShortageError(MemoryError):
+    """An allocation that was refused in advance. Its argument is the error to show."""
+
+    @property
+    def error(self) -> TracekitError:
+        """Says where and what is too large, and what to do next."""
+        error: TracekitError = self.args[0]
+        return error
+
+    def __str__(self) -> str:
+        return self.error.found or ""
+
+
+def can_allocate(size: int) -> bool:
+    """Whether this many more bytes fit the machine, the container and ``ulimit``."""
+    try:
+        require_memory(max(size, 1))
+    except MemoryError:
+        return False
+    return size <= installed()
 
 
 def installed() -> int:
@@ -211,6 +240,38 @@ def release_freed(*, even_if_kept: bool = False) -> None:
 
     if even_if_kept or not _keeps_freed:
         pa.system_memory_pool().release_unused()
+
+
+@contextmanager
+def sharing_results(results: dict[object, Any] | None = None) -> Iterator[None]:
+    """Within the block, this thread calls a `shared` function only once for equal arguments.
+
+    Unlike a lasting cache, it holds no large or outdated values afterward.
+
+    results: where they are kept, if several blocks share them.
+    """
+    token = _shared_results.set({} if results is None else results)
+    try:
+        yield
+    finally:
+        _shared_results.reset(token)
+
+
+def shared(function: Callable[P, R]) -> Callable[P, R]:
+    """Marks a function for `sharing_results`. Its arguments must be hashable."""
+
+    @wraps(function)
+    def call(*arguments: P.args, **options: P.kwargs) -> R:
+        results = _shared_results.get()
+        if results is None:
+            return function(*arguments, **options)
+        key = (function, arguments, tuple(options.items()))
+        if key not in results:
+            results[key] = function(*arguments, **options)
+        result: R = results[key]
+        return result
+
+    return call
 
 
 def too_large(at: str, found: str = "") -> TracekitError:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 import os
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -21,7 +20,7 @@ from tracekit.base.statements import Statement, facts_of
 from tracekit.base.words import count
 from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
-from tracekit.trace.fingerprints import Fingerprint
+from tracekit.trace.fingerprints import Fingerprint, digest_of
 from tracekit.trace.guesses import PASS, SETTLED, VIOLATION, guesses_among, in_every_reading
 from tracekit.trace.run import DECLARED, EXCERPT, UNORDERED, Run
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
@@ -437,10 +436,7 @@ class Trace:
             return ""
         # Unlike Path.is_file, this does not raise for the long "path" of many joined logs.
         file = next(filter(os.path.isfile, (self.path, self.path.rpartition("#")[0])), None)
-        if file is None:
-            return ""
-        with Path(file).open("rb") as stream:
-            return hashlib.file_digest(stream, "sha256").hexdigest()
+        return "" if file is None else digest_of(Path(file))
 
     @property
     def byzantine(self) -> tuple[str, ...]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import mmap
 from typing import Any
 
 import numpy as np
@@ -10,15 +11,31 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int64, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.columns import Column, ListColumn, numbers_of
+from tracekit.trace.memory import ShortageError, can_allocate, too_large
 from tracekit.trace.trace import SetAside
 
 MAX_ENTRIES = 1 << 28
 """The limit on the entries of all clocks together, which is two gigabytes."""
 VECTORS = ("vclock", "carried.vclock")
 """The columns of vector clocks. Their components are the trace's processes."""
+FEWER_CLOCKS = "record message ids instead of vector clocks, or check a shorter run"
+"""The advice for clocks that are too large."""
+MIN_CHECKED = 32 << 20
+"""Fewer bytes than this are allocated unchecked, because memory that was freed may hold them."""
+
+
+def require_room(size: int, clocks: int, processes: int, at: str | None) -> None:
+    """Raises ShortageError unless there are `size` more bytes for a step with some clocks."""
+    if size < MIN_CHECKED or can_allocate(size):
+        return
+    what = f"{count(clocks, 'vector clock')} of {count(processes, 'process')}"
+    error = too_large(at or "the run", f"{what} need another {size / 1e6:,.0f} MB")
+    error.help = f"{FEWER_CLOCKS}\nor allow more memory: see ulimit -v and --max-memory"
+    raise ShortageError(error)
 
 
 @immutable
@@ -45,6 +62,7 @@ class Entries:
         Raises
         ------
         TracekitError: TK207 if the lists would need more than two gigabytes.
+        ShortageError: if they do not fit in memory.
         """
         offsets = self.offsets()
         if offsets[-1] > MAX_ENTRIES:
@@ -56,8 +74,9 @@ class Entries:
                     f"{int(self.component.max()) + 1:,} processes in {len(self.lengths):,} clocks"
                 ),
                 want=f"at most {MAX_ENTRIES:,} entries in all clocks together",
+                help=FEWER_CLOCKS,
             )
-        return self.lists_at(offsets)
+        return self.lists_at(offsets, at)
 
     def offsets(self) -> Int64:
         """Returns where each of the `lists` would begin, and where the last one would end."""
@@ -65,12 +84,20 @@ class Entries:
         self._loops.list_offsets(self.lengths.astype(np.int64, copy=False), self.component, offsets)
         return offsets
 
-    def lists_at(self, offsets: Int64) -> ListColumn:
+    def lists_at(self, offsets: Int64, at: str | None) -> ListColumn:
         """Returns the `lists`, given their `offsets`.
 
-        They have 32 bits a member unless the values have more.
+        They have 32 bits a member unless the values have more. Raises ShortageError if they
+        do not fit in memory.
         """
-        items = np.zeros(offsets[-1], np.result_type(np.int32, self.value))
+        kind = np.result_type(np.int32, self.value)
+        size = int(offsets[-1]) * kind.itemsize
+        require_room(size, len(self.lengths), int(np.diff(offsets).max(initial=0)), at)
+        if size > max(MIN_CHECKED, len(self.value) * mmap.PAGESIZE):
+            # Most pages stay untouched and cost nothing, unlike the huge pages that NumPy asks for.
+            items = np.frombuffer(mmap.mmap(-1, size, access=mmap.ACCESS_COPY), kind)
+        else:
+            items = np.zeros(offsets[-1], kind)
         self._loops.fill_lists(
             self.lengths.astype(np.int64, copy=False), self.component, self.value, offsets, items
         )
@@ -87,6 +114,8 @@ def reorder(clocks: ListColumn, component: Int64, at: str) -> ListColumn:
         return clocks
     assert isinstance(clocks.items, Column), "the schema's type was checked on read"
     lengths = np.diff(clocks.bounds)
+    # Each member needs its old and its new component.
+    require_room(16 * int(clocks.bounds[-1]), len(lengths), len(component), at)
     old = np.arange(clocks.bounds[-1]) - np.repeat(clocks.bounds[:-1], lengths)
     return Entries(lengths, component[old], clocks.items.array, clocks.filled).lists(at)
 

@@ -66,8 +66,8 @@ def test_every_sign_of_a_fragment_has_its_word(template: str, are_ends: bool) ->
     assert np.array_equal(narrowed, search(texts))
 
 
-def test_shapes_do_not_depend_on_blocks_or_neighbors(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(leftovers, "BLOCK", 23)
+def test_shapes_do_not_depend_on_neighbors(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("tracekit.inputs.parse.regex.runs.KERNEL_FROM", 0)
     texts = random_texts(["a", "Z", "beef", "7", "0", " ", ".", "_", "é", "@", "[", ":"], 500, 30)
     shapes = [" ".join(re.sub(leftovers.VARIABLE, "#", text).split()) for text in texts]
     assert leftovers.mask(pa.array(texts)[2:]).texts().to_pylist() == shapes[2:]

@@ -54,7 +54,7 @@ from tracekit.inputs.whole.runs import Inputs, read_runs
 from tracekit.trace.columns import Column
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.join import shared_without_seq
-from tracekit.trace.memory import BASE, too_large
+from tracekit.trace.memory import BASE, ShortageError, too_large
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import WEIGHT, Trace
 
@@ -202,7 +202,10 @@ class LargeInput:
             ):
                 return traces
             if needed <= memory:
-                return read(file, choices)
+                try:
+                    return read(file, choices)
+                except ShortageError as shortage:
+                    raise shortage.error from None
 
         log.found = "\n".join(
             filter(

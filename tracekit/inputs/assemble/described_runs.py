@@ -47,14 +47,13 @@ def group_described(
         elif doubts_of_near_misses(log):
             doubtful[_run_number(log)][log] = files
     runs = [own for number, own in doubtful.items() if by_number and number not in by_number]
+    unlinked = {files: log for log, files in logs.items() if _is_unlinked(log)}
+    are_folders_runs = not join and _have_same_series(logs)
     for number, alike in sorted(by_number.items()):
-        silent = {
-            files: log
-            for log, files in logs.items()
-            if files not in alike.values() and _is_unlinked(log)
-        }
+        with_events = set(alike.values())
+        silent = {files: log for files, log in unlinked.items() if files not in with_events}
         silent |= {files: log for log, files in doubtful[number].items()}
-        folders = [alike] if join else _split_by_folder(alike, logs)
+        folders = _split_by_folder(alike) if are_folders_runs else [alike]
         groups = _doubt_separation([own for folder in folders for own in group(folder)])
         for own in groups:
             beside = {files: log for files, log in silent.items() if _is_beside(files, own, groups)}
@@ -66,7 +65,7 @@ def group_described(
     return runs or [logs]
 
 
-def _split_by_folder(chosen: Origins, logs: Origins) -> list[Origins]:
+def _have_same_series(logs: Origins) -> bool:
     """Folders that each have the same series of files are runs.
 
     This holds even if different files have the events in each.
@@ -75,7 +74,11 @@ def _split_by_folder(chosen: Origins, logs: Origins) -> list[Origins]:
     for path in (Path(files[0]) for files in logs.values() if files):
         stems[path.parent].add(re.sub(DATE, "", without_extensions(path)))
     shared = set.intersection(*stems.values()) if stems else set()
-    if len(stems) < 2 or not _has_series(shared) or not all(chosen.values()):
+    return len(stems) > 1 and _has_series(shared)
+
+
+def _split_by_folder(chosen: Origins) -> list[Origins]:
+    if not all(chosen.values()):
         return [chosen]
     folders: dict[Path, Origins] = defaultdict(dict)
     for log, files in chosen.items():

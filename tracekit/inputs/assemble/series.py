@@ -30,6 +30,7 @@ from tracekit.trace.join import first_seqs, has_line_order
 from tracekit.trace.run import EXCERPT
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
+from tracekit.trace.vectors import require_room
 
 MAX_CANDIDATES = 256
 """A log is compared with this many of the series that ended last before it."""
@@ -233,6 +234,8 @@ def counters_of(log: Trace) -> dict[str, Range]:
         return {ALL: (int(numbers.min()), int(numbers.max()))}
     clocks = log.lists("vclock")
     if clocks is not None and isinstance(clocks.items, Column) and clocks.filled.all():
+        # The running total is held twice, at 8 bytes a member.
+        require_room(16 * len(clocks.items), len(log), log.components, log.path)
         sums = np.diff(np.append(0, np.cumsum(clocks.items.array))[clocks.bounds])
         return _ranges_by_process(log, sums)
     return _ranges_by_process(log, log.seq) if log.numbered else {}

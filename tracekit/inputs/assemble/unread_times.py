@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import sys
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
@@ -32,6 +31,7 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.tables.as_text import as_json_lines
 from tracekit.order.evidence import Evidence, Trust, measure_precision
 from tracekit.trace.columns import Column, matching
+from tracekit.trace.memory import shared
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -91,7 +91,7 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
         if len(texts) <= rows.max():
             if not _starts_like_a_clock(log, rows, extract_times(texts, expression)):
                 continue
-            texts = read_records(file, sys.maxsize)
+            texts = _read_all(file)
         own = texts.take(np.minimum(rows, len(texts) - 1))
         written = extract_times(own, expression)
         evidence = _read(log, written, None, own)
@@ -106,13 +106,20 @@ def _find_above(log: Trace, file: Path, rows: Int64, start: pa.Array) -> Evidenc
     expression = find_spelling(sample, anywhere)
     if expression is None or matching(sample, expression).sum() < 2:
         return None
-    texts = read_records(file, sys.maxsize)
-    written = extract_times(texts, expression)
-    above = np.maximum.accumulate(np.where(written.present, np.arange(len(texts)), 0))
+    texts, written, above = _read_all_times(file, expression)
     origins = above.take(rows, mode="clip")
     if (origins == rows).any() or 2 * len(unique(origins)) <= len(unique(rows)):
         return None
     return _read(log, written.take(origins).without_unused(), None, texts.take(origins))
+
+
+@shared
+def _read_all_times(file: Path, expression: str) -> tuple[pa.Array, Values, Int64]:
+    """Returns all lines, their times, and the last line with a time at or above each."""
+    texts = _read_all(file)
+    written = extract_times(texts, expression)
+    above = np.maximum.accumulate(np.where(written.present, np.arange(len(texts)), 0))
+    return texts, written, above
 
 
 def _starts_like_a_clock(log: Trace, rows: Int64, written: Values) -> bool:
@@ -127,6 +134,21 @@ def _starts_like_a_clock(log: Trace, rows: Int64, written: Values) -> bool:
 
 def read_records(file: Path, lines: int) -> pa.Array:
     """Returns the text of what starts at each line or row, for at least the first `lines`."""
+    start = _read_start(file)
+    return start if start is not None and len(start) >= lines else _read_all(file)
+
+
+@shared
+def _read_start(file: Path) -> pa.Array | None:
+    """Returns the first lines, or None if the file is not plain text with a record on each line."""
+    head = head_of(file)
+    if head.startswith(MAGIC) or b"\0" in head or is_indented(head):
+        return None
+    return lines_by_number(read_start(file, HEAD).text)[:-1]
+
+
+@shared
+def _read_all(file: Path) -> pa.Array:
     head = head_of(file)
     if head.startswith(MAGIC):
         with open_parquet(file) as table:
@@ -138,8 +160,7 @@ def read_records(file: Path, lines: int) -> pa.Array:
         return lines_by_number(b"")
     if is_indented(head):
         return lines_by_number(at_first_lines(read_text(file), (), file.name))
-    start = lines_by_number(read_start(file, HEAD).text)[:-1]
-    return start if len(start) >= lines else lines_by_number(read_text(file))
+    return lines_by_number(read_text(file))
 
 
 def quote(texts: pa.Array, row: int) -> str:

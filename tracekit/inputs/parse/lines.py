@@ -96,7 +96,7 @@ def joined_lines(texts: pa.Array) -> bytes:
     return joined
 
 
-def slices(data: bytes | memoryview, starts: Int64) -> pa.LargeStringArray:
+def slices(data: bytes, starts: Int64) -> pa.LargeStringArray:
     """Cuts `data` at the given offsets, without copying it."""
     offsets = np.append(starts, len(data))
     return pa.LargeStringArray.from_buffers(len(starts), pa.py_buffer(offsets), pa.py_buffer(data))

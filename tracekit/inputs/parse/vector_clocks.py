@@ -19,7 +19,7 @@ from tracekit.errors import TracekitError
 from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import NEMESIS
-from tracekit.trace.vectors import Entries
+from tracekit.trace.vectors import FEWER_CLOCKS, Entries
 
 BYTES_PER_STEP = 4
 """Scanning this many bytes costs about as much as one event does in other kernels."""
@@ -201,7 +201,9 @@ class Ordered:
     inferred: tuple[str, ...]
 
 
-def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()) -> Ordered:
+def order_by_clocks(
+    hosts: Column, clocks: Clocks, at: str, processes: Sequence[str] = ()
+) -> Ordered:
     """Derives the processes and the clock column.
 
     It orders each process's events by its own component.
@@ -213,6 +215,7 @@ def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()
     Raises
     ------
     TracekitError: TK205 if the clocks are too large.
+    ShortageError: if they do not fit in memory.
     """
     assert hosts.texts is not None, "hosts are text"
     order = list(dict.fromkeys([*processes, *_in_order_of_appearance(hosts), *clocks.names]))
@@ -229,7 +232,7 @@ def order_by_clocks(hosts: Column, clocks: Clocks, processes: Sequence[str] = ()
         names,
         Column(process, None, pa.array(names, pa.string())),
         Column(_sequence_numbers(process, own)),
-        _to_lists(clocks, component),
+        _to_lists(clocks, component, at),
         own,
         (*_describe_convention(names, process, own),),
     )
@@ -249,7 +252,7 @@ def _sequence_numbers(process: NDArray[np.int32], own: Int64) -> Int64:
     return seq
 
 
-def _to_lists(clocks: Clocks, component: NDArray[np.int32]) -> ListColumn:
+def _to_lists(clocks: Clocks, component: NDArray[np.int32], at: str) -> ListColumn:
     """Returns the clocks as lists in the order of the processes, without trailing zeros."""
     lengths = clocks.lengths
     value = clocks.value
@@ -264,10 +267,12 @@ def _to_lists(clocks: Clocks, component: NDArray[np.int32]) -> ListColumn:
         raise TracekitError(
             "TK205",
             "the vector clocks are too large",
-            found=f"{offsets[-1]:,} entries",
-            want=f"{MAX_ENTRIES:,}",
+            at=at,
+            found=f"{offsets[-1]:,} entries, for {int(component.max()) + 1:,} processes",
+            want=f"at most {MAX_ENTRIES:,} entries in all clocks together",
+            help=FEWER_CLOCKS,
         )
-    return entries.lists_at(offsets)
+    return entries.lists_at(offsets, at)
 
 
 def narrow_to_32_bits(values: NDArray[Any]) -> NDArray[Any]:

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import field
 from pathlib import Path
 
+import pyarrow as pa
+
+from tracekit.base.arrays import Bool
 from tracekit.base.immutable import public_value
 from tracekit.errors import TracekitError
+from tracekit.trace.columns import matching
 from tracekit.trace.trace import Trace
 
 
@@ -56,3 +60,10 @@ def wrong_format(path: Path, name: str, found: str, want: str) -> TracekitError:
         want=want,
         help="omit --from to detect the format from the content, or see tracekit list formats",
     )
+
+
+def have_phrases(texts: Sequence[bytes], formats: Iterable[Format]) -> Bool:
+    """Returns which texts have a phrase of one of the formats, in a single pass."""
+    phrases = (phrase.encode() for format in formats for phrase in format.phrases)
+    literals = ("".join(rf"\x{byte:02x}" for byte in phrase) for phrase in phrases)
+    return matching(pa.array(texts, pa.large_binary()), "|".join(literals))

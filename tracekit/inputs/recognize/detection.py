@@ -5,8 +5,6 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
-import pyarrow as pa
-
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.files import size_of
 from tracekit.inputs.open.text import (
@@ -17,13 +15,14 @@ from tracekit.inputs.open.text import (
     is_binary,
     open_stream,
 )
-from tracekit.inputs.read.format import Format
+from tracekit.inputs.read.format import Format, have_phrases
 from tracekit.inputs.recognize.binaries import refuse_known_binary
 from tracekit.inputs.recognize.catalog import formats, formats_for
 from tracekit.trace.arrow_types import schema_spelling
-from tracekit.trace.columns import matching
+from tracekit.trace.memory import shared
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.schema import REQUIRED
+from tracekit.trace.storage import VirtualPath
 
 GENERIC = ("tracekit-csv", "tracekit-jsonl")
 """Formats that anyone's log may fit by accident."""
@@ -47,7 +46,8 @@ def recognise(path: Path, head: bytes) -> Format | None:
     ):
         fitting = _formats_that_read(path, head)
     if not fitting and len(head) >= HEAD and not is_binary(head):
-        fitting = _scattered_in(path)
+        # Files in memory may have the same name, but other contents.
+        fitting = _scattered_in(path) if isinstance(path, VirtualPath) else _scattered_on_disk(path)
         if not fitting and len(head) > MAX_FIRST_LINE and not head.endswith(b"\n"):
             raise TracekitError(
                 "TK117",
@@ -102,12 +102,14 @@ def late_start(path: Path) -> TracekitError | None:
     )
 
 
+@shared
+def _scattered_on_disk(path: Path) -> list[Format]:
+    return _scattered_in(path)
+
+
 def _scattered_in(path: Path, limit: int = MAX_SET_UP) -> list[Format]:
     """Returns the scattered formats that recognize the first piece that any of them does."""
     scattered = [f for f in formats().values() if f.scattered]
-    phrases = "|".join(
-        "".join(rf"\x{byte:02x}" for byte in p.encode()) for f in scattered for p in f.phrases
-    )
     with open_stream(path) as stream:
         for _ in range(limit // HEAD // BATCH):
             pieces = [
@@ -115,9 +117,7 @@ def _scattered_in(path: Path, limit: int = MAX_SET_UP) -> list[Format]:
             ]
             if not pieces:
                 break
-            for piece, has_phrase in zip(
-                pieces, matching(pa.array(pieces, pa.binary()), phrases), strict=True
-            ):
+            for piece, has_phrase in zip(pieces, have_phrases(pieces, scattered), strict=True):
                 fitting = [
                     f
                     for f in scattered

@@ -64,7 +64,11 @@ def _needs_draft(log: Path) -> bool:
 
 
 def draft_of(
-    logs: Sequence[Path], about: Collection[str] = (), echoes: Sequence[str] = ()
+    logs: Sequence[Path],
+    about: Collection[str] = (),
+    echoes: Sequence[str] = (),
+    *,
+    must_check: bool = False,
 ) -> Draft:
     """Drafts one mapping for some of `logs_in`.
 
@@ -72,22 +76,31 @@ def draft_of(
     """
     from tracekit.inputs.read.drafts.infer import draft
 
-    new_draft = draft(logs, about, echoes)
+    new_draft = draft(logs, about, echoes, must_check=must_check)
     if not any(
         isinstance(log, MemoryPath) and log.origin and log.origin.is_unwrapped for log in logs
     ):
         return new_draft
     comments, _, body = new_draft.text.partition("\n\n")
-    return replace(new_draft, text=f"{comments}\n\n{UNWRAP}\n{body}")
+    return replace(new_draft, text=f"{comments}\n\n{UNWRAP}\n{body}", trials={})
 
 
 def kinds_of(
-    logs: Sequence[Path], about: Collection[str] = (), known: Mapping[Trace, Path] | None = None
+    logs: Sequence[Path],
+    about: Collection[str] = (),
+    known: Mapping[Trace, Path] | None = None,
+    *,
+    must_check: bool = False,
 ) -> Kinds:
-    """Tells apart some of `logs_in`. known: the run's other logs, each with its file."""
+    """Tells apart some of `logs_in`. known: the run's other logs, each with its file.
+
+    must_check: whether the caller has no use for a draft that no check can use.
+    """
     from tracekit.inputs.recognize.kinds_of_logs import Kinds
 
-    return Kinds(logs, partial(draft_of, about=about), known or {})
+    # Among several logs, even such a draft helps to decide which are alike.
+    gives_up = must_check and len(logs) == 1
+    return Kinds(logs, partial(draft_of, about=about, must_check=gives_up), known or {})
 
 
 def draft_by_kind(logs: Sequence[Path]) -> Mapping[Path, Draft]:

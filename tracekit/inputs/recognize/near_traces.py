@@ -58,7 +58,8 @@ def _has_words_of_its_own(log: Trace) -> bool:
 def is_better(drafted: Outcome, known: Outcome, file: Path | None = None) -> bool:
     """Whether a draft gives the checks more events or more fields, and loses none."""
     if isinstance(drafted, TracekitError):
-        return drafted.kind is ErrorKind.ALL_IGNORED and isinstance(known, TracekitError)
+        says_more = drafted.kind is ErrorKind.ALL_IGNORED or drafted.code == "TK205"
+        return says_more and isinstance(known, TracekitError)
     events, fields = _evidence(drafted)
     if isinstance(known, TracekitError):
         return known.kind is ErrorKind.UNKNOWN_FORMAT or fields >= ORDERING & _column_names(file)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
+from functools import cached_property
 from pathlib import Path
 from textwrap import indent
 
@@ -43,7 +44,11 @@ class LogShapes:
                 self._add(log, min(len(logs), MAX_FILES))
             except TracekitError:
                 self.is_whole = False
-        self.shapes = find_shapes(self.lines)
+
+    @cached_property
+    def shapes(self) -> list[LineShape]:
+        """The shapes, commonest first."""
+        return find_shapes(self.lines)
 
     def _add(self, log: Path, files: int) -> None:
         data, is_all = read_start(log, MAX_BYTES // files)

@@ -32,6 +32,7 @@ from tracekit.inputs.whole.one_log import MISFITS
 from tracekit.inputs.whole.workers import share
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import Alternative, Guess, in_every_reading
+from tracekit.trace.memory import sharing_results
 from tracekit.trace.storage import VirtualPath
 from tracekit.trace.trace import Trace
 
@@ -122,6 +123,7 @@ class Logs:
 
     # Files that nothing recognizes
 
+    @sharing_results()  # A file is recognized again before it is drafted.
     def _read_each(self, files: Mapping[Paths, Path]) -> dict[Paths, Outcome]:
         stated = [choice for choice in self.choices if choice != INFER]
         is_asked = INFER in self.choices
@@ -230,7 +232,8 @@ class Logs:
 
         redrafted = {files[paths] for paths, logs in logs_of.items() if logs}
         known = {log: file for log, file in known.items() if file not in redrafted}
-        kinds = kinds_of([log for logs in logs_of.values() for log in logs], self.about, known)
+        all_logs = [log for logs in logs_of.values() for log in logs]
+        kinds = kinds_of(all_logs, self.about, known, must_check=not is_asked)
         drafts = {log: one for log, one in kinds.drafts().items() if is_asked or one.checkable}
         drafts_of = {
             paths: {drafts[log] for log in logs if log in drafts} for paths, logs in logs_of.items()

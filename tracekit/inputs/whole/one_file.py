@@ -41,6 +41,7 @@ from tracekit.inputs.whole.one_log import (
     try_each,
 )
 from tracekit.trace.accounts import DRAFTED, NOT_DECODED, TemplateUse
+from tracekit.trace.memory import sharing_results
 from tracekit.trace.parquet import MAGIC, Progress, read_encoded_table, read_parquet
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.run import UNLINKED
@@ -137,7 +138,8 @@ def _read_logs(file: Path, choices: Sequence[Choice], progress: Progress | None)
         _, traces = read_with_best_choice(file, choices, progress)
     else:
         traces = _read_with(file, choices[0] if choices else None, progress)
-    ordered = [in_real_order(without_false_order(trace, file), file) for trace in traces]
+    with sharing_results():  # Each run looks for its times in the same text.
+        ordered = [in_real_order(without_false_order(trace, file), file) for trace in traces]
     return [with_origin(trace, file) for trace in ordered]
 
 

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property, partial
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -19,6 +20,7 @@ from tracekit.inputs.open.files import size_of
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
 from tracekit.trace.columns import matching
+from tracekit.trace.memory import allowed, shared
 from tracekit.trace.trace import Trace
 
 REACH = 20_000
@@ -26,6 +28,8 @@ REACH = 20_000
 ENDING = 2000
 MAX_UNWRAPPED = 32 << 20
 """A file with more bytes keeps its wrapper, since removing it takes the whole file at once."""
+KEPT_SHARE = 1 / 16
+"""The share of the memory for the lines of files that several runs search."""
 
 
 @immutable
@@ -109,10 +113,14 @@ def find_texts(trace: Trace) -> dict[str, Text]:
         if account.templates or account.reader.endswith("server-log")
     }
     paths = [path for path in files.paths if files.name(path) in in_own_words]
+    with_runs = {
+        account.source.rpartition(" in ")[2] for account in trace.accounts if account.run_bounds
+    }
     texts: dict[str, Text] = {}
     for path in dict.fromkeys([*filter(files.has_lines, paths), *files.with_other_lines()]):
         name = files.name(path)
-        texts |= open_texts(path, name, lengths.get(name, 0))
+        open_log = _open_once if name in with_runs else open_texts
+        texts |= open_log(path, name, lengths.get(name, 0))
     return texts
 
 
@@ -123,6 +131,44 @@ def open_texts(path: Path, name: str, length: int = 0) -> dict[str, Text]:
             return _unwrap(path, name)
     read = partial(read_pieces, path)
     return {name: Text(read, length, read_ending=partial(read, last=ENDING))}
+
+
+class _Kept(NamedTuple):
+    """The logs in a file, and the bytes that they hold in memory."""
+
+    texts: dict[str, Text]
+    size: int
+
+
+@shared
+def _kept_files() -> dict[tuple[Path, str, int], _Kept]:
+    return {}
+
+
+def _open_once(path: Path, name: str, length: int) -> dict[str, Text]:
+    """Does what `open_texts` does, but spares each run of a file from reading it again."""
+    files = _kept_files()
+    key = (path, name, length)
+    if key not in files:
+        room = allowed() * KEPT_SHARE
+        if sum(kept.size for kept in files.values()) > room:
+            files.clear()
+        files[key] = _keep_if_they_fit(open_texts(path, name, length), room)
+    return files[key].texts
+
+
+def _keep_if_they_fit(texts: dict[str, Text], room: float) -> _Kept:
+    in_memory = {}
+    size = 0
+    for name, text in texts.items():
+        pieces = []
+        for numbers, lines in text.read():
+            size += numbers.nbytes + lines.nbytes
+            if size > room:
+                return _Kept(texts, 0)
+            pieces.append((numbers, lines))
+        in_memory[name] = replace(text, read=pieces.copy, read_ending=None)
+    return _Kept(in_memory, size)
 
 
 def _unwrap(path: Path, name: str) -> dict[str, Text]:

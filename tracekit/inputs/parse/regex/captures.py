@@ -37,18 +37,22 @@ def by_slices(function: Callable[[pa.Array], R], texts: pa.Array) -> list[R]:
     )
 
 
-def extract_groups(texts: pa.Array, expression: str) -> pa.StructArray:
-    """Like `pyarrow.compute.extract_regex`: the groups of each string's first match, or null."""
+def extract_groups(texts: pa.Array, expression: str, work: int = 0) -> pa.StructArray:
+    """Like `pyarrow.compute.extract_regex`: the groups of each string's first match, or null.
+
+    work: the bytes of the whole column, if these strings are a part of one.
+    """
+    work = max(work, texts.nbytes)
     by_re2 = partial(pc.extract_regex, pattern=expression)
     is_plain = isinstance(texts, pa.Array) and texts.type in (pa.string(), pa.large_string())
-    if not is_plain or texts.nbytes < KERNEL_FROM:
+    if not is_plain or work < KERNEL_FROM:
         return by_re2(texts)
     kind = by_re2(texts[:0]).type
     program = compile_program(expression)
     if program is None or not program.groups or program.groups != [field.name for field in kind]:
         return pa.concat_arrays(by_slices(by_re2, texts))
     return pa.concat_arrays(
-        by_slices(partial(_extract, kernels("captures", texts.nbytes), program, by_re2), texts)
+        by_slices(partial(_extract, kernels("captures", work), program, by_re2), texts)
     )
 
 

@@ -63,12 +63,12 @@ class Expression:
         pieces = by_slices(partial(match_regex, pattern=self.text), texts)
         return np.concatenate([numbers_of(piece.fill_null(False)) for piece in pieces])
 
-    def extract(self, texts: pa.Array) -> pa.StructArray:
+    def extract(self, texts: pa.Array, work: int = 0) -> pa.StructArray:
         """Returns the groups of each string's first match, or null if it has none.
 
-        O(characters).
+        O(characters). work: see `extract_groups`.
         """
-        return extract_groups(texts, self.text)
+        return extract_groups(texts, self.text, work)
 
 
 def compile_expression(

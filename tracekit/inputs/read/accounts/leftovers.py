@@ -19,16 +19,14 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Bytes, Int64
+from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
 from tracekit.inputs.open.encodings import GARBAGE
-from tracekit.inputs.parse.lines import slices
-from tracekit.inputs.parse.regex.captures import bytes_of
+from tracekit.inputs.parse.regex.runs import group_alike, with_zeros
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.words import WORDS, split_words, word_list
 from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.rejects import Clues
-from tracekit.kernels.characters import LOWERCASE
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.schema import Kind
@@ -45,8 +43,6 @@ MAX_LINE = 2000
 event."""
 MODEL_START = 200
 """In the rest, a used line is recognized by this many characters."""
-BLOCK = 1 << 16
-"""Bytes that are masked at once. Their intermediate arrays fit in the processor's cache."""
 # The limits on shapes of used lines and on keys to compare with, and on shapes that are compared
 # letter by letter.
 MAX_MODELS = 300
@@ -84,50 +80,16 @@ _JSON_KEY = re.compile(r'"[^"]*"\s*:')
 
 
 def mask(texts: pa.Array) -> Values:
-    """Returns each string's shape. O(bytes). Strings that differ only in ids are masked once."""
-    texts = texts.cast(pa.large_string()).fill_null("")
-    if numbers_of(pc.binary_length(texts)).max(initial=0) > MAX_LINE:
-        texts = pc.utf8_slice_codeunits(texts, 0, MAX_LINE)
-    alike = Values.of_texts(_with_zeros_for_ids(texts))
-    masked = pc.replace_substring_regex(alike.distinct, STACK_FRAME, r"\1 ...")
+    """Returns each string's shape. O(bytes). Strings that differ only in values are masked once."""
+    alike = group_alike(texts, longest=MAX_LINE)
+    masked = pc.replace_substring_regex(
+        pc.utf8_slice_codeunits(alike.distinct, 0, MAX_LINE), STACK_FRAME, r"\1 ..."
+    )
     masked = pc.replace_substring_regex(masked, VARIABLE, "#")
     shapes = Values.of_texts(
         pc.utf8_trim_whitespace(pc.replace_substring_regex(masked, r"\s+", " "))
     )
     return shapes.take(alike.codes)
-
-
-def _with_zeros_for_ids(texts: pa.Array) -> pa.Array:
-    """Replaces by 0 every digit, and the letters near it in the same word, as in a hexadecimal id.
-
-    `VARIABLE` matches such a word as a whole, so the shape stays the same.
-    """
-    text, offsets = bytes_of(texts)
-    zeros = text[offsets[0] : offsets[-1]].copy()
-    starts = offsets[:-1] - offsets[0]
-    for at in range(0, len(zeros), BLOCK):
-        block = zeros[at : at + BLOCK]
-        first, stop = np.searchsorted(starts, [at, at + len(block)])
-        is_variable = _find_near_digits(block, starts[first:stop] - at)
-        block -= (block - np.uint8(ord("0"))) * is_variable.view(np.uint8)
-    return slices(zeros.data, starts)
-
-
-def _find_near_digits(text: Bytes, starts: Int64) -> Bool:
-    """Returns which bytes are in one word with a digit that is at most 15 bytes away.
-
-    starts: the offsets at which strings start. No word goes on across them.
-    """
-    is_near: Bool = text - np.uint8(ord("0")) < 10
-    is_in_word = is_near | ((text | np.uint8(LOWERCASE)) - np.uint8(ord("a")) < 26)
-    # Whether a byte is in one word with the byte that is `step` before it.
-    is_joined = np.append(False, is_in_word[1:] & is_in_word[:-1])
-    is_joined[starts] = False
-    for step in (1, 2, 4, 8):
-        is_near[step:] |= is_near[:-step] & is_joined[step:]
-        is_near[:-step] |= is_near[step:] & is_joined[step:]
-        is_joined[step:] = is_joined[step:] & is_joined[:-step]
-    return is_near
 
 
 def dismissal(shape: str) -> str:
@@ -237,7 +199,7 @@ class Judge:
         rows, heads, _ = self.damage.split(texts, after=".")
         # The used lines may themselves have a second time at that point.
         if len(rows) and not self.damage.find_glued(self.damage.lines, after=".").any():
-            alike = Values.of_texts(pc.replace_substring_regex(heads, "[1-9]", "0"))
+            alike = Values.of_texts(with_zeros(heads))
             are_starts = [f"\n{_plain(head)}" in self.lines for head in alike.labels]
             hiding[rows] = np.array(are_starts)[alike.codes]
         return hiding

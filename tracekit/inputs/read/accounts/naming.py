@@ -11,8 +11,10 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
 from tracekit.inputs.parse.words import WORDS, word_list
-from tracekit.trace.columns import numbers_of
+from tracekit.trace.columns import matching, numbers_of
 
+MAX_STARTS = 1000
+"""Texts are first searched for the starts of the names, unless more than this many differ."""
 _LINK = r"""["'\s]*[=:#\[ ]["'\s]*"""
 _LABELLED = "\x01"
 _FILLER = re.compile("|".join(word_list("fillers")))
@@ -66,6 +68,8 @@ def naming(texts: pa.Array, names: Collection[str], role: str) -> Bool:
     telling = [
         name for name in names if re.search(r"[^\W\d]", name) and not _FILLER.fullmatch(name)
     ]
+    candidates = np.flatnonzero(_may_name(texts, telling, role))
+    texts = texts.take(candidates)
     wanted = pa.array([*telling, *(_LABELLED + name for name in names)], pa.string())
     marked = pc.replace_substring_regex(
         texts, rf"{labels_of(role)}{_LINK}([^\s,;=\]\"'])", rf" {_LABELLED}\1"
@@ -76,5 +80,16 @@ def naming(texts: pa.Array, names: Collection[str], role: str) -> Bool:
         is_name = pc.is_in(
             pc.utf8_rtrim(tokens.flatten(), ".:!"), value_set=wanted.cast(tokens.type.value_type)
         )
-        rows[numbers_of(pc.list_parent_indices(tokens))[numbers_of(is_name)]] = True
+        owners = numbers_of(pc.list_parent_indices(tokens))
+        rows[candidates[owners[numbers_of(is_name)]]] = True
     return rows
+
+
+def _may_name(texts: pa.Array, telling: Collection[str], role: str) -> Bool:
+    """Searching a text takes a tenth of the time of splitting it into values."""
+    starts = {name[:8] for name in telling}
+    if len(starts) > MAX_STARTS:
+        return np.ones(len(texts), np.bool_)
+    literals = ("".join(rf"\x{{{ord(one):x}}}" for one in start) for start in sorted(starts))
+    signs = [*literals, _LABELLED, f"{labels_of(role)}{_LINK}"]
+    return matching(texts.fill_null(""), "|".join(signs))

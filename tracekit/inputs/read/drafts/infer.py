@@ -6,9 +6,10 @@ It finds how the log is written, what its columns mean, and how much of it the d
 from __future__ import annotations
 
 import csv
+import hashlib
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import field, replace
 from functools import lru_cache, partial
 from itertools import compress
 from pathlib import Path
@@ -23,7 +24,7 @@ from tracekit.base.arrays import difference
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.open.text import first_line, is_binary, read_start
+from tracekit.inputs.open.text import first_line, is_binary, read_start, read_text
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.lines import offsets_of
@@ -33,8 +34,9 @@ from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.drafts.guesses import has_word, is_named
 from tracekit.inputs.read.drafts.guesses import listed as word_list
 from tracekit.inputs.read.drafts.layout import JSON, columns_of, keys_of, patterns_of
-from tracekit.inputs.read.drafts.log_columns import LogColumns, Tables, best_of, inline
+from tracekit.inputs.read.drafts.log_columns import LogColumns, best_of, inline
 from tracekit.inputs.read.drafts.writer import Writer
+from tracekit.inputs.read.format import have_phrases
 from tracekit.inputs.read.language.mapping import UNSAVED, Layout, MappingFile
 from tracekit.inputs.read.language.mapping_parser import parse_mapping
 from tracekit.inputs.read.mappings.reader import read_with
@@ -78,6 +80,7 @@ class Draft:
         asked.
     topic: the log's main subject, such as ``locks``.
     meant: for each log, how many of its rows are about that subject.
+    trials: what the mapping read from each log when it was tried, by the digest of that text.
     """
 
     text: str
@@ -87,6 +90,14 @@ class Draft:
     checkable: bool
     topic: str = ""
     meant: tuple[int, ...] = ()
+    trials: dict[tuple[Path, bytes], Trace] = field(default_factory=dict, compare=False)
+
+    def read(self, log: Path) -> Trace:
+        """Reads a log, unless the draft has just been tried on all of it."""
+        layout = self.mapping.layout
+        data = read_text(log, layout.encoding, keep_escapes=layout.keeps_escapes)
+        trial = self.trials.pop(_identify(log, data), None) if len(data) <= MAX_BYTES else None
+        return read_with(log, self.mapping, data) if trial is None else trial
 
     @property
     def mapping(self) -> MappingFile:
@@ -119,12 +130,21 @@ class Draft:
     def ignoring(self, patterns: Sequence[str]) -> Draft:
         """Returns the draft with `ignore` set to some patterns."""
         text = re.sub(r"(?m)^ignore = .*\n", "", self.text)
-        return replace(
-            self, text=text.replace(DRAFTED, f"{DRAFTED}\nignore = {inline(list(patterns))}", 1)
-        )
+        text = text.replace(DRAFTED, f"{DRAFTED}\nignore = {inline(list(patterns))}", 1)
+        return replace(self, text=text, trials={})
 
 
-def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[str] = ()) -> Draft:
+def _identify(log: Path, data: bytes) -> tuple[Path, bytes]:
+    return log, hashlib.sha256(data).digest()
+
+
+def draft(
+    paths: Sequence[Path],
+    about: Collection[str] = (),
+    echoes: Sequence[str] = (),
+    *,
+    must_check: bool = False,
+) -> Draft:
     """Returns a mapping for logs of one kind: a built-in one if it fits, or else a new one.
 
     Only the start of a large log is read.
@@ -133,6 +153,7 @@ def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[s
     ----------
     about: the families of the checks that the user has asked for.
     echoes: patterns for the lines that repeat the calls in other logs.
+    must_check: whether to give up as soon as it is clear that no check can use the draft.
 
     Raises
     ------
@@ -151,7 +172,7 @@ def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[s
                 help="draft a mapping for each kind, then give --from once for each",
             )
 
-        shipped = _draft_from_shipped(paths, logs)
+        shipped = _draft_from_shipped(logs)
         if shipped is not None:
             return shipped
 
@@ -159,23 +180,31 @@ def draft(paths: Sequence[Path], about: Collection[str] = (), echoes: Sequence[s
         has_tests = any(announces_test(headers) for _, headers in stripped)
         texts = [text for text, _ in stripped] if has_tests else logs.values()
         kept = [_without_damage(_without(data, echoes)) for data in texts]
-        tables = _draft_tables(list(logs), kept, about, echoes)
+        writer = _choose_layout(list(logs), kept, about)
+        if must_check and not writer.parts.main.tables.checkable:
+            raise _no_draft(paths[0], "nothing that a check can use")
+        tables = writer.write(echoes)
 
         ending = [""] if tables.checkable else ["", NO_CHECK, ""]
         body = "\n".join([*tables.lines, *ending])
         if has_tests:
             body = body.replace(DRAFTED, f"{DRAFTED}\n{TESTS}", 1)
         try:
-            annotated = _annotate(paths, _read(logs, body), body, tables.kind)
+            annotated = _annotate(logs, _read(logs, body), body, tables.kind)
             return replace(annotated, topic=tables.topic, meant=tables.meant)
         except TracekitError as error:
+            if error.code == "TK205":  # That is no fault of the draft. Reading reports it.
+                text = f"# The vector clocks are too large to try this draft.\n\n{body}"
+                return Draft(text, tables.kind, 0, 0, tables.checkable, tables.topic, tables.meant)
             raise _no_draft(paths[0], error.summary) from None
 
 
-def _draft_from_shipped(paths: Sequence[Path], logs: dict[Path, bytes]) -> Draft | None:
+def _draft_from_shipped(logs: dict[Path, bytes]) -> Draft | None:
     """Returns the first mapping that ships with tracekit and fits the logs, if there is one."""
+    scattered = [known for known in FORMATS if known.scattered]
+    candidates = list(compress(logs, have_phrases(list(logs.values()), scattered)))
     for known in FORMATS:
-        if known.scattered and not any(known.can_read(path, data) for path, data in logs.items()):
+        if known.scattered and not any(known.can_read(path, logs[path]) for path in candidates):
             continue
 
         try:
@@ -190,9 +219,11 @@ def _draft_from_shipped(paths: Sequence[Path], logs: dict[Path, bytes]) -> Draft
         except TracekitError:
             continue
 
-        if known.scattered or all(trace.set_aside.count * 100 < len(trace) for trace in traces):
+        if known.scattered or all(
+            trace.set_aside.count * 100 < len(trace) for trace in traces.values()
+        ):
             body = f"{DRAFTED}\n\n{known.example}"
-            return _annotate(paths, traces, body, f"a log for --from {known.name}")
+            return _annotate(logs, traces, body, f"a log for --from {known.name}")
     return None
 
 
@@ -221,12 +252,12 @@ def _parse_draft(text: str) -> MappingFile:
     return parse_mapping(text, UNSAVED)
 
 
-def _read(logs: Mapping[Path, bytes], mapping: str) -> list[Trace]:
+def _read(logs: Mapping[Path, bytes], mapping: str) -> dict[Path, Trace]:
     parsed = _parse_draft(mapping)
-    traces = []
+    traces = {}
     for left, (path, data) in enumerate(logs.items(), 1 - len(logs)):
         try:
-            traces.append(read_with(path, parsed, data))
+            traces[path] = read_with(path, parsed, data)
         except TracekitError as error:
             # an idle process is not a mistake
             if error.kind is not ErrorKind.ALL_IGNORED or not (traces or left):
@@ -293,8 +324,11 @@ def _no_draft(path: Path, found: str) -> TracekitError:
     )
 
 
-def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: str) -> Draft:
+def _annotate(
+    logs: Mapping[Path, bytes], by_log: Mapping[Path, Trace], body: str, kind: str
+) -> Draft:
     """Puts comments above the mapping that say how it reads the logs."""
+    traces = by_log.values()
     accounts = [account for trace in traces for account in trace.accounts]
     layout = _parse_draft(body).layout
     understood = sum(
@@ -306,7 +340,7 @@ def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: s
         (shape for account in accounts for shape in account.shapes),
         key=lambda shape: not shape.fields,
     )
-    names = listed([path.name for path in paths])
+    names = listed([path.name for path in logs])
     comments = [
         (
             f"Drafted from {names} ({kind}). Understood {understood:,} of {count(total, 'line')}, "
@@ -327,7 +361,8 @@ def _annotate(paths: Sequence[Path], traces: Sequence[Trace], body: str, kind: s
             *(f"  {shape.place}  {shape.example}" for shape in missed[:SHOWN]),
         ]
     text = "\n".join([*(f"# {clean(line)}" for line in comments), "", body])
-    return Draft(text, kind, understood, total, checkable=NO_CHECK not in body)
+    trials = {_identify(log, logs[log]): trace for log, trace in by_log.items()}
+    return Draft(text, kind, understood, total, checkable=NO_CHECK not in body, trials=trials)
 
 
 def _event(trace: Trace, row: int) -> str | None:
@@ -342,13 +377,8 @@ def _event(trace: Trace, row: int) -> str | None:
     )
 
 
-def _draft_tables(
-    files: Sequence[Path],
-    logs: Sequence[bytes],
-    about: Collection[str] = (),
-    echoes: Sequence[str] = (),
-) -> Tables:
-    """Returns the mapping's tables for the first layout that a check can use, or else the first."""
+def _choose_layout(files: Sequence[Path], logs: Sequence[bytes], about: Collection[str]) -> Writer:
+    """Returns the writer for the first layout that a check can use, or else for the first."""
     beginnings = [log[: 1 << 22].decode("utf-8", "replace").splitlines() for log in logs]
     if len(logs) > 1:
         lines_per_log = SAMPLE // len(logs) + 1
@@ -363,7 +393,7 @@ def _draft_tables(
     best = best_of((writer.parts.main.tables, writer) for writer in drafts if writer)
     if not best:
         raise _no_draft(files[0], shorten(lines[0]))
-    return best[1].write(echoes)
+    return best[1]
 
 
 def _with_layout(
@@ -422,11 +452,10 @@ def _remove_absent(table: LogTable) -> list[str]:
     """
     if table.typed:
         return []
-    markers = [
-        text
-        for text in word_list("@no_value")
-        if any(text in table.column(name).labels for name in table.names())
-    ]
+    no_value = word_list("@no_value")
+    columns = [table.column(name) for name in table.names()]
+    used = {label for values in columns for label in values.only(values.among(no_value)).labels}
+    markers = [text for text in no_value if text in used]
     table.columns = {
         path: values.only(~values.among(markers)) for path, values in table.columns.items()
     }

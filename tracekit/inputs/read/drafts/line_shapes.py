@@ -39,6 +39,9 @@ _TOKEN = re.compile(
     r"|\S"
 )
 _ZEROS = str.maketrans("123456789", "0" * 9)
+# These begin with a character instead of \b, which lets the engine skip ahead to it.
+_NUMBER = re.compile(r"0(?<!\w0)0+\b")
+_HEX_ID = re.compile(r"[0a-f](?<!\w.)[0a-f]{5,}\b")
 
 Tokens = tuple[str, ...]
 """The parts of a template. Each begins with a space if there is one before it."""
@@ -76,11 +79,13 @@ def find_shapes(lines: Iterable[str]) -> list[LineShape]:
     shapes: dict[Tokens, LineShape] = {}
     known: dict[str, Tokens] = {}
     for position, line in enumerate(lines):
-        message = _message_of(line).translate(_ZEROS)
+        message = _shorten_values(_message_of(line))
         if message not in known:
             known[message] = _tokenize(message)
         tokens = known[message]
-        shapes.setdefault(tokens, LineShape(tokens)).lines.append(position)
+        if tokens not in shapes:
+            shapes[tokens] = LineShape(tokens)
+        shapes[tokens].lines.append(position)
     ranked = _rank(shape for shape in shapes.values() if re.search(r"\w|\{\}", shape.template))
     merged = _merge_names(ranked[:MAX_SHAPES_TO_MERGE])
     return _rank([*merged, *ranked[MAX_SHAPES_TO_MERGE:]])
@@ -110,6 +115,21 @@ def _message_of(line: str) -> str:
         last_gap = max(line.rfind(mark, 0, MAX_LINE) for mark in ' ,;"')
         line = line[: last_gap + 1]
     return _PREFIX.sub("", line, count=1)
+
+
+def _shorten_values(message: str) -> str:
+    """Returns a message with the same tokens, which is equal for most lines of a shape."""
+    with_short_numbers = _NUMBER.sub("0", message.translate(_ZEROS))
+    return _HEX_ID.sub(_shorten_id, with_short_numbers)
+
+
+def _shorten_id(match: re.Match[str]) -> str:
+    """Where a token ends depends on whether an id begins or ends with a digit."""
+    if "0" not in match[0]:
+        return match[0]
+    first = "0" if match[0].startswith("0") else "a"
+    last = "0" if match[0].endswith("0") else "a"
+    return f"{first}a0{last}"
 
 
 def _tokenize(message: str) -> Tokens:

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple, TypeVar
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.parse.values import Values
@@ -351,11 +351,11 @@ class LogColumns:
 
         def separates_logs(path: str) -> bool:
             codes = self.table.column(path).codes
-            pairs = np.unique(np.stack([codes, self.log])[:, rows & self.present(path)], axis=1)
-            names = pairs[0]  # A name appears once for each log that has it.
-            if len(set(names)) < len(names):
-                return False
-            return threads or logs == 1 or len(names) <= logs
+            named = rows & self.present(path)
+            names = len(unique(codes[named]))
+            if names < len(unique(combine_codes(codes[named], self.log[named]))):
+                return False  # Several logs have the same name.
+            return threads or logs == 1 or names <= logs
 
         def is_distinctive(path: str) -> bool:
             """A constant such as `component=election` would be the same in other nodes' logs."""

@@ -287,7 +287,7 @@ def _trace(
         rejects,
     )
     rows = np.flatnonzero(good)
-    ordered = order_by_clocks(hosts.take(rows), clocks.take(rows))
+    ordered = order_by_clocks(hosts.take(rows), clocks.take(rows), str(path))
     columns: dict[str, AnyColumn] = {"name": groups.pop("event").take(rows)}
     for key, column in groups.items():
         time = _nanoseconds(column.take(rows)) if key == "timestamp" else None

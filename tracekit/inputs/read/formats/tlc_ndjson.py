@@ -112,7 +112,7 @@ def _trace(path: Path, events: list[dict[str, Any]], lines: list[int], run: Run)
     assert isinstance(hosts, Column), "texts are scalars"
     node_count = min(run.n or 0, len(events))
     declared_nodes = [str(node) for node in range(node_count)]
-    ordered = order_by_clocks(hosts, _clocks(packets), declared_nodes)
+    ordered = order_by_clocks(hosts, _clocks(packets), str(path), declared_nodes)
 
     kinds = [KINDS.get(event["event"], "internal") for event in events]
     messages: list[dict[str, Any]] = [

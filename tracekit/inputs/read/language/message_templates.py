@@ -80,14 +80,14 @@ def compile_template(text: str, meaning: str, at: str = "") -> Template:
     )
 
 
-def _extract(expression: Pattern, texts: pa.Array) -> list[pa.Array]:
+def _extract(expression: Pattern, texts: pa.Array, work: int) -> list[pa.Array]:
     """Returns each group's captures without their quotes.
 
-    A group that takes no part in a match has no value.
+    A group that takes no part in a match has no value. work: see `extract_groups`.
     """
     if not len(texts):
         return [texts] * len(expression.groups)
-    groups = expression.extract(texts).flatten()
+    groups = expression.extract(texts, work).flatten()
     return list((parallel_map if len(texts) > SLICE else map)(_unquoted, groups))
 
 
@@ -116,16 +116,18 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
             meanings = pa.repeat(template.meaning, len(fitted))
             parts[MEANING].append((unfitted_codes[fits], meanings))
         if names := template.expression.groups:
-            for name, captured in zip(names, _extract(template.expression, fitted), strict=True):
+            groups = _extract(template.expression, fitted, texts.nbytes)
+            for name, captured in zip(names, groups, strict=True):
                 parts.setdefault(name, []).append((unfitted_codes[fits], captured))
         if len(fitted):
             unfitted_codes = unfitted_codes[~fits]
             unfitted = unfitted.filter(pa.array(~fits))
-    parts[UNFITTED] = [(unfitted_codes, unfitted)]
 
     map_parts = parallel_map if len(texts) > SLICE else map
     columns = map_parts(partial(_spread, messages), list(parts.values()))
-    return dict(zip(parts, columns, strict=True))
+    is_unfitted = isin(messages.codes, unfitted_codes)
+    rest = Values(np.where(is_unfitted, messages.codes, -1), texts, messages.unique)
+    return {**dict(zip(parts, columns, strict=True)), UNFITTED: rest.without_unused()}
 
 
 def _select(texts: pa.Array, chosen: Bool) -> pa.Array:
@@ -148,5 +150,6 @@ def _spread(messages: Values, parts: list[tuple[Int64, pa.Array]]) -> Values:
         position[owners] = np.arange(count, count + len(strings))
         count += len(strings)
     rows = position[messages.codes]
+    has_value = rows >= 0
     every = pa.concat_arrays([pa.array([], pa.string()), *(strings for _, strings in parts)])
-    return Values.of_texts(every.take(pa.array(rows, mask=rows < 0)))
+    return Values.of_texts(every.take(rows[has_value])).spread(has_value)

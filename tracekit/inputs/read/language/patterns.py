@@ -99,7 +99,7 @@ class Backtracking:
         """Returns which strings contain a match. Raises TracekitError TK203 if time runs out."""
         return np.array([groups is not None for groups in self._search(texts)], np.bool_)
 
-    def extract(self, texts: pa.Array) -> pa.StructArray:
+    def extract(self, texts: pa.Array, work: int = 0) -> pa.StructArray:
         """Returns the groups of each string's first match, or null.
 
         Raises TracekitError TK203 if time runs out.

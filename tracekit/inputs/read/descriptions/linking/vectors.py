@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from itertools import permutations
+from itertools import chain, permutations
 
 import numpy as np
 import pyarrow as pa
@@ -15,7 +15,7 @@ from tracekit.base.arrays import Bool, order_by, unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import TracekitError
-from tracekit.inputs.parse.vector_clocks import parse_clock
+from tracekit.inputs.parse.vector_clocks import narrow_to_32_bits, parse_clock
 from tracekit.inputs.read.descriptions.linking.names import (
     in_natural_order,
     number_of,
@@ -24,7 +24,7 @@ from tracekit.inputs.read.descriptions.linking.names import (
 )
 from tracekit.trace.columns import Column, ListColumn, from_arrow, matching
 from tracekit.trace.trace import Trace
-from tracekit.trace.vectors import VECTORS, as_matrix
+from tracekit.trace.vectors import VECTORS, Entries, as_matrix
 
 AS_WRITTEN = {column: f"tracekit.written.{column}" for column in VECTORS}
 """The columns that hold the clocks as strings until the run is linked."""
@@ -70,8 +70,12 @@ def with_vectors(trace: Trace, declared: Sequence[str], mentioned: Collection[st
     components = list(
         dict.fromkeys([*declared, *in_natural_order({renamed.get(key, key) for key in keys})])
     )
-    positions = {key: components.index(renamed.get(key, key)) for key in keys}
-    lists = {name: _as_lists(clocks[name], column, positions) for name, column in written.items()}
+    position_of = {name: position for position, name in enumerate(components)}
+    positions = {key: position_of[renamed.get(key, key)] for key in keys}
+    lists = {
+        name: _as_lists(clocks[name], column, positions, trace.path)
+        for name, column in written.items()
+    }
     width = max(int(np.diff(column.bounds).max(initial=0)) for column in lists.values())
     inferred = trace.inferred
     if not components:
@@ -84,9 +88,8 @@ def with_vectors(trace: Trace, declared: Sequence[str], mentioned: Collection[st
     if len(components) < width:
         raise _unknown_components(trace, components, width)
     if keys:  # A process that no clock names has never ticked.
-        components += [
-            name for name in _owners(trace, next(iter(lists.values()))) if name not in components
-        ]
+        owners = _owners(trace, next(iter(lists.values())))
+        components = list(dict.fromkeys([*components, *owners]))
 
     columns = {
         name: column for name, column in trace.columns.items() if name not in AS_WRITTEN.values()
@@ -126,19 +129,34 @@ def _as_lists(
     clocks: pa.Array | list[list[int] | dict[str, int]],
     column: Column,
     positions: Mapping[str, int],
+    at: str | None,
 ) -> ListColumn:
     if isinstance(clocks, list):
-        clocks = pa.array([_as_list(clock, positions) for clock in clocks], pa.list_(pa.int64()))
+        entries = _as_entries(clocks, column, positions)
+        return entries.lists_at(entries.offsets(), at)
     lists = from_arrow(clocks.take(pa.array(column.array, mask=~column.filled)))
     assert isinstance(lists, ListColumn), "clocks are lists"
     return lists
 
 
-def _as_list(clock: list[int] | dict[str, int], positions: Mapping[str, int]) -> list[int]:
-    if isinstance(clock, list):
-        return clock
-    entries = {positions[key]: ticks for key, ticks in clock.items()}
-    return [entries.get(position, 0) for position in range(max(entries, default=-1) + 1)]
+def _as_entries(
+    clocks: list[list[int] | dict[str, int]], column: Column, positions: Mapping[str, int]
+) -> Entries:
+    """Returns the entries of each row's clock, given those of the column's distinct clocks."""
+    components = (
+        map(positions.__getitem__, clock) if isinstance(clock, dict) else range(len(clock))
+        for clock in clocks
+    )
+    values = (clock.values() if isinstance(clock, dict) else clock for clock in clocks)
+    component = np.fromiter(chain.from_iterable(components), np.int32)
+    value = narrow_to_32_bits(np.fromiter(chain.from_iterable(values), np.int64))
+
+    bounds = np.cumsum([0, *map(len, clocks), 0])
+    codes = np.where(column.filled, column.array, len(clocks))  # The last one is empty.
+    by_row = ListColumn(bounds, Column(np.arange(len(value)))).take(codes)
+    assert isinstance(by_row.items, Column), "these are lists of numbers"
+    used = by_row.items.array
+    return Entries(np.diff(by_row.bounds), component[used], value[used], column.filled)
 
 
 def _owners(trace: Trace, clocks: ListColumn) -> list[str]:
@@ -188,9 +206,8 @@ def _count_ticks(trace: Trace, clocks: ListColumn, components: list[str]) -> int
     rows = np.flatnonzero(clocks.filled)[:SAMPLE]
     rows = rows[order_by(trace.process[rows])]
     process = trace.process[rows]
-    positions = np.array(
-        [components.index(name) if name in components else 0 for name in trace.processes]
-    )
+    position_of = {name: position for position, name in enumerate(components)}
+    positions = np.array([position_of.get(name, 0) for name in trace.processes])
     own = as_matrix(clocks, rows, len(components))[np.arange(len(rows)), positions[process]]
     previous = np.where(np.diff(process, prepend=-1) == 0, np.roll(own, 1), 0)
     return int(np.count_nonzero(own > previous))

@@ -19,6 +19,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.immutable import immutable_value
 from tracekit.errors import TracekitError
+from tracekit.inputs.parse.regex.runs import group_alike
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.words import WORDS, split_words
 from tracekit.inputs.read.drafts.guesses import CLOCK, any_of, listed, printed_structures
@@ -360,9 +361,9 @@ def _trim_token(text: str, previous_end: int, match: re.Match[str]) -> tuple[str
 
 def sentences_of(messages: Values, context: Collection[str]) -> list[Sentence]:
     """Returns one message of each shape, in log order."""
-    shapes = Values.of_texts(
-        pc.replace_substring_regex(messages.distinct, r"[0-9a-f]*\d[0-9a-f]*", "0")
-    )
+    alike = group_alike(messages.distinct, letters="abcdef")
+    masked = pc.replace_substring_regex(alike.distinct, r"[0-9a-f]*\d[0-9a-f]*", "0")
+    shapes = Values.of_texts(masked).take(alike.codes)
     first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_SHAPES]
     texts = [
         text.strip().partition("\n")[0][:1000] for text in messages.distinct.take(first).to_pylist()

@@ -30,6 +30,7 @@ Stamps = Sequence[list[int] | dict[str, int] | None]
 
 MAX_OPTIONS = 4
 MAX_SCORED = 2000
+COUNT = re.compile(r"[0-9]{1,9}(?:\.0+)?")
 
 
 class Step(NamedTuple):
@@ -95,7 +96,10 @@ class Clocks:
         """Parses a column if it has lists with a number per process or objects keyed by process."""
         parsed: dict[str | None, list[int] | dict[str, int]] = {}
         names = self.parties.names
-        for number, cell in enumerate(dict.fromkeys(filter(None, cells)), 1):
+        distinct = dict.fromkeys(filter(None, cells))
+        if all(map(str.isdecimal, distinct)):
+            return None
+        for number, cell in enumerate(distinct, 1):
             try:
                 parsed[cell] = parse_clock(cell)
             except (ValueError, TypeError):
@@ -111,13 +115,14 @@ class Clocks:
         return [parsed.get(cell) for cell in cells] if fits else None
 
     def _counts(self) -> dict[str, Stamps]:
-        return {
-            path: [[int(float(text))] if text else None for text in self.log.cells(path)]
-            for path in self.log.free()
-            if all(
-                re.fullmatch(r"[0-9]{1,9}(?:\.0+)?", text) for text in self.log.cells(path) if text
-            )
-        }
+        counts: dict[str, Stamps] = {}
+        for path in self.log.free():
+            cells = self.log.cells(path)
+            texts = set(filter(None, cells))
+            if all(map(COUNT.fullmatch, texts)):
+                parsed: dict[str | None, list[int]] = {text: [int(float(text))] for text in texts}
+                counts[path] = list(map(parsed.get, cells))
+        return counts
 
     def _choose(self, target: str, paths: list[str]) -> dict[str, str]:
         """Finds the process's own clock among those before an event, after it, and in its message.

@@ -22,7 +22,7 @@ from tracekit.kernels.engine import kernels
 from tracekit.kernels.json_values import INTEGER, LIST, OBJECT
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn
 from tracekit.trace.schema import MAX_TIMESTAMP, NEMESIS
-from tracekit.trace.vectors import MAX_ENTRIES, Entries
+from tracekit.trace.vectors import MAX_ENTRIES, Entries, require_room
 
 LISTS = ARROW["list<int64>"]
 MANY_CLOCKS = 1 << 16
@@ -202,12 +202,13 @@ class Clocks:
         ]
         place = {name: k for k, name in enumerate(components)}
         may_be_too_many = self.count * len(components) > MAX_ENTRIES
-        groups = (
-            [maps] if may_be_too_many or self.count < MANY_CLOCKS else [[batch] for batch in maps]
-        )
-        parts = parallel_map(lambda group: _as_lists(group, place, at), groups)
+        if may_be_too_many or self.count < MANY_CLOCKS:
+            return _as_lists(maps, place, at)
+
+        parts = parallel_map(lambda batch: _narrow(_as_lists([batch], place, at)), maps)
         offsets = np.cumsum(np.concatenate([[0], *(lengths for lengths, _ in parts)]))
         kind = np.result_type(np.int32, *{values.dtype for _, values in parts})
+        require_room(int(offsets[-1]) * kind.itemsize, self.count, len(components), at)
         values = np.concatenate([v for _, v in parts], dtype=kind)
         present = np.concatenate([m.present for m in maps])
         return ListColumn(offsets, Column(values), None if present.all() else present)
@@ -236,10 +237,8 @@ def _rows(batch: pa.Array | _Maps) -> int:
     return len(batch.present if isinstance(batch, _Maps) else batch)
 
 
-def _as_lists(
-    maps: list[_Maps], place: dict[str, int], at: str
-) -> tuple[NDArray[Any], NDArray[Any]]:
-    """Returns the lengths and the members of clocks as lists.
+def _as_lists(maps: list[_Maps], place: dict[str, int], at: str) -> ListColumn:
+    """Returns some batches of clocks as lists.
 
     place: the number of each component.
     """
@@ -249,12 +248,16 @@ def _as_lists(
         numbers = np.array([place[name] for name in batch.names], np.int32)
         return numbers.take(batch.component)
 
-    lists = Entries(
+    return Entries(
         lengths=np.concatenate([batch.lengths for batch in maps], dtype=np.int64),
         component=np.concatenate([renumber_components(batch) for batch in maps]),
         value=np.concatenate([narrow_to_32_bits(batch.value) for batch in maps]),
         present=np.concatenate([batch.present for batch in maps]),
     ).lists(at)
+
+
+def _narrow(lists: ListColumn) -> tuple[NDArray[Any], NDArray[Any]]:
+    """Returns the lengths and the members of lists, in as few bytes as possible."""
     assert isinstance(lists.items, Column), "clocks are lists of numbers"
     return narrow(np.diff(lists.bounds)), narrow(lists.items.array)
 

@@ -52,7 +52,7 @@ def build_trace(path: Path, guesses: Guesses, reader: ColumnReader, events: Even
         if target not in events.columns:
             continue
         processes, columns[target], conventions = _clocks(
-            target, events.columns, processes, reader, events.rows
+            path, target, events.columns, processes, reader, events.rows
         )
         if target == "vclock":
             inferred += conventions
@@ -180,6 +180,7 @@ def _expand(values: Values, distinct: pa.Array | list[Any], kind: pa.DataType) -
 
 
 def _clocks(
+    path: Path,
     target: str,
     columns: Mapping[str, Values],
     declared: Sequence[str],
@@ -217,5 +218,5 @@ def _clocks(
     lacks_clock = np.array([not isinstance(value, dict) for value in values])
     entries = Clocks(names, row_of_entry, name_of_entry, counters, lacks_clock)
 
-    ordered = order_by_clocks(processes, entries, declared)
+    ordered = order_by_clocks(processes, entries, str(path), declared)
     return ordered.processes, ordered.vclock, ordered.inferred[1:]
