@@ -135,3 +135,7 @@ def test_a_servers_log_whose_time_falls_only_once_is_not_accused():
         save({f"logs/{file.name}": "".join(reversed(lines))})
     assert tracekit.analyze("logs").exit_code == UNDECIDED
     assert tracekit.analyze("logs", order="times")
+
+
+def test_a_jepsen_log_with_times_since_1970_is_ordered_by_them():
+    assert_law("Jepsen log", "regrouped", "{epoch}{ms}")

@@ -128,11 +128,7 @@ def rewrite_in_bulk(
 
 
 def write_canonical(
-    kernel: Kernels,
-    data: bytes | bytearray,
-    syntax: int,
-    spans: Int64,
-    exact: bool
+    kernel: Kernels, data: bytes | bytearray, syntax: int, spans: Int64, exact: bool
 ) -> tuple[Int8, pa.LargeStringArray]:
     """Calls ``canonical`` of kernels/edn.py.
 
@@ -146,9 +142,7 @@ def write_canonical(
     ends = np.empty(len(spans) + 1, np.int64)
     ends[0] = 0
     stack = np.empty(edn.MAX_DEPTH, np.int64)
-    count = kernel.canonical(
-        data, syntax, spans, int(exact), kind, out, ends[1:], stack, marks
-    )
+    count = kernel.canonical(data, syntax, spans, int(exact), kind, out, ends[1:], stack, marks)
     return kind, pa.LargeStringArray.from_buffers(count, pa.py_buffer(ends), pa.py_buffer(out))
 
 

@@ -372,7 +372,9 @@ def scan_map(
     row = int(state[MAPS])
     spans = out[:, row]
     status = GOOD
-    i, key, seen_keys = follow_keys(text, words, i + 1, limit, json, stack, keys, MAX_KEYS, 0, spans)
+    i, key, seen_keys = follow_keys(
+        text, words, i + 1, limit, json, stack, keys, MAX_KEYS, 0, spans
+    )
     while True:
         # Find the key.
         gap = i

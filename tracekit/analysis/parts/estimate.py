@@ -53,7 +53,9 @@ def analysis_bytes(
 def _weigh(weights: Int64, chosen: Bool) -> float:
     """The sum of the weights of some rows."""
     is_constant = len(weights) > 0 and weights.strides == (0,)
-    return float(weights[0] * np.count_nonzero(chosen) if is_constant else weights.sum(where=chosen))
+    return float(
+        weights[0] * np.count_nonzero(chosen) if is_constant else weights.sum(where=chosen)
+    )
 
 
 def _column_bytes(column: AnyColumn, weights: Int64, rows: int) -> float:

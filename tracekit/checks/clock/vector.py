@@ -46,7 +46,7 @@ from tracekit.order.recovered import Contradictions
 from tracekit.results import Violation
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
-from tracekit.trace.vectors import as_matrix
+from tracekit.trace.vectors import as_matrix, require_room
 
 SUMMARIES = {
     WENT_BACK: "{event} counts {here} of {name}, but the previous event, {earlier}, counted {known}.",
@@ -136,10 +136,16 @@ class VectorClocks(CountingClocks):
 
     def has_forgotten(self, rows: Int64) -> Bool:
         """Which vectors have a component below that of the previous one."""
+        self._require_room(rows, matrices=4)
         case, component = np.indices((len(rows), self.trace.components)).reshape(2, -1)
         previous = self.entries(self.timed.before[rows[case]], component)
         has_fallen = self.entries(rows[case], component) < previous
         return isin(np.arange(len(rows)), case[has_fallen])
+
+    def _require_room(self, rows: Int64, matrices: int) -> None:
+        """Refuses in advance to hold this many matrices with a whole vector for each row."""
+        width = self.trace.components
+        require_room(8 * matrices * len(rows) * width, len(rows), width, self.trace.path)
 
     def sends(self, rows: Int64) -> Int64:
         """The row of the send that each event received, if it has a vector; -1 otherwise."""
@@ -183,6 +189,7 @@ class VectorClocks(CountingClocks):
         rows = self.carrying[self._has_only_carried(self.carrying) & (codes[self.carrying] == 0)]
         if not len(rows):
             return
+        self._require_room(rows, matrices=3)
         before = self.timed.before[rows]
         width = self.trace.components
         here = as_matrix(self.column, rows, width)

@@ -87,4 +87,7 @@ def _may_have_unread_times(log: Trace, file: Path) -> bool:
     readers = {account.reader for account in log.accounts}
     if log.numbered or readers <= READ_IN_FULL or not file.is_file():
         return False
-    return "jepsen-log" not in readers or re.search(rb"\d[:h.]\d\d", head_of(file)) is not None
+    if "jepsen-log" not in readers:
+        return True
+    time_of_day_or_since_1970 = rb"\d[:h.]\d\d|\d{10}"
+    return re.search(time_of_day_or_since_1970, head_of(file)) is not None
