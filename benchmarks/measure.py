@@ -22,6 +22,8 @@ print(json.dumps([os.waitstatus_to_exitcode(status), took, used.ru_utime + used.
 """
 """A small intermediate process, because a child's peak memory is at least that of the process that
 started it."""
+UNKNOWN = 3
+"""The exit code of a run without a verdict."""
 
 
 class Cost(NamedTuple):
@@ -40,16 +42,19 @@ def run(command: Sequence[str], folder: Path, exit_code: int, first_run: bool = 
 
     Raises ChildProcessError if it ends with another code, since a wrong verdict has no time.
     """
-    code, cost = launch(command, folder, first_run)
+    code, cost = launch(command, folder, first_run, is_quiet=exit_code == UNKNOWN)
     if code != exit_code:
         raise ChildProcessError(f"ended with {code} instead of {exit_code}")
     return cost
 
 
-def launch(command: Sequence[str], folder: Path, first_run: bool = False) -> tuple[int, Cost]:
+def launch(
+    command: Sequence[str], folder: Path, first_run: bool = False, is_quiet: bool = False
+) -> tuple[int, Cost]:
     """Runs a command once, and returns its exit code and its cost.
 
     first_run: start with an empty cache of compiled kernels.
+    is_quiet: hide what it writes to standard error, such as advice.
     """
     # Allow cached bytecode, which an installed tool has.
     environment = {
@@ -59,7 +64,13 @@ def launch(command: Sequence[str], folder: Path, first_run: bool = False) -> tup
         environment |= {"TRACEKIT_CACHE": cache} if first_run else {}
         launcher = [sys.executable, "-S", "-c", LAUNCHER, *command]
         done = subprocess.run(
-            launcher, stdout=subprocess.PIPE, text=True, check=True, env=environment, cwd=folder
+            launcher,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL if is_quiet else None,
+            text=True,
+            check=True,
+            env=environment,
+            cwd=folder,
         )
     code, *cost = json.loads(done.stdout.splitlines()[-1])
     return code, Cost(*cost)

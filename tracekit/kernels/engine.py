@@ -134,8 +134,12 @@ class Kernels:
 
 def repaying_work(function: FunctionType) -> int:
     """The work for which interpreting a kernel takes about as long as compiling it."""
-    bytecode = sum(len(part.__code__.co_code) for part in _with_callees(function))
-    return COMPILE_FROM * (OVERHEAD_BYTECODE + bytecode) // TYPICAL_BYTECODE
+    return COMPILE_FROM * (OVERHEAD_BYTECODE + _count_bytecode(function)) // TYPICAL_BYTECODE
+
+
+@cache
+def _count_bytecode(function: FunctionType) -> int:
+    return sum(len(part.__code__.co_code) for part in _with_callees(function))
 
 
 @cache

@@ -31,8 +31,8 @@ LONG_MAP = 100
 """From this many bytes on, it pays to convert equal maps only once."""
 FEW_BYTES = 256
 REPETITIVE = 4
-"""Values that recur this often on average, and have only `FEW_BYTES` together, are converted by the
-interpreter. Then a history of keywords and integers never compiles its largest kernel."""
+"""Values that recur this often on average, and have only `FEW_BYTES` together, are a small job however
+long the file is. So a history of keywords and integers need not compile its largest kernel."""
 NO_TEXTS = pa.nulls(0, pa.large_string())
 
 
@@ -158,7 +158,7 @@ def _convert(source: Source, spans: Int64) -> tuple[Int8, Int64, pa.Array]:
     rest = rest[:count]
     is_repetitive = len(spans) > REPETITIVE * count
     if is_repetitive and (rest[:, 1] - rest[:, 0]).sum() <= FEW_BYTES:
-        source = source._replace(kernel=kernels("edn", work=0))
+        source = source._replace(kernel=kernels("edn", work=FEW_BYTES))
     kinds, codes, distinct = _convert_rest(source, rest)
     if len(distinct) > 1:
         number += np.append([0, 0], codes).take(which)

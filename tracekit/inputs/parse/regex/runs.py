@@ -10,12 +10,14 @@ import string
 import numpy as np
 import pyarrow as pa
 
-from tracekit.inputs.parse.regex.captures import KERNEL_FROM, bytes_of
+from tracekit.inputs.parse.regex.captures import bytes_of
 from tracekit.inputs.parse.values import Values
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.line_shapes import DIGIT, LETTER
 
 ANY_LENGTH = 1 << 62
+KERNEL_FROM = 1 << 22
+"""With fewer bytes, the kernel saves less than it takes to load it."""
 
 
 def with_zeros(texts: pa.Array) -> pa.Array:
