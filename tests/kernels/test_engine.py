@@ -70,6 +70,15 @@ def test_a_long_kernel_needs_a_larger_job_but_is_loaded_for_a_smaller_one():
     assert [is_compiled(work) for work in (enough - 1, enough, MUCH)] == [False, True, True]
 
 
+def test_once_llvm_has_started_a_kernel_need_only_repay_its_own_compilation():
+    out = np.empty(4, np.int64)
+    assert runs_compiled(MUCH)
+    engine._interpreted_ms[order.dense] = engine.repaying_work(order.dense) / engine.WORK_PER_MS
+    assert engine._interpreted_ms[order.dense] < engine.COMPILE_AFTER_MS
+    engine.kernels("order", LITTLE).dense(VALUES, ALL, 1, out)
+    assert len(engine._loaded) == 2
+
+
 def test_a_short_kernel_needs_a_smaller_job_once_llvm_has_started():
     enough = engine.repaying_work(order.dense)
     assert enough < MUCH

@@ -30,7 +30,9 @@ OVERHEAD_BYTECODE = 400
 LOAD_SPEEDUP = 1000
 """Loading a compiled kernel is this many times faster, once LLVM has started."""
 COMPILE_AFTER_MS = 250
-"""A kernel is compiled once interpreting it has taken about as long as compiling it would."""
+"""Once interpreting a kernel has taken this long, it is compiled even if LLVM must start for it."""
+WORK_PER_MS = 1000
+"""About how much work the interpreter does in a millisecond."""
 
 LLVM_BYTES = 64 << 20
 """What loading LLVM, or compiling a kernel, may allocate. LLVM ends the process if it cannot."""
@@ -110,8 +112,9 @@ class Kernels:
         if key in _loaded:
             return _loaded[key]
         may_use_llvm = bool(_loaded) or self._work >= COMPILE_FROM
-        repays_now = may_use_llvm and self._work >= repaying_work(function)
-        may_compile = repays_now or _time_interpreted(function) >= COMPILE_AFTER_MS
+        interpreted_ms = _time_interpreted(function)
+        repays = self._work + WORK_PER_MS * interpreted_ms >= repaying_work(function)
+        may_compile = (may_use_llvm and repays) or interpreted_ms >= COMPILE_AFTER_MS
         may_load = may_use_llvm and key not in _cache_misses
         if not (may_compile or may_load) or not _has_llvm():
             return function
