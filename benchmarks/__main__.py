@@ -52,15 +52,14 @@ PARSE_JSON = (
 )
 PARSE_OTLP = """import sys, opentelemetry.proto.trace.v1.trace_pb2 as otlp
 otlp.TracesData.FromString(open(sys.argv[1], 'rb').read())"""
-EXTRACT_FIELDS = r"""import sys, duckdb, pyarrow
-pattern = r'^(\S+ \S+) .*client=(\S+) op=(get|put) key=(\S+) value=(\S+) status=ok took=(\S+)'
-fields = duckdb.sql(
-    "select unnest(regexp_extract(line, $1, ['time', 'client', 'op', 'key', 'value', 'took'])) "
-    "from read_csv($2, columns = {'line': 'varchar'}, delim = chr(1), quote = '', header = false, "
-    "auto_detect = false) where regexp_matches(line, $3)",
-    params=[pattern, sys.argv[1], r'client=\S+ op=(get|put) key=\S+ value=\S+ status=ok took='],
+EXTRACT_FIELDS = r"""import sys, duckdb
+call = r'client=(\S+) op=(get|put) key=(\S+) value=(\S+) status=ok took=(\S+)'
+lines = duckdb.read_csv(
+    sys.argv[1], columns={'line': 'varchar'}, sep=chr(1), quotechar='', header=False, auto_detect=False
 )
-pyarrow.table(fields)"""
+names = ['time', 'client', 'op', 'key', 'value', 'took']
+calls = lines.filter(f"regexp_matches(line, '{call}')")
+calls.select(rf"unnest(regexp_extract(line, '^(\S+ \S+) .*{call}', {names}))").to_arrow_table()"""
 BASELINES = {
     "DuckDB": [*PYTHON, EXTRACT_FIELDS],
     "protobuf": [*PYTHON, PARSE_OTLP],
@@ -115,6 +114,10 @@ LINEAR = "--check consistency.linearizable"
 CAUSAL = "--check consistency.causal-convergence"
 SERIALIZABLE = "--expect strong-session-serializable"
 DESCRIBED = " ".join(f"--line {shlex.quote(template)}" for template in SERVICE_LINES)
+CLOCKS = (
+    "--line '{process} sends {message} at {vclock} => send' "
+    "--line '{process} receives {message} at {vclock} => receive'"
+)
 KV = "--model 'kv:initial=\"\"'"
 LEADERS = "--line '{process} leads term {term} => leader'"
 SECTIONS = f"{LEADERS} --line 'starting test {{}} => new-run'"
@@ -170,6 +173,7 @@ LINES = (
     Line("first run: timeouts, 2k", "timeouts.edn", "", LATER_RUN),
     Line("first run: hot keys, 20k", "timeouts-hot-keys.edn", "", LATER_RUN),
     Line("everyday: --line, 50 MB", "service-50MB.log", DESCRIBED, "DuckDB"),
+    Line("everyday: 20,000 vector clocks", "pairs.log", CLOCKS, "libraries"),
     Line("everyday: unknown log, 10 MB", "service.log", "",
          LIKE, ("service.log", DESCRIBED), is_unknown=True),
     Line("everyday: 30 sections", "tests.log", SECTIONS,

@@ -73,6 +73,16 @@ def log_of_tests(path: Path, tests: int) -> None:
             file.write(f"n2 leads term {2 * test + 2}\n")
 
 
+def pairs_with_clocks(path: Path, processes: int) -> None:
+    """Every second process sends the next one a message. The vector clocks name only those two."""
+    with path.open("w") as file:
+        for pair in range(processes // 2):
+            sender = f"p{2 * pair}"
+            receiver = f"p{2 * pair + 1}"
+            file.write(f'{sender} sends m{pair} at {{"{sender}":1}}\n')
+            file.write(f'{receiver} receives m{pair} at {{"{sender}":1,"{receiver}":1}}\n')
+
+
 def set_that_loses_members(path: Path, calls: int, is_timed: bool) -> None:
     """Adds and reads of one set, whose last read lacks 20 members.
 

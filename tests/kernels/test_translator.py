@@ -17,6 +17,7 @@ from tracekit.kernels.compiled.machine_code import MachineCode, cache_name
 from tracekit.kernels.compiled.signatures import CHECK_ALL, signature
 from tracekit.kernels.compiled.values import Unsupported
 from tracekit.kernels.compiled.widening import interpret
+from tracekit.kernels.engine import hot_kernel
 
 EDGES = [0, 1, -1, 2, -2, 3, -7, 63, 64, 65, 255, 2**31, -(2**31) - 1, 2**62, 2**63 - 1, -(2**63)]
 HEADER = """import numpy as np
@@ -223,6 +224,15 @@ def random_expression(draw, depth):
     ])  # fmt: skip
 
 
+def random_condition(draw, depth):
+    """Its operands have side effects, so it matters which of them are evaluated."""
+    if not depth:
+        x = random_expression(draw, 1)
+        return draw.choice([f"{x} & 1", f"bump(cells, {x}) < b", f"{x} in (0, a)", f"a < {x} <= c"])
+    operands = [random_condition(draw, draw.randrange(depth)) for _ in range(draw.randint(2, 3))]
+    return f"{draw.choice(['', 'not '])}({draw.choice([' and ', ' or ']).join(operands)})"
+
+
 def random_block(draw, depth, in_loop=False):
     def nested(header, in_loop):
         return f"{header}:\n" + textwrap.indent(random_block(draw, depth - 1, in_loop), "  ")
@@ -242,7 +252,8 @@ def random_block(draw, depth, in_loop=False):
                 f"{draw.choice(['break', 'continue']) if in_loop else f'return {y}'}"
             )
         elif kind == 3:
-            statements += [nested(f"if {x} & 1", in_loop), nested("else", in_loop)]
+            condition = random_condition(draw, draw.randrange(4))
+            statements += [nested(f"if {condition}", in_loop), nested("else", in_loop)]
         else:
             statements.append(nested(f"for _ in range({y} % 4)", True))
     return "\n".join(statements)
@@ -253,7 +264,7 @@ def random_block(draw, depth, in_loop=False):
 def test_random_programs(define, seed):
     draw = random.Random(seed)
     plain = define("cells, a, b, c", random_block(draw, 2) + "\nreturn a ^ b ^ c")
-    fast = compiled(plain, np.zeros(8, np.int64), 0, 0, 0)
+    fast = compiled(hot_kernel(plain) if seed % 4 == 3 else plain, np.zeros(8, np.int64), 0, 0, 0)
     for _ in range(50):
         cells = np.int64(draw.choices(EDGES, k=8))
         numbers = np.int64(draw.choices(EDGES, k=3))
