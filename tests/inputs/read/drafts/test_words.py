@@ -15,7 +15,7 @@ import pytest
 from tracekit.analysis.causes import wordings
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.words import WORDS
-from tracekit.inputs.read.drafts.infer import _draft_tables
+from tracekit.inputs.read.drafts.infer import _choose_layout
 from tracekit.inputs.read.drafts.prose import messages as message_readers
 from tracekit.inputs.read.drafts.prose import protocols as readers
 from tracekit.inputs.read.drafts.prose.sentences import Sentence, tokenize
@@ -83,9 +83,8 @@ def spellings(parsed):
 def effect(how, text):
     if how == "log":
         try:
-            return "\n".join(
-                _draft_tables([Path("log")], [text.replace(" / ", "\n").encode() + b"\n"]).lines
-            )
+            log = text.replace(" / ", "\n").encode() + b"\n"
+            return "\n".join(_choose_layout([Path("log")], [log], ()).write(()).lines)
         except TracekitError:
             return "nothing"
     sentence = Sentence(text, tuple(tokenize(text)), ())
