@@ -133,3 +133,16 @@ def test_a_violation_must_remain_if_another_label_gives_the_term(two_leaders, ex
         analyze(tmp_path, {"run.log": timers + election(two_leaders=two_leaders)}).exit_code
         == expected
     )
+
+
+def test_a_shipped_mapping_that_was_only_guessed_counts_as_a_draft(tmp_path):
+    line = (
+        "2023-12-01 16:10:34.00092{} [main] INFO  StructuredLogger - : MessageType={}, ClientID=0, "
+        "LockID=0, TransactionType=LOCK, TransactionID=0, Result={}, LockStatus={}, Message=null\n"
+    )
+    path = tmp_path / "locks.log"
+    request = line.format(1, "REQUEST", "null", "null")
+    path.write_text(request + line.format(2, "RESPONSE", "SUCCESS", "LOCKED"))
+    result = tracekit.analyze(path)
+    assert [account.reader for account in result.trace.accounts] == ["drafted"]
+    assert "process is `client` (drafted)" in result.rests_on

@@ -1,4 +1,4 @@
-"""A log is not read again for each of its runs, or after its draft has read it."""
+"""A log is not read again for each of its runs, or drafted in vain."""
 
 from __future__ import annotations
 
@@ -18,11 +18,6 @@ from tracekit.inputs.read.drafts import infer
 
 RUNS = 6
 TEMPLATES = ["{process} leads term {term} => leader", "starting test {} => new-run"]
-CALLS = "".join(
-    f"client=c{number % 2} op={op} key=k value={number} status=ok\n"
-    for number in range(5)
-    for op in ("put", "get")
-)
 
 
 def count_calls(monkeypatch: pytest.MonkeyPatch, owner: object, name: str) -> list[Any]:
@@ -84,30 +79,6 @@ def test_the_digest_follows_a_change_that_keeps_the_size_and_the_time(tmp_path: 
         os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
         digests = {trace.digest for trace in read_traces(path, lines=TEMPLATES)}
         assert digests == {hashlib.sha256(path.read_bytes()).hexdigest()}
-
-
-def test_a_log_that_was_drafted_whole_is_read_once(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    path = tmp_path / "calls.log"
-    path.write_text(CALLS)
-    readings = count_calls(monkeypatch, infer, "read_with")
-    assert analyze(path) == 0
-    assert (
-        sum(
-            "the draft" in str(mapping.path) and "put" in repr(mapping)
-            for _, mapping, _ in readings
-        )
-        == 1
-    )
-
-
-def test_a_draft_reads_the_lines_that_it_was_not_tried_on(tmp_path: Path) -> None:
-    path = tmp_path / "calls.log"
-    path.write_text(CALLS)
-    draft = infer.draft([path])
-    path.write_text(CALLS * 2)
-    assert draft.read(path).accounts[0].used == 20
 
 
 def test_a_draft_that_no_check_can_use_is_written_only_on_request(

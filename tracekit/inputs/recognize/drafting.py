@@ -82,7 +82,7 @@ def draft_of(
     ):
         return new_draft
     comments, _, body = new_draft.text.partition("\n\n")
-    return replace(new_draft, text=f"{comments}\n\n{UNWRAP}\n{body}", trials={})
+    return replace(new_draft, text=f"{comments}\n\n{UNWRAP}\n{body}")
 
 
 def kinds_of(

@@ -14,7 +14,7 @@ from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.recognize.binaries import refuse_container, refuse_known_binary
 from tracekit.inputs.recognize.catalog import format_named, is_built_in
-from tracekit.inputs.recognize.choice import ByDraft, Choice
+from tracekit.inputs.recognize.choice import Choice
 from tracekit.inputs.recognize.choose_reader import choose_reader, mapping_for
 from tracekit.trace.trace import SkipKind, Trace
 
@@ -34,9 +34,6 @@ def read_log(log: Path, choice: Choice | None) -> list[Trace]:
     head = head_of(log)
     refuse_container(log, head)
     chosen = choose_reader(log, head, choice)
-    if isinstance(chosen, ByDraft) and (draft := chosen.draft_for(log)):
-        refuse_known_binary(log, head)
-        return [draft.read(log)]
     if mapping := mapping_for(log, chosen):
         return read_mapped(log, mapping)
     return read_known(log, format_named(chosen.name))

@@ -6,10 +6,9 @@ It finds how the log is written, what its columns mean, and how much of it the d
 from __future__ import annotations
 
 import csv
-import hashlib
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import replace
 from functools import lru_cache, partial
 from itertools import compress
 from pathlib import Path
@@ -24,7 +23,7 @@ from tracekit.base.arrays import difference
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.inputs.open.text import first_line, is_binary, read_start, read_text
+from tracekit.inputs.open.text import first_line, is_binary, read_start
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.lines import offsets_of
@@ -80,7 +79,6 @@ class Draft:
         asked.
     topic: the log's main subject, such as ``locks``.
     meant: for each log, how many of its rows are about that subject.
-    trials: what the mapping read from each log when it was tried, by the digest of that text.
     """
 
     text: str
@@ -90,14 +88,6 @@ class Draft:
     checkable: bool
     topic: str = ""
     meant: tuple[int, ...] = ()
-    trials: dict[tuple[Path, bytes], Trace] = field(default_factory=dict, compare=False)
-
-    def read(self, log: Path) -> Trace:
-        """Reads a log, unless the draft has just been tried on all of it."""
-        layout = self.mapping.layout
-        data = read_text(log, layout.encoding, keep_escapes=layout.keeps_escapes)
-        trial = self.trials.pop(_identify(log, data), None) if len(data) <= MAX_BYTES else None
-        return read_with(log, self.mapping, data) if trial is None else trial
 
     @property
     def mapping(self) -> MappingFile:
@@ -131,11 +121,7 @@ class Draft:
         """Returns the draft with `ignore` set to some patterns."""
         text = re.sub(r"(?m)^ignore = .*\n", "", self.text)
         text = text.replace(DRAFTED, f"{DRAFTED}\nignore = {inline(list(patterns))}", 1)
-        return replace(self, text=text, trials={})
-
-
-def _identify(log: Path, data: bytes) -> tuple[Path, bytes]:
-    return log, hashlib.sha256(data).digest()
+        return replace(self, text=text)
 
 
 def draft(
@@ -219,9 +205,7 @@ def _draft_from_shipped(logs: dict[Path, bytes]) -> Draft | None:
         except TracekitError:
             continue
 
-        if known.scattered or all(
-            trace.set_aside.count * 100 < len(trace) for trace in traces.values()
-        ):
+        if known.scattered or all(trace.set_aside.count * 100 < len(trace) for trace in traces):
             body = f"{DRAFTED}\n\n{known.example}"
             return _annotate(logs, traces, body, f"a log for --from {known.name}")
     return None
@@ -252,12 +236,12 @@ def _parse_draft(text: str) -> MappingFile:
     return parse_mapping(text, UNSAVED)
 
 
-def _read(logs: Mapping[Path, bytes], mapping: str) -> dict[Path, Trace]:
+def _read(logs: Mapping[Path, bytes], mapping: str) -> list[Trace]:
     parsed = _parse_draft(mapping)
-    traces = {}
+    traces = []
     for left, (path, data) in enumerate(logs.items(), 1 - len(logs)):
         try:
-            traces[path] = read_with(path, parsed, data)
+            traces.append(read_with(path, parsed, data))
         except TracekitError as error:
             # an idle process is not a mistake
             if error.kind is not ErrorKind.ALL_IGNORED or not (traces or left):
@@ -324,11 +308,8 @@ def _no_draft(path: Path, found: str) -> TracekitError:
     )
 
 
-def _annotate(
-    logs: Mapping[Path, bytes], by_log: Mapping[Path, Trace], body: str, kind: str
-) -> Draft:
+def _annotate(logs: Collection[Path], traces: Sequence[Trace], body: str, kind: str) -> Draft:
     """Puts comments above the mapping that say how it reads the logs."""
-    traces = by_log.values()
     accounts = [account for trace in traces for account in trace.accounts]
     layout = _parse_draft(body).layout
     understood = sum(
@@ -361,8 +342,7 @@ def _annotate(
             *(f"  {shape.place}  {shape.example}" for shape in missed[:SHOWN]),
         ]
     text = "\n".join([*(f"# {clean(line)}" for line in comments), "", body])
-    trials = {_identify(log, logs[log]): trace for log, trace in by_log.items()}
-    return Draft(text, kind, understood, total, checkable=NO_CHECK not in body, trials=trials)
+    return Draft(text, kind, understood, total, checkable=NO_CHECK not in body)
 
 
 def _event(trace: Trace, row: int) -> str | None:
