@@ -338,3 +338,28 @@ def test_a_doubt_survives_converting_following_and_splitting(name, monkeypatch, 
     assert follow({"run.log": script}, from_=choices)[0].exit_code == UNKNOWN
     force_parts(monkeypatch, 2, 20)
     assert analyze_in_parts(capsys, "run.log", *as_options(choices))[0] == UNKNOWN
+
+
+# The size of a log does not matter
+
+
+@pytest.mark.sweep(quick=1, slow=16)
+@pytest.mark.parametrize("name", CASES)
+def test_the_shortcuts_for_long_logs_overlook_no_torn_line(name, monkeypatch):
+    _, lines, _ = CASES[name]
+
+    def tear(line):
+        return [line[: 2 * len(line) // 3], *["idle for 12 ms"] * 30]
+
+    def judge_all():
+        return [verdict(logs, *lines) for logs in with_each_line(broken(name), tear)]
+
+    expected = judge_all()
+    for threshold in (
+        "parse.regex.prefilter.PREFILTER_FROM",
+        "parse.regex.runs.KERNEL_FROM",
+        "read.descriptions.matching.SLICE",
+        "read.descriptions.account.MANY_ROWS",
+    ):
+        monkeypatch.setattr(f"tracekit.inputs.{threshold}", 0)
+    assert judge_all() == expected
