@@ -71,6 +71,10 @@ MOVE = """async () => {
   };
   await frame();
   const opening = longest;
+  for (const closed of document.querySelectorAll(".switches [aria-pressed=false]")) {
+    closed.click(); // the cursor is slowest with every pane open
+    await frame();
+  }
   document.dispatchEvent(new KeyboardEvent("keydown", { key: "w", bubbles: true }));
   await frame();
   const box = canvas.getBoundingClientRect();

@@ -62,7 +62,12 @@ class Tab:
         route.abort()
 
     def open(
-        self, file: Path | str, place: str = "", width: int = 1280, theme: str = "light"
+        self,
+        file: Path | str,
+        place: str = "",
+        width: int = 1280,
+        theme: str = "light",
+        height: int = 800,
     ) -> None:
         """Opens a file or an address.
 
@@ -71,7 +76,7 @@ class Tab:
         self.leave()
         address = file if isinstance(file, str) else file.resolve().as_uri()
         self.allowed = address.removesuffix(".html")
-        self.page.set_viewport_size({"width": width, "height": 800})
+        self.page.set_viewport_size({"width": width, "height": height})
         self.page.emulate_media(color_scheme=theme, media="screen")
         self.page.goto(f"{address}#{place}" if place else address)
 
@@ -90,10 +95,18 @@ class Tab:
         """Waits until an element has a text."""
         self.page.locator(selector, has_text=text).first.wait_for()
 
+    def press(self, button: str) -> None:
+        """Clicks the button with this name."""
+        self.page.get_by_role("button", name=button, exact=True).click()
+
+    def open_list(self) -> None:
+        """Opens the list of findings, which is collapsed in a laptop's window."""
+        self.page.locator(".contents[aria-expanded=false]:visible").click()
+
     def saved(self, button: str) -> Path:
         """The file that a button saves."""
         with self.page.expect_download() as download:
-            self.page.get_by_role("button", name=button, exact=True).click()
+            self.press(button)
         return Path(download.value.path())
 
     def picture(self) -> ElementTree.Element:

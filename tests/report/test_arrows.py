@@ -154,7 +154,8 @@ def test_density_bars_stay_clear_of_term_labels(tab: Tab, tmp_path: Path) -> Non
     tab.open(tmp_path / "page.html")
     tab.drawn()
     for height in (17, 22, 28, 35, 60):
-        tab.page.add_style_tag(content=f".lanes {{ height: {18 + 3 * height}px !important }}")
+        size = f"height: {18 + 3 * height}px; flex: none; min-height: 0 !important"
+        tab.page.add_style_tag(content=f".live .lanes {{ {size} }}")
         picture = tab.picture()
         baselines = [float(one.attrib["y"]) for one in picture if "term" in (one.text or "")]
         matches = [re.fullmatch(r"M\d+ (\d+)h2v(\d+)h-2z", one.get("d", "")) for one in picture]

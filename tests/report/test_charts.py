@@ -104,6 +104,7 @@ def test_charts_are_drawn_when_they_are_opened(tab: Tab, tmp_path: Path) -> None
     tab.open(tmp_path / "page.html")
     tab.drawn()
     assert tab.page.evaluate("window.Plotly") is None
+    tab.open_list()
     tab.page.locator("nav a", has_text="charts").click()
     tab.drawn("charts")
     assert tab.page.locator(".chart .main-svg").count() > 0

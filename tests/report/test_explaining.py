@@ -130,9 +130,10 @@ def test_only_steps_are_labeled_and_other_events_on_hover(tab: Tab, show: Opener
 def test_the_explanation_of_a_violation_is_specific_to_the_run(tab: Tab, show: Opener) -> None:
     (violation,) = show("history-stale-read").violations
     assert tab.page.locator(".lanes").is_hidden()  # The history is drawn only once.
-    tab.page.get_by_text("Why is this wrong?").first.click()
+    tab.press("Details")
     assert all(step.text in tab.text(".reasoning") for step in violation.steps)
     assert tab.page.locator(".why h3", has_text="Example").count() == 0
+    tab.press("History")
     tab.page.locator(".operation", has_text="write 2").click()
     tab.says(".allowed", "write 2")
     tab.page.locator(".operation.wrong text").first.click()
@@ -154,7 +155,11 @@ def test_a_healthy_run_opens_on_its_leaders_and_explains_a_read(tab: Tab, show: 
     result = show("raft-healthy")
     assert "n2 led term 1" in tab.text(".changes")
     assert f"{count_holding('raft-healthy', 'raft')} Raft rules" in tab.text(".checked")
-    assert tab.page.locator("nav a:visible").count() == 2
+    assert tab.page.locator("nav .name").all_text_contents() == [
+        "the run and its leaders",
+        "charts",
+        "about the analysis",
+    ]
     tab.page.get_by_role("button", name="All processes").click()
     x, y = tab.places()["read k3 → nil"]
     tab.page.mouse.click(x + 10, y)
@@ -200,6 +205,7 @@ def test_the_suggested_command_reads_the_same_logs(
 
 def test_leaders_are_reachable_beside_a_violation(tab: Tab, show: Opener) -> None:
     facts = show("multi-paxos-ignore-reports")["timing.leaders"].facts
+    tab.open_list()
     tab.page.get_by_role("link", name="the run and its leaders").click()
     tab.drawn("run")
     for kind, name in (

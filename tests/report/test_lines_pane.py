@@ -39,6 +39,7 @@ def find(tab: Tab, query: str) -> None:
 def test_lines_and_the_cursor_move_each_other(page: Path, tab: Tab) -> None:
     tab.open(page)
     tab.drawn()
+    tab.press("Lines")
     tab.says(CURRENT, request_id(10))
     tab.page.locator(".lines-list").focus()
     tab.page.keyboard.press("ArrowDown")
@@ -88,6 +89,7 @@ def test_a_file_shows_its_gaps_and_a_server_fills_them(
     result.write_html(tmp_path / "report.html")
     tab.open(tmp_path / "report.html")
     tab.drawn()
+    tab.press("Lines")
     assert re.search(
         "1 unused line. Use analyze --report-lines all.*1,900 lines.*--browser",
         tab.text(".lines-status"),
@@ -101,6 +103,7 @@ def test_a_file_shows_its_gaps_and_a_server_fills_them(
         try:
             tab.open(server.url)
             tab.drawn()
+            tab.press("Lines")
             tab.page.locator(".lines-list").press("End")
             tab.page.keyboard.press("Enter")
             tab.says(CURRENT, "api.log:2")

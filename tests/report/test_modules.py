@@ -259,7 +259,7 @@ PLACE_STEP = """({ label, taken }) => {
   pen.fillText = (text, x) => painted.push([text, x + pen.measureText(text).width]);
   modules.story.placeSteps({
     pen, labels, left: 0, right: 300, x: () => 150, story: [{ event: 0, label }], colours: { sans: "sans-serif" },
-    lane: new Map([[0, { wire: 20 }]]), events: { process: [0], kind: [0], partner: new Map() },
+    lane: new Map([[0, { wire: 20 }]]), laneOf: () => 0, events: { partner: new Map() },
   }, new Set())();
   return painted;
 }"""

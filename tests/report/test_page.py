@@ -12,6 +12,7 @@ import pytest
 
 import tracekit
 from tests.report.browser import Tab
+from tests.report.panel import navigate
 from tests.report.runs import HOSTILE, figure8, hostile, quiet, stale_read
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
@@ -207,10 +208,12 @@ def test_hostile_strings_are_shown_and_do_nothing(open_page: Any) -> None:
     ):
         page.evaluate("(place) => { location.hash = encodeURIComponent(place); }", place)
         seen.drawn(place)
+    navigate(seen, "run")
     assert {shape.tag.partition("}")[2] for shape in seen.picture()} == {"path", "text"}
     page.evaluate("document.querySelectorAll('details').forEach(d => { d.open = true; })")
-    page.get_by_role("link", name="the run").click()
-    seen.drawn("run")
+    seen.open_list()
+    page.get_by_role("link", name="about the analysis").click()
+    seen.drawn("analysis")
     shown = page.locator("body").inner_text()
     assert "⟨U+202E⟩gnp.exe" in shown
     assert "a⟨U+2028⟩b⟨U+2029⟩c" in shown
@@ -280,7 +283,7 @@ def test_every_operation_has_its_label_also_on_paper(open_page: Any) -> None:
 def test_the_minimap_is_brushed_and_a_cut_is_dragged(open_page: Any) -> None:
     seen = open_page("quiet")
     box = seen.page.locator(".minimap canvas").bounding_box()
-    seen.drag(box["x"] + 0.4 * box["width"], box["y"] + 40, box["x"] + 0.7 * box["width"])
+    seen.drag(box["x"] + 0.4 * box["width"], box["y"] + 25, box["x"] + 0.7 * box["width"])
     seen.says(".note", re.compile("^2[789] of 90 events"))
     seen.page.keyboard.press("x")
     seen.says(".note", "may have been in this state")
@@ -314,6 +317,7 @@ def test_a_notebook_shows_the_page_with_a_causal_cycle(tab: Tab, tmp_path: Path)
         "as s1 saw it",
         "as s2 saw it",
     ]
+    frame.locator(".contents").dispatch_event("click")
     frame.get_by_role("link", name="the run").dispatch_event("click")
     frame.locator("html[data-read=run]").wait_for()
     assert "causal-convergence violated" in " ".join(frame.locator(".ladder").inner_text().split())

@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 
 from tests.report.browser import DRAWN, Tab
+from tests.report.first_screen import HEIGHT, find_flaws, look
 from tests.report.fonts import USE_NARROW_FONT, WIDE_FONT, fonts_in_use
 from tests.report.runs import end_times_only
 from tests.samples import result_of
@@ -53,7 +54,7 @@ LOOK = """async (k, drawn) => {
       x + size.actualBoundingBoxRight, y + size.actualBoundingBoxDescent]);
     fillText.call(pen, text, x, y);
   };
-  run.querySelector(".tabs:not([hidden]) button + button")?.click();
+  run.querySelector(".tabs button + button").click();
   if (!seen.lanes.length) dispatchEvent(new Event("resize"));
   Object.assign(pen, { fillText, translate });
   return JSON.stringify(seen); // Playwright is slow with many small values
@@ -96,7 +97,7 @@ def report_of(name: str, result: Result) -> Report:
 
 def open_reports(tab: Tab, folder: Path, reports: Sequence[Report], width: int) -> None:
     (folder / "page.html").write_text(page(reports), "utf-8")
-    tab.open(folder / "page.html", width=width)
+    tab.open(folder / "page.html", width=width, height=HEIGHT)
     tab.drawn()
 
 
@@ -125,6 +126,8 @@ def test_every_sample_is_legible(
     reports = [sample(name) for name in list(SAMPLES)[first::PAGES]]
     open_reports(tab, tmp_path, reports, 1280)
     assert flaws(tab, reports) == []
+    articles = [article.id for report in reports for article, _ in report.findings]
+    assert [(name, flaw) for name in articles for flaw in find_flaws(look(tab, name))] == []
 
 
 def test_samples_are_legible_on_a_phone(

@@ -242,6 +242,7 @@ def test_choosing_a_snapshot_shows_its_cut_and_its_channels(tab: Tab, tmp_path: 
     result_of("chandy-lamport").write_html(tmp_path / "page.html")
     tab.open(tmp_path / "page.html", "snapshot/4")
     tab.drawn("snapshot/4")
+    tab.open_list()
     tab.page.get_by_role("link", name="97 + 80 + 98 + 25 in flight = 300").click()
     tab.drawn("snapshot/1")
     tab.says(".note", "3 messages in flight")

@@ -36,6 +36,9 @@ def open_report(tab, folder, result, place="", size=12_000_000, **window):
     write_report(result, result.require_execution(), folder / "page.html", size=size)
     tab.open(folder / "page.html", place, **window)
     tab.drawn()
+    if tab.page.locator(".states").is_visible():
+        tab.page.keyboard.press("s")  # Only the user's own choice outlasts the finding.
+    tab.page.keyboard.press("s")
 
 
 def assert_shows(panel, expected):
@@ -81,7 +84,9 @@ def test_the_panel_and_the_terminal_agree_with_a_replay(tab, tmp_path, sample):
         navigate(tab, f"run?at={event}")
         panel = read_panel(tab)
         assert_shows(panel, state_at(lanes, cut_after(execution, event)))
-        assert read_terminal(execution, event) == {
+        terminal = read_terminal(execution, event)
+        telling = {table for table, _, _ in known(terminal) | panel}
+        assert {at: text for at, text in terminal.items() if at[0] in telling} == {
             at: panel[at] for at in panel if not at[2].startswith("entry")
         }
 

@@ -25,6 +25,7 @@ def test_it_opens_with_the_failed_request_and_leads_to_the_slowest(
     tab.open(tmp_path / "page.html")
     tab.drawn("request.failures")
     tab.says(".operation.wrong", "a s1")
+    tab.open_list()
     tab.page.get_by_role("link", name="slowest request").click()
     tab.drawn("request.time")
     tab.says(".operation", "bank <b>pay")

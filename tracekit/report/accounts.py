@@ -53,6 +53,11 @@ def describe_accounts(
     ]
 
 
+def describe_totals(accounts: Sequence[Account]) -> list[str]:
+    """Only the lines of the READ block that say how much of each input was used."""
+    return [_totals(account) for account in _summarize(accounts, SHOWN_INPUTS)]
+
+
 def _describe_shape(label: str, shape: Shape) -> str:
     others = f" (and {shape.count - 1:,} like it)" if shape.count > 1 else ""
     return f"{label}: {shape.place}  {clean(shape.example)}{others}"

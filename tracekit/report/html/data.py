@@ -25,7 +25,7 @@ from tracekit.base.statements import code_of, facts_of
 from tracekit.execution import Execution
 from tracekit.order.matching import Origin
 from tracekit.registry import find_check
-from tracekit.report.accounts import describe_accounts
+from tracekit.report.accounts import describe_accounts, describe_totals
 from tracekit.report.headline import verdict_line, warn_of_stall
 from tracekit.report.html import overview
 from tracekit.report.html.allowed import explanations
@@ -34,6 +34,7 @@ from tracekit.report.html.article import Article
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.bands import faults, phases
 from tracekit.report.html.charts import charts_as_json
+from tracekit.report.html.clocks import choose_clock, describe_clock
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
@@ -221,6 +222,13 @@ class Report:
             if a.check.check in REQUESTS and a.story
         }
 
+    @property
+    def other_checks(self) -> list[Article]:
+        """The first article of each check that neither affects the verdict nor is in the menu."""
+        optional = [article for verdict in ORDER for article in self.having(verdict, False)]
+        others = optional + self.having(Verdict.NOT_APPLICABLE)
+        return [article for article in others if article not in self.requests.values()]
+
     @cached_property
     def leading(self) -> list[Article]:
         """The articles that come before the run: the waterfalls, if the run holds."""
@@ -274,6 +282,11 @@ class Report:
     def read(self) -> list[str]:
         """What became of the input, worded as in the terminal."""
         return [*describe_accounts(self.summary.accounts, verbose=True), *self.result.notes]
+
+    @cached_property
+    def read_in_short(self) -> list[str]:
+        """How much of each input was used."""
+        return describe_totals(self.summary.accounts)
 
     @property
     def guesses(self) -> list[dict[str, str]]:
@@ -378,7 +391,7 @@ class Report:
             "findings": {
                 name: finding
                 for name, finding in findings.items()
-                if finding["steps"] or finding["moment"]
+                if finding["steps"] or finding["moment"] or finding.get("clock")
             },
             "phases": phases(columns),
             "types": pack_message_types(columns),
@@ -420,7 +433,7 @@ class Report:
         return findings
 
     def _overview(self, columns: Columns) -> dict[str, Any]:
-        """The picture of the whole run, in the form of a finding: its leaders, or a snapshot."""
+        """The whole run, in the form of a finding: its leaders, snapshot or clocks."""
         if self.leaders:
             return _drawn(
                 "holds",
@@ -431,7 +444,8 @@ class Report:
             )
         if self.snapshot:
             return _finding(self.snapshot, columns)
-        return _drawn("holds", False, [], None, columns)
+        clock = choose_clock(self.result.checks, columns.trace)
+        return _drawn("holds", False, [], None, columns) | {"clock": clock}
 
     def mentions(self, text: str) -> list[tuple[str, bool]]:
         """Splits a string into pieces, each with a flag that says whether it names an event."""
@@ -496,6 +510,7 @@ def _finding(article: Article, columns: Columns) -> dict[str, Any]:
         str(check.verdict), check.required, steps, story.moment if story else None, columns
     )
     add_story_arrows(finding["steps"], article, columns)
+    finding["clock"] = describe_clock(check.check, columns.trace)
     cause = story.cause if story else None
     names = columns.trace.processes
     if cause and cause.server in names:

@@ -78,7 +78,10 @@ def _declare_other_fields(trace: Trace, covered: Container[str]) -> State:
         domain = field.partition(".")[0]
         return field not in FIELD and domain not in NOT_STATE and domain not in covered
 
-    fields = list(filter(is_other, trace.columns))
+    # A field that only errors and faults have, such as an error's text, is not a process's state.
+    is_ordinary = ~trace.is_kind(Kind.FAIL, Kind.INFO, Kind.FAULT)
+    others = filter(is_other, trace.columns)
+    fields = [field for field in others if trace.columns[field].filled[is_ordinary].any()]
     if len(fields) <= MAX_FIELDS:
         title = "Latest values"
     else:

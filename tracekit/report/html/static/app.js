@@ -2,6 +2,7 @@
 // Starts the page: shows what the URL names, and wires up the keyboard and the search field.
 
 import { button, el, visible } from "./dom.js";
+import { openHelp } from "./help.js";
 import { press } from "./keys.js";
 import { pause } from "./packing.js";
 import { Report } from "./report.js";
@@ -51,7 +52,7 @@ export async function start(pictures) {
   for (const [k, root] of roots.entries()) {
     const status = el("output", { class: "muted" });
     const example = reports[k].lines ? "any text" : "n1 vote";
-    const field = /** @type {HTMLInputElement} */ (el("input", { type: "search", placeholder: `/  find: ${example}, term=2, before(n1:27)`, "aria-label": "Find events", spellcheck: "false",
+    const field = /** @type {HTMLInputElement} */ (el("input", { type: "search", placeholder: `find: ${example}, term=2, before(n1:27)`, "aria-label": "Find events", spellcheck: "false",
       oninput: async () => {
         if (!field.value) status.textContent = await reports[k].search("");
       },
@@ -66,7 +67,8 @@ export async function start(pictures) {
       } }));
     const runs = reports.length > 1 && el("select", { "aria-label": "Recording", onchange: (/** @type {any} */ event) => { location.hash = `#${reports[Number(event.target.value)].articles[0].id}`; } },
       reports.map((report, at) => el("option", { value: String(at) }, report.root.dataset.title || "")));
-    root.querySelector(".top")?.append(...[runs, status, field, button("◐", switchTheme, { class: "theme", "aria-label": "Switch between light and dark mode", title: "Switch between light and dark mode (d)" })].filter((node) => node instanceof Node));
+    const help = button("?", () => openHelp(reports[k].article), { "aria-label": "Help", title: "Help (?)" });
+    root.querySelector(".top")?.append(...[runs, status, field, help, button("◐", switchTheme, { "aria-label": "Switch between light and dark mode", title: "Switch between light and dark mode (d)" })].filter((node) => node instanceof Node));
   }
 
   document.addEventListener("keydown", (key) => press(key, current, switchTheme));

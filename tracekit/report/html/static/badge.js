@@ -3,19 +3,33 @@
 
 import { el, svg } from "./dom.js";
 
-/** @typedef {{steps: import("./drawing.js").Step[], stepOf: (event: string) => number}} Story */
+/**
+ * @typedef {import("./drawing.js").Step} Step
+ * @typedef {{stepsAt: (event: string) => Step[]}} Story an operation may have a step at each end
+ */
 
-/** @param {import("./drawing.js").Step} step */
-const classOf = (step) => `step${step.wrong ? " wrong" : step.cause ? " cause" : ""}`;
+export const BADGE_WIDTH = 19;
 
-/** Returns nothing if the event is not a step. @param {Story} story @param {string} event */
-export function badge({ steps, stepOf }, event) {
-  const k = stepOf(event);
-  return k >= 0 && el("span", { class: classOf(steps[k]) }, steps[k].number);
+/** @param {Step} step */
+function describe({ wrong, cause, number }) {
+  const role = wrong ? "wrong" : cause && "cause";
+  return { class: `step ${role || ""}`, "data-step": number };
 }
 
-/** Like `badge`, for SVG. @param {Story} story @param {string} event @param {number} x @param {number} y */
-export function badgeAt({ steps, stepOf }, event, x, y) {
-  const k = stepOf(event);
-  return k >= 0 && svg("g", { class: classOf(steps[k]), transform: `translate(${x} ${y})` }, svg("circle", { r: 9 }), svg("text", { y: 4, "text-anchor": "middle" }, steps[k].number));
+/** Returns nothing if the event is not a step. @param {Story} story @param {string} event */
+export function badge({ stepsAt }, event) {
+  const step = stepsAt(event).at(-1);
+  return step && el("span", describe(step), step.number);
+}
+
+/** Draws a step's number in SVG. @param {Step} step @param {number} x @param {number} y */
+export function drawBadge(step, x, y) {
+  return svg("g", { ...describe(step), transform: `translate(${x} ${y})` },
+    svg("circle", { r: 9 }),
+    svg("text", { y: 4, "text-anchor": "middle" }, step.number));
+}
+
+/** Draws the numbers of an event's steps in a row. @param {Story} story @param {string} event @param {number} x @param {number} y */
+export function badgeAt({ stepsAt }, event, x, y) {
+  return stepsAt(event).map((step, k) => drawBadge(step, x + BADGE_WIDTH * k, y));
 }

@@ -10,6 +10,7 @@ import { StatePanel } from "./state_panel.js";
 const TICK_MS = 250;
 /** Playing crosses the events in view in this many ticks, so zooming sets its speed. */
 const TICKS_PER_VIEW = 80;
+const ROWS_FOR_LINES = 9;
 const NARROW = "(max-width: 899px)";
 
 export class Dock {
@@ -17,6 +18,9 @@ export class Dock {
   /** The panes by name. @type {Map<string, {pane: HTMLElement, tab: HTMLElement}>} */
   #panes = new Map();
   #timer = 0;
+  /** Once the user has opened or closed a pane, findings leave them alone. */
+  #isChosen = false;
+  #stateRows = 1;
 
   /** @param {import("./report.js").Report} report */
   constructor(report) {
@@ -47,32 +51,65 @@ export class Dock {
   /** Adds a pane. Panes lie side by side, or are tabs in a narrow window. @param {string} name @param {HTMLElement} content */
   add(name, content) {
     const pane = el("div", { class: "pane" }, content);
-    const tab = button(name, () => this.showPane(name, pane.hidden), { title: "Show or hide this pane" });
-    pane.hidden = this.#panes.size > 0 && matchMedia(NARROW).matches;
-    tab.setAttribute("aria-pressed", String(!pane.hidden));
+    const tab = button(name, () => this.togglePane(name), { title: `Show or hide this pane (${name[0].toLowerCase()})` });
     this.#panes.set(name, { pane, tab });
     this.tabs.append(tab);
     this.body.append(pane);
+    this.#openOnly([]);
+  }
+
+  /** @param {string} name */
+  togglePane(name) {
+    this.showPane(name, !this.#open.includes(name));
   }
 
   /** @param {string} name @param {boolean} isShown */
   showPane(name, isShown = true) {
     if (this.#panes.get(name)?.pane.hidden !== isShown) return;
-    for (const [other, { pane, tab }] of this.#panes) {
-      if (other === name) pane.hidden = !isShown;
-      else if (matchMedia(NARROW).matches) pane.hidden = true;
-      tab.setAttribute("aria-pressed", String(!pane.hidden));
-    }
+    const others = matchMedia(NARROW).matches ? [] : this.#open.filter((other) => other !== name);
+    this.#isChosen = true;
+    this.#openOnly(isShown ? [...others, name] : others);
     this.report.repaint();
+  }
+
+  /** Opens the panes that a URL names, or else the state if it is the evidence. @param {URLSearchParams} view @param {boolean} isEvidence */
+  restore(view, isEvidence) {
+    const named = view.get("panes")?.split(".");
+    if (named) this.#isChosen = true;
+    else if (this.#isChosen) return;
+    this.#openOnly(named ?? (isEvidence ? ["State"] : []));
+  }
+
+  /** Adds the user's choice of panes to a URL. @param {URLSearchParams} view */
+  save(view) {
+    if (this.#isChosen) view.set("panes", this.#open.join("."));
   }
 
   /** Takes the height that the run's first table needs. @param {any} data see `page.schema.json` */
   fit(data) {
     const [table] = data.state.tables;
-    const rows = table ? table.processes.length + 2 + Number(table.keys.names.count > 0) : 1;
-    this.root.classList.toggle("has-logs", Boolean(table?.logs));
-    const least = this.#panes.size > 1 ? 8 : 1;
-    this.root.style.setProperty("--rows", String(Math.max(least, rows)));
+    if (!table) return;
+    const headings = table.keys.names.count > 0 ? 2 : 1;
+    const footers = table.logs ? 0 : 2;
+    this.#stateRows = Math.max(4, headings + table.processes.length + footers);
+    this.root.classList.toggle("has-logs", Boolean(table.logs));
+  }
+
+  /** The names of the open panes. */
+  get #open() {
+    return [...this.#panes].filter(([, { pane }]) => !pane.hidden).map(([name]) => name);
+  }
+
+  /** @param {string[]} names */
+  #openOnly(names) {
+    for (const [name, { pane, tab }] of this.#panes) {
+      pane.hidden = !names.includes(name);
+      tab.setAttribute("aria-pressed", String(!pane.hidden));
+    }
+    const rows = Math.max(this.#stateRows, names.includes("Lines") ? ROWS_FOR_LINES : 0);
+    this.root.style.setProperty("--rows", String(rows));
+    this.root.classList.toggle("closed", !this.#open.length);
+    this.state.filter.hidden = !names.includes("State");
   }
 
   /** Shows the report's cursor. */
@@ -85,7 +122,7 @@ export class Dock {
     this.caption.title = this.caption.textContent ?? "";
     run.milestones ??= findMilestones(run);
     this.menu.hidden = !run.milestones.length;
-    if (run.state) this.state.show(run.state, cursor, run.theme);
+    if (run.state && this.#open.includes("State")) this.state.show(run.state, cursor, run.theme);
   }
 
   /** Moves the cursor by one event, and past hidden messages. @param {-1 | 1} direction */
@@ -106,13 +143,16 @@ export class Dock {
   }
 
   openMenu() {
-    openMilestones(this.report.run, ({ start, end }) => this.report.navigation.visit(start, end));
+    openMilestones(this.report.run, ({ start, end }) => {
+      this.showPane("State"); // it shows what the election or the fault changed
+      this.report.navigation.visit(start, end);
+    });
   }
 
   togglePlay() {
     const { report } = this;
     if (this.#timer || !report.finding) return this.pause();
-    report.showLanes(true);
+    report.showView("lanes");
     if (this.#position === report.run.events.count - 1) report.navigation.moveTo(0);
     return this.#scheduleTick();
   }

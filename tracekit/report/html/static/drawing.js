@@ -18,7 +18,7 @@ import { storyMessages } from "./story.js";
  *   spans: Map<number, [number, number]>, colors: import("./theme.js").Theme, labels: Labels, story: Step[],
  *   cone: import("./order.js").Cone | null, found: Set<number> | null, broken: string, gaps: import("./gaps.js").Gap[],
  *   types: import("./arrows.js").MessageTypes, typesInView: Set<import("./arrows.js").MessageType>,
- *   drawn: (lane: Lane) => number[], legend: Set<string>, bars: {event: number, x: number, y: number, width: number}[]}} Scene
+ *   laneOf: (event: number) => number, drawn: (lane: Lane) => number[], legend: Set<string>, bars: {event: number, x: number, y: number, width: number}[]}} Scene
  *   drawn: the events of a lane that are drawn one by one. Drawing adds the symbols that it uses to `legend`, and the operations to `bars`.
  */
 
@@ -83,8 +83,11 @@ export function placeOperations(s, strong) {
     const [text, height] = [shortened(events.operation(begin), 60), Math.min(20, lane.height - 4)];
     const wide = pen.measureText(text).width;
     const [above, below, inside] = [lane.middle - height / 2 - 14, lane.middle + height / 2 + 2, lane.middle - 6];
+    // An operation that timed out stays open behind its client's later ones. Its label must end before they begin.
+    const next = events.kind[end] === INFO ? events.lanes[lane.process][events.index[end] + 1] : undefined;
+    const clear = next === undefined ? width : Math.min(width, s.x(next) - x);
     /** @type {[number, number][]} */
-    const places = wide + 16 < width ? [[x + (width - wide) / 2, inside], [x + 14, inside], [x + width - wide - 14, inside]] : [];
+    const places = wide + 16 < clear ? [[x + (clear - wide) / 2, inside], [x + 14, inside], [x + clear - wide - 14, inside]] : [];
     if (strong || (lane.height >= 40 && !quiet)) places.push([x, above], [x, below], [x + width - wide, above], [x + width - wide, below]);
     const place = s.labels.place([text], places, 12, false) ?? s.labels.place([text], places, 12);
     if (strong) s.labels.avoid(x, lane.middle, x + width, lane.middle);

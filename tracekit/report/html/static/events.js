@@ -245,7 +245,8 @@ export class Events {
     if (kind !== SEND && kind !== RECEIVE) return parts.join(", ");
     const did = parts.slice(1).filter((part) => /^[a-z]+s /.test(part)); // "stores entry 2", but not "view 0"
     const kept = did.length && kind === RECEIVE ? did : parts;
-    return kept.join(", ").replace(/^(sends|receives) /, "").replace(/,? (from|to) \S+$/, "");
+    const label = kept.join(", ").replace(/^(sends|receives) /, "").replace(/,? (from|to) \S+$/, "");
+    return label === "a message" ? KINDS[kind] : label;
   }
 
   /** An operation with its result: `read k2 → nil`, `write k2 7`. @param {number} event either end of it */

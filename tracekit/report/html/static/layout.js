@@ -1,41 +1,53 @@
 // @ts-check
-// Divides the height among the processes. Those in the story get most of it, and the others are hidden if space runs out.
-
-/** @typedef {{process: number, top: number, height: number, middle: number, wire: number, main: boolean, name?: string}} Lane wire: where messages arrive, below a client's operations */
-
-const MAIN = { least: 34, most: 140, share: 4 };
-const OTHER = { least: 17, most: 100, share: 1 };
+// Divides the height among the processes. Those of the story come first. The others fold into thin strips, or away.
 
 /**
- * @param {number[]} processes those that have a lane @param {Set<number>} story the processes with a step; if empty, all are equal
- * @param {Set<number>} clients @param {number} height @param {boolean} all show every lane, even if that exceeds the height
- * @returns {{lanes: Lane[], height: number, hidden: number}}
+ * @typedef {object} Lane
+ * @property {number} process
+ * @property {number} top
+ * @property {number} height
+ * @property {number} middle
+ * @property {number} wire where messages arrive, below a client's operations
+ * @property {boolean} main false if there is a story, and the process plays no part in it
+ * @property {string} [name]
  */
-export function layout(processes, story, clients, height, all) {
-  const main = (/** @type {number} */ p) => story.size === 0 || story.has(p);
-  const kind = (/** @type {number} */ p) => (main(p) && story.size ? MAIN : OTHER);
-  let shown = processes;
-  const least = () => shown.reduce((sum, p) => sum + kind(p).least, 0);
-  if (!all && least() > height) {
-    const others = shown.filter((p) => !story.has(p));
-    const room = height - (least() - others.length * OTHER.least);
-    const kept = new Set(others.slice(0, Math.max(story.size ? 0 : 1, Math.floor(room / OTHER.least))));
-    shown = shown.filter((p) => story.has(p) || kept.has(p));
-  }
-  const shares = shown.reduce((sum, p) => sum + kind(p).share, 0);
-  const spare = Math.max(0, height - least());
-  const mains = story.size ? shown.filter(main).length : 0;
-  const unused = mains * Math.max(0, MAIN.least + (spare * MAIN.share) / shares - MAIN.most); // this goes to the other lanes
-  let top = 0;
+
+export const MIN_HEIGHT = 34;
+const MAX_HEIGHT = 240;
+const STRIP_HEIGHT = 17;
+const MAX_SHARE_OF_STRIPS = 0.2;
+
+/**
+ * @param {number[]} processes those that may have a lane, in order
+ * @param {number} height
+ * @param {object} options
+ * @param {Set<number>} options.story the processes with a step; if it is empty, all are equal
+ * @param {Set<number>} options.clients
+ * @param {boolean} options.isUnfolded whether each gets a full lane, even if that exceeds the height
+ * @param {(process: number) => number} options.interest if not all strips fit, those with the most stay
+ * @returns {{lanes: Lane[], height: number, folded: number}}
+ */
+export function layout(processes, height, { story, clients, isUnfolded, interest }) {
+  const others = isUnfolded ? [] : processes.filter((process) => !story.has(process));
+  const roomBesideStory = Math.min(MAX_SHARE_OF_STRIPS * height, height - MIN_HEIGHT * story.size);
+  const capacity = Math.max(0, Math.floor((story.size ? roomBesideStory : height) / STRIP_HEIGHT));
+  const ranked = others.toSorted((p, q) => interest(q) - interest(p));
+  const hidden = new Set(ranked.slice(capacity));
+  const strips = new Set(story.size ? ranked.slice(0, capacity) : []);
+  const shown = processes.filter((process) => !hidden.has(process));
+
+  const share = (height - STRIP_HEIGHT * strips.size) / (shown.length - strips.size);
+  const fullHeight = Math.max(isUnfolded ? MIN_HEIGHT : STRIP_HEIGHT, Math.min(MAX_HEIGHT, Math.floor(share)));
+  let bottom = 0;
   const lanes = shown.map((process) => {
-    const { least: low, most, share } = kind(process);
-    const high = Math.min(story.size ? most : 110, low + (spare * share) / shares + unused / (shown.length - mains || 1));
-    const middle = top + high / 2;
-    const lane = { process, top, height: high, middle, wire: middle + (clients.has(process) ? Math.min(20, high - 4) / 2 : 0), main: main(process) };
-    top += high;
-    return lane;
+    const top = bottom;
+    const own = strips.has(process) ? STRIP_HEIGHT : fullHeight;
+    const middle = top + own / 2;
+    const wire = clients.has(process) ? middle + Math.min(20, own - 4) / 2 : middle;
+    bottom += own;
+    return { process, top, height: own, middle, wire, main: !story.size || story.has(process) };
   });
-  return { lanes, height: top, hidden: processes.length - shown.length };
+  return { lanes, height: bottom, folded: strips.size + hidden.size };
 }
 
 /**

@@ -11,7 +11,9 @@ const ARROW = "M1 7H20M16 4L20 7L16 10";
 const FILLED_ARROW = "M1 7H20L16 5V9L20 7";
 const TRIANGLE = "M22 4L30 7L22 10z";
 const DIAMOND = "M20 7L25 3L30 7L25 11z";
-const SUSPECTED = { wrong: "may break the rule", wrongArrow: "arrow that may break the rule" };
+/** These explain themselves in the lanes, so only the help lists them. */
+const EVIDENT = new Set(["wrong", "step", "event", "receive", "message", "response", "operation", "leader", "holding", "fault"]);
+const SUSPECTED = { wrongArrow: "arrow that may break the rule" };
 
 /** The symbols in the order in which a legend lists them. @type {Record<string, [string, () => SVGElement]>} */
 const SYMBOLS = {
@@ -52,6 +54,10 @@ export function legend(used, meanings = {}) {
     .map(([name, [meaning, draw]]) => el("li", {}, svg("svg", { width: 22, height: 14, "aria-hidden": "true" }, draw()), meanings[name] ?? meaning)));
 }
 
+export function fullLegend() {
+  return legend(Object.keys(SYMBOLS));
+}
+
 /** The legend of the lanes. It has a button for each type of message, which stays in the page and so keeps the focus. */
 export class LaneLegend {
   /** @type {HTMLElement[]} */
@@ -80,11 +86,12 @@ export class LaneLegend {
       toggle.hidden = !isFiltered && !scene?.typesInView.has(type) && toggle !== document.activeElement;
     });
     this.#group.hidden = this.#buttons.every((toggle) => toggle.hidden);
-    const symbols = [isProven, ...scene?.legend ?? []].join();
+    const used = [...scene?.legend ?? []].filter((name) => !EVIDENT.has(name));
+    const symbols = [isProven, ...used].join();
     if (symbols === this.#symbols) return;
     this.#symbols = symbols;
     while (this.#group.nextSibling) this.#group.nextSibling.remove();
-    this.root.append(...legend(scene?.legend ?? [], isProven ? {} : SUSPECTED).children);
+    this.root.append(...legend(used, isProven ? {} : SUSPECTED).children);
   }
 
   /** A server replaces `run.types`, so the button knows its type by number. @param {any} run @param {number} k */

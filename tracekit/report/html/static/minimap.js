@@ -5,8 +5,8 @@ import { timeAxis } from "./axis.js";
 import { el, timeText } from "./dom.js";
 import { search } from "./events.js";
 
-const HEIGHT = 44;
-const BAND = 7;
+const HEIGHT = 30;
+const BAND = 5;
 
 export class Minimap {
   width = 0;
@@ -15,10 +15,10 @@ export class Minimap {
   constructor(run, viewport, open) {
     this.run = run;
     this.viewport = viewport;
+    const length = run.time.unit && ` (${timeText(run.time.end, run.time.unit, run.time.end / 30)})`;
     this.canvas = /** @type {HTMLCanvasElement} */ (el("canvas", { "aria-hidden": "true",
-      title: "An overview of the whole run. Bars count events, colors show leaders, and gray marks faults. × is a crash, and ▼ is a finding. Drag to move the view." }));
+      title: `The whole run${length}. Bars count events, colors show leaders, and gray marks faults. × is a crash, and ▼ is a finding. Drag to move the view.` }));
     this.root = el("div", { class: "minimap" }, this.canvas);
-    this.caption = el("p", { class: "muted" }, "whole run", el("br"), run.time.unit && timeText(run.time.end, run.time.unit, run.time.end / 30));
     this.back = document.createElement("canvas");
     /** @type {number | null} */
     let grip = null;
@@ -105,7 +105,7 @@ export class Minimap {
     }
     const most = counts.reduce((a, b) => Math.max(a, b), 1);
     pen.fillStyle = this.run.time.unit ? theme.muted : theme.lineStrong; // without a clock, the density means little
-    counts.forEach((count, k) => count && pen.fillRect(k, HEIGHT - Math.max(1, (count / most) * (HEIGHT - 20)), 1, HEIGHT));
+    counts.forEach((count, k) => count && pen.fillRect(k, HEIGHT - Math.max(1, (count / most) * (HEIGHT - 14)), 1, HEIGHT));
     const leaderships = [];
     for (const { at, phase, leads } of phases ? phases.lanes : []) {
       for (let k = 0; k < at.length; k++) if (leads[k]) leaderships.push([phase[k], this.#x(at[k]), k + 1 < at.length ? this.#x(at[k + 1]) : width - 4]);

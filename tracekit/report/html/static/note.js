@@ -5,11 +5,12 @@ import { el, number, plural, shortened } from "./dom.js";
 
 /** @param {any} run @param {import("./viewport.js").Viewport} viewport @param {string} served how to load more events; empty without a server */
 export function note({ events, partial, faults, show }, viewport, served) {
-  if (viewport.cut) return [cutNote(viewport.crossing, Boolean(events.part || partial.length)), " Drag the line to move the cut. Hold Shift to move the whole line."];
+  if (viewport.cut) return [cutNote(viewport.crossing, Boolean(events.part || partial.length))];
   const [first, last] = viewport.seen();
   const total = events.place(events.count);
   /** @type {any[]} */
   const parts = [`${number(total && Math.max(0, events.place(last) - events.place(first) + 1))} of ${plural(total, "event")}`];
+  if (viewport.clock) parts.push(` · values are ${viewport.clock.caption}`);
   if (partial.length) parts.push(` · for ${shortened(partial.join(", "), 60)}, only the lines about writes, elections, faults and findings are drawn`);
   if (faults.omitted) parts.push(` · the last ${plural(faults.omitted, "fault event")} are not drawn`);
   if (served && !events.complete(first, last)) parts.push(` · ${served}`);

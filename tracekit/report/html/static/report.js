@@ -7,6 +7,8 @@ import { cursorAt, isInGap } from "./cursor.js";
 import { crossing, cutOf } from "./cut.js";
 import { Dock } from "./dock.js";
 import { button, el, number, patchChildren, plural } from "./dom.js";
+import { chooseView, findEntryInQuestion, fitStory, scrollToElement } from "./first_screen.js";
+import { Frame } from "./frame.js";
 import { LaneLegend } from "./legend.js";
 import { LinesPane } from "./lines.js";
 import { firstInView, listing } from "./listing.js";
@@ -18,6 +20,7 @@ import { record } from "./record.js";
 import { openRun } from "./run.js";
 import { saveEvents, savePng, saveSvg } from "./save.js";
 import { find } from "./search.js";
+import { Sidebar } from "./sidebar.js";
 import { Viewport } from "./viewport.js";
 import { showViolations } from "./violations.js";
 import { theme } from "./theme.js";
@@ -49,8 +52,6 @@ export class Report {
   lines = null;
   /** The events that the log lists. */
   listed = "";
-  /** Whether the lanes are shown in place of a picture of the same events. */
-  lanesChosen = false;
 
   /** @param {any} data @param {HTMLElement} root @param {Record<string, (moment: any, data: any) => Node>} pictures @param {() => void} changed
    * @param {number} served how many consecutive events the server provides; 0 without a server */
@@ -67,7 +68,6 @@ export class Report {
     this.details = el("aside", { class: "record", "aria-label": "Event" });
     this.why = el("section", { class: "allowed", "aria-live": "polite" });
     this.log = el("section", { class: "listing" });
-    this.picture = el("section", { class: "moment" });
     this.note = el("span", { class: "muted note" });
     this.lanes = /** @type {HTMLInputElement} */ (el("input", { placeholder: "lanes: n2 n* [c*]", "aria-label": "Lanes", spellcheck: "false", onchange: () => this.#arrange(),
       title: "Choose and order the lanes. 'n2 *' puts n2 first, '-admin' hides admin, and '[c*]' merges all matching processes into one lane." }));
@@ -79,21 +79,20 @@ export class Report {
       button("cut", () => this.navigation.toggleCut(), { title: "Show the cursor as a cut, which can be dragged in each lane (x)" }),
       this.lanes, button("PNG", () => this.viewport && savePng(name(), this.viewport), { title: "Save the diagram as an image" }),
       button("SVG", () => this.viewport && saveSvg(name(), this.viewport), { title: "Save the diagram as an image" }),
-      button("save events", () => this.viewport && saveEvents(name(), this.run.events, this.viewport.visible), { title: "Save the events in view as a tracekit trace" }), this.note);
-    this.tabs = el("div", { class: "tabs" });
+      button("save events", () => this.viewport && saveEvents(name(), this.run.events, this.viewport.visible), { title: "Save the events in view as a tracekit trace" }));
     this.legend = new LaneLegend(() => {
       this.viewport?.paint();
       this.#annotate();
       this.changed();
     });
-    this.stage = el("section", { class: "stage", "aria-label": "The run" }, this.legend.root, this.tools);
-    this.strip = el("footer", { class: "strip" });
+    this.frame = new Frame(this.tools, [this.legend.root, this.note], (view) => this.showView(view));
+    this.sidebar = new Sidebar(root, () => this.repaint());
     window.addEventListener("resize", () => this.run && !this.root.hidden && this.repaint());
     this.dock = new Dock(this);
     if (data.lines) this.lines = this.#createLines();
     if (this.lines) this.dock.add("Lines", this.lines.root);
     this.dock.fit(data);
-    root.append(this.strip, this.dock.root);
+    root.append(this.dock.root);
   }
 
   /** Unpacks the events on the first call. Their recorded fields follow shortly after the diagram. */
@@ -109,13 +108,12 @@ export class Report {
         draggedCut: (cut) => this.navigation.moveToCut(cut),
       });
       this.minimap = new Minimap(this.run, this.viewport, (id) => { location.hash = `#${id}`; });
-      this.minimap.root.addEventListener("pointerdown", () => this.showLanes(true), { capture: true });
+      this.minimap.root.addEventListener("pointerdown", () => this.showView("lanes"), { capture: true });
       await pause();
       this.viewport.prepareAxis("order", this.run.findings[this.article.id]?.steps ?? []);
       await pause();
-      this.stage.prepend(this.viewport.root);
-      this.strip.replaceChildren(this.minimap.caption, this.minimap.root, el("p", { class: "keys muted" }, ["n p", "← →", "/", "f", "?"].map((key, k) =>
-        el("span", {}, el("kbd", {}, key), ` ${["finding", "step", "find", "fit", "keys"][k]}`))));
+      this.frame.stage.prepend(this.viewport.root);
+      this.dock.caption.after(this.minimap.root);
     })();
     return this.loading;
   }
@@ -125,12 +123,7 @@ export class Report {
     this.article = this.articles.find((article) => article.id === id) || this.articles[0];
     for (const article of this.articles) article.hidden = article !== this.article;
     showViolations(this.article, this.articles);
-    for (const link of this.root.querySelectorAll("nav a")) {
-      const here = link.getAttribute("href") === `#${this.article.id}` || link.getAttribute("data-check") === this.article.dataset.check;
-      if (here) link.setAttribute("aria-current", "true");
-      else link.removeAttribute("aria-current");
-    }
-    this.root.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest" });
+    this.sidebar.markCurrent(this.article);
     this.#place();
     await this.load();
     if (this.served && this.run.events.part && named(view).length) await this.#fetch(named(view), () => true);
@@ -151,7 +144,7 @@ export class Report {
     };
     return new LinesPane({
       pick: (event) => {
-        this.showLanes(true);
+        this.showView("lanes");
         if (this.navigation.cone?.event !== event) this.navigation.pick(this.run.events.name(event));
       },
       moveTo: (event) => this.navigation.moveTo(event),
@@ -230,7 +223,7 @@ export class Report {
   /** Moves the diagram, the finding's picture and the event details into the open article. */
   #place() {
     const side = this.article.querySelector(".side");
-    this.article.querySelector(".body")?.prepend(this.tabs, this.stage, this.picture);
+    this.frame.moveTo(this.article);
     side?.prepend(this.why);
     side?.append(this.details, this.log);
     this.article.scrollTop = 0;
@@ -243,17 +236,11 @@ export class Report {
     if (place) await drawCharts(this.data.charts, place, this.run.theme, (event) => { location.hash = `#${run?.id}?e=${encodeURIComponent(event)}`; });
   }
 
-  /** Gives the lanes the height that the rest of the article leaves free. */
+  /** Makes room for the story, in the lanes and in its list. */
   #resize() {
-    const { viewport, article, picture } = /** @type {any} */ (this);
-    const others = [picture, this.tabs, ...article.querySelectorAll(".head, .forks, .overview")].reduce((sum, part) => sum + part.offsetHeight, 0);
-    const isWide = matchMedia("(min-width: 900px)").matches;
-    const inSight = isWide ? article.clientHeight - others - 30 : Infinity;
-    const withTools = isWide ? inSight - 85 : 0.55 * innerHeight;
-    const lanes = this.run.shown.length;
-    const comfortable = Math.min(this.finding.steps.length ? 340 : 320, 150 + 32 * lanes);
-    const least = Math.min(comfortable, Math.max(inSight, 130 + 28 * lanes)); // in a low window, the tools give way first
-    viewport.root.style.height = `${Math.min(Math.max(least, withTools), viewport.maxHeight)}px`;
+    const viewport = /** @type {Viewport} */ (this.viewport);
+    viewport.root.style.minHeight = `${Math.min(viewport.minHeight, innerHeight / 2)}px`;
+    fitStory(this.article);
   }
 
   /** @param {URLSearchParams} view */
@@ -266,12 +253,16 @@ export class Report {
     if (view.has("w") || view.has("hide")) run.types.restore(view); // a link to another finding keeps the filter
     viewport.axisName = view.get("axis") === "time" ? "time" : "order";
     viewport.laneSpec = this.lanes.value = view.get("lanes") || "";
-    this.dock.state.logs.asked = this.finding.moment?.picture === "logs" ? this.finding.moment.index : null;
+    viewport.clock = this.finding.clock ?? null;
+    const entry = findEntryInQuestion(this.finding);
+    this.dock.restore(view, entry !== null);
+    this.dock.state.logs.asked = entry;
     this.dock.state.logs.first = null;
-    this.lanesChosen = view.has("tab") ? view.get("tab") === "lanes" : this.#hasCause() || (view.has("e") && !view.has("w"));
     this.#listen();
     this.navigation.restore(view);
+    this.#restoreView(view);
     this.#resize();
+    if (!view.size) this.#revealCulprit();
     const [from, to] = (view.get("w") || "").split("~").map((name) => run.events.find(name));
     const { cursor, isRoaming } = this.navigation;
     if (from >= 0 && to >= 0) viewport.show(viewport.axis.x[from], viewport.axis.x[to]);
@@ -283,20 +274,25 @@ export class Report {
     document.documentElement.dataset.ready = this.article.id;
   }
 
-  /** Only the lanes show what servers did, so they come first if the story has a cause. */
-  #hasCause() {
-    const hasMarks = (this.finding.around ?? []).some((/** @type {any} */ mark) => mark.label);
-    return hasMarks || this.finding.steps.some((/** @type {any} */ step) => step.cause);
+  /** @param {URLSearchParams} view */
+  #restoreView(view) {
+    const { frame } = this;
+    const leadsToEvent = view.has("e") && !view.has("w");
+    frame.usual = chooseView(this.finding, frame, this.article);
+    frame.show(frame.findView(view.get("tab") ?? (leadsToEvent ? "lanes" : frame.usual)));
   }
 
-  /** Chooses between the lanes and a picture of the same events. @param {boolean} chosen */
-  showLanes(chosen) {
+  #revealCulprit() {
+    const { steps, culprit } = this.finding;
+    scrollToElement(this.items[culprit]);
+    scrollToElement(this.frame.picture.querySelector(`[data-step="${steps[culprit]?.number}"]`));
+  }
+
+  /** @param {import("./frame.js").View} view */
+  showView(view) {
     const { viewport } = this;
-    if (!viewport || this.tabs.hidden || chosen === this.lanesChosen) return;
-    this.lanesChosen = chosen;
-    this.showStep();
-    this.showCursor();
-    this.#resize();
+    if (!viewport || !this.finding || view === this.frame.view) return;
+    this.frame.show(view);
     viewport.show(viewport.window[0], viewport.window[1]);
     viewport.paint();
     this.changed();
@@ -316,12 +312,13 @@ export class Report {
   #draw(step) {
     const { run, finding } = this;
     const draw = finding.moment && this.pictures[finding.moment.picture];
-    const story = finding.steps.map((/** @type {any} */ each) => each.event);
-    const stepOf = (/** @type {string} */ name) => { // a step may be either end of its operation
+    const stepsAt = (/** @type {string} */ name) => { // a step may be either end of its operation
       const event = run.events.find(name);
-      return event < 0 ? -1 : story.findLastIndex((/** @type {number} */ each) => each === event || each === run.events.partner.get(event));
+      return finding.steps.filter((/** @type {any} */ each) => each.event === event || each.event === run.events.partner.get(event));
     };
-    const data = { step, story, steps: finding.steps, stepOf, proven: finding.verdict !== "unknown", width: this.stage.parentElement?.clientWidth, phase: run.theme.phase, theme: run.theme, time: run.time, events: run.events,
+    const data = { step, stepsAt, proven: finding.verdict !== "unknown", ...this.frame.measureRoom(), phase: run.theme.phase, theme: run.theme, time: run.time, events: run.events,
+      isUnfolded: this.viewport?.isUnfolded,
+      drawFoldButton: (/** @type {number} */ count) => this.#drawFoldButton(count),
       choose: (/** @type {string} */ name) => this.navigation.pick(name),
       reveal: (/** @type {string} */ name) => {
         const event = run.events.find(name);
@@ -333,13 +330,18 @@ export class Report {
         return crossing(run.events, this.given.cut, this.given.ignored);
       } };
     this.given = null;
-    this.picture.replaceChildren(...(draw ? [draw(finding.moment, data)] : []));
-    const tab = this.picture.firstElementChild?.getAttribute("data-tab"); // a picture with a tab replaces the lanes
-    this.tabs.hidden = !tab;
-    this.stage.hidden = Boolean(tab) && !this.lanesChosen;
-    this.picture.hidden = Boolean(tab) && this.lanesChosen;
-    if (this.tabs.firstChild?.textContent !== tab) this.tabs.replaceChildren(button(tab, () => this.showLanes(false)), button("All processes", () => this.showLanes(true)));
-    [...this.tabs.children].forEach((each, k) => each.setAttribute("aria-pressed", String(Boolean(k) === this.lanesChosen)));
+    this.frame.setPicture(draw?.(finding.moment, data));
+  }
+
+  /** @param {number} count how many processes play no part in the story, or do not fit */
+  #drawFoldButton(count) {
+    const viewport = /** @type {Viewport} */ (this.viewport);
+    const toggle = () => {
+      viewport.isUnfolded = !viewport.isUnfolded;
+      this.repaint();
+    };
+    const label = viewport.isUnfolded ? "fold the other processes" : `unfold ${plural(count, "other process")}`;
+    return button(label, toggle, { class: "link" });
   }
 
   /** Marks the selected step. If there is none, the picture shows the one that breaks the rule. */
@@ -373,15 +375,13 @@ export class Report {
   point(event) {
     const { viewport, run, finding } = /** @type {any} */ (this);
     if (!run || !finding) return;
-    const { steps } = finding;
-    const step = steps[this.navigation.step < 0 ? finding.culprit : this.navigation.step];
+    const step = finding.steps[this.navigation.step];
     const current = this.navigation.isRoaming ? this.navigation.cursor.event : step?.event ?? -1;
     const shown = event >= 0 ? event : current;
     if (viewport.pointedAt !== event || event < 0) {
       viewport.pointedAt = event;
       viewport.draw();
-      patchChildren(this.details, [shown >= 0 ? record(run, shown, this.navigation) : el("p", { class: "muted" }, "Hover over an event to see what was recorded. Click it to see its past and future.",
-        run.explanations.size > 0 && " Click an operation to see why it is allowed.")]);
+      patchChildren(this.details, shown >= 0 ? [record(run, shown, this.navigation)] : []);
     }
   }
 
@@ -403,16 +403,12 @@ export class Report {
 
   #annotate() {
     const { viewport, run } = /** @type {any} */ (this);
-    const hidden = viewport.scene?.hidden;
+    const folded = viewport.scene?.folded;
     this.legend.update(run, viewport.scene, this.finding?.verdict !== "unknown");
-    this.picture.style.visibility = this.given && this.given.cut.join() !== viewport.cut?.join() ? "hidden" : "";
-    const toggle = () => {
-      viewport.all = !viewport.all;
-      this.#arrange();
-    };
+    this.frame.picture.style.visibility = this.given && this.given.cut.join() !== viewport.cut?.join() ? "hidden" : "";
     const served = this.offline ? "the server has stopped, so no more events can be loaded" : "zoom in to load individual events";
     const parts = el("span", {}, note(run, viewport, this.served ? served : ""),
-      ...(hidden || viewport.all ? [" · ", button(viewport.all ? "fewer processes" : plural(hidden, "more process"), toggle, { class: "link" })] : []));
+      (folded > 0 || viewport.isUnfolded) && [" · ", this.#drawFoldButton(folded)]);
     patchChildren(this.note, [...parts.childNodes]);
   }
 
@@ -434,7 +430,7 @@ export class Report {
     const found = inEvents.found.length ? inEvents.found : inLines.events;
     const problem = inLines.lines ? "" : inEvents.problem;
     if (inLines.lines && query.trim()) this.dock.showPane("Lines");
-    if (found.length) this.showLanes(true);
+    if (found.length) this.showView("lanes");
     viewport.found = query.trim() ? new Set(found) : null;
     viewport.draw();
     this.#list();
@@ -460,7 +456,8 @@ export class Report {
     const view = new URLSearchParams();
     if (!run || !viewport || !this.finding) return view;
     this.navigation.save(view);
-    if (!this.tabs.hidden && this.lanesChosen !== this.#hasCause()) view.set("tab", this.lanesChosen ? "lanes" : "picture");
+    if (this.frame.view !== this.frame.usual) view.set("tab", this.frame.view);
+    this.dock.save(view);
     if (viewport.axisName === "time") view.set("axis", "time");
     run.types.save(view);
     if (viewport.laneSpec) view.set("lanes", viewport.laneSpec);
@@ -475,6 +472,7 @@ export class Report {
     this.showStep();
     this.showCursor();
     this.#resize();
+    this.viewport.show(this.viewport.window[0], this.viewport.window[1]); // the zoom counts in pixels
     this.viewport.paint();
     this.minimap?.paint();
     this.#charts();

@@ -8,9 +8,17 @@ import { integers, pause } from "./packing.js";
 import { openState } from "./state.js";
 import { theme } from "./theme.js";
 
+/** @typedef {import("./bands.js").Fault} Fault */
+
 /** @param {any} data see `page.schema.json` */
 export async function openRun(data) {
-  const events = await Events.open(data.events, data.processes);
+  // A history of clients has no events of the servers. Those that a fault hit still get a lane.
+  const hits = data.faults.spans.filter((/** @type {Fault} */ fault) => fault.process && fault.kind === "fault");
+  const processes = [...new Set([...data.processes, ...hits.map((/** @type {Fault} */ fault) => fault.process)])];
+  const events = await Events.open(data.events, processes);
+  const victims = findVictims(hits, processes);
+  /** The process in whose lane an event is shown. @param {number} event */
+  const laneOf = (event) => victims.get(event) ?? events.process[event];
   await pause();
   const marks = Object.entries(data.findings).filter(([, finding]) => finding.steps.length && ["violated", "unknown", "differs"].includes(finding.verdict))
     .map(([id, { steps, culprit, verdict, required }]) => ({ id, event: steps.at(culprit).event, colour: required ? verdict : "muted" }));
@@ -27,10 +35,18 @@ export async function openRun(data) {
   let state;
   /** Unpacks the recorded fields and the state, once. The diagram can be drawn before that. */
   const readState = () => (state ??= events.read().then(() => openState(data.state, events)));
-  return { events, readState, state: null, milestones: null, command, shown, clients: events.clients, partial: data.partial, time: data.time, inferred: data.inferred, show: data.show, faults: data.faults, theme: theme(), findings: data.findings, omitted: data.events.omitted,
+  return { events, laneOf, readState, state: null, milestones: null, command, shown, clients: events.clients, partial: data.partial, time: data.time, inferred: data.inferred, show: data.show, faults: data.faults, theme: theme(), findings: data.findings, omitted: data.events.omitted,
     phases: data.phases && (await phasesOf(data.phases, events)), holdings: await Promise.all(data.holdings.map(holdingsOf)), marks,
     types: await MessageTypes.open(data.types),
     explanations: await readExplanations(data.explanations) };
+}
+
+/** The process that a fault hit, by the events that start and end it. @param {Fault[]} faults @param {string[]} processes */
+function findVictims(faults, processes) {
+  const victims = new Map();
+  for (const { end, process } of faults) victims.set(end, processes.indexOf(process));
+  for (const { start, process } of faults) victims.set(start, processes.indexOf(process));
+  return victims;
 }
 
 /** @param {any} packed */

@@ -45,8 +45,8 @@ export class StatePanel {
     if (!this.#shown) return;
     const { state, cursor, theme } = this.#shown;
     const focused = this.root.querySelector(":focus")?.getAttribute("aria-label");
-    const tables = state.tables.map((table) => this.#drawTable(state, table, cursor, theme));
-    patchChildren(this.root, [...tables, el("p", { class: "muted" }, describeLimits(state))]);
+    const tables = state.tables.map((table) => this.#drawTable(state, table, cursor, theme)).filter(saysSomething);
+    patchChildren(this.root, [...tables, el("p", { class: "muted" }, describeLimits(state, tables.length))]);
     if (focused) /** @type {HTMLElement | null} */ (this.root.querySelector(`[aria-label="${focused}"]`))?.focus();
   }
 
@@ -84,6 +84,12 @@ export class StatePanel {
       logs && logs.footer,
       notes.filter(Boolean).map((text) => el("p", { class: "muted" }, text)));
   }
+}
+
+/** Whether a drawn table has a value, a change, or a process that is down. @param {HTMLElement} table */
+function saysSomething(table) {
+  const values = [...table.querySelectorAll(".value")].map((value) => value.textContent);
+  return values.some((text) => text !== UNKNOWN && text !== NOTHING) || table.querySelector(".changed, .down") !== null;
 }
 
 /** The names that match the filter, or all if none does. @param {number[]} codes @param {string[]} names @param {string} wanted */
@@ -204,9 +210,10 @@ function describeComponents({ events, components }, table) {
   return hasVectors && `Components: ${shortened(events.processes.slice(0, components).join(", "), MAX_LETTERS)}. Missing ones are 0.`;
 }
 
-/** @param {State} state */
-function describeLimits({ tables, omitted, caveats }) {
+/** @param {State} state @param {number} shown how many tables say something */
+function describeLimits({ tables, omitted, caveats }, shown) {
   if (!tables.length && !omitted.length) return "This run records no state of its processes.";
   const leftOut = omitted.length ? `Left out to keep the report small: ${omitted.join(", ")}. tracekit show --at has all.` : "";
+  if (!shown) return `There is no state to show at this point. ${leftOut}`;
   return `${UNKNOWN} is unknown, and ${NOTHING} means that nothing is recorded. ${caveats} ${leftOut}`;
 }

@@ -2,7 +2,6 @@
 // Draws the steps of a story in the lanes: their numbers, their labels, and the messages between them.
 
 import { fitted, shortened } from "./dom.js";
-import { FAULT } from "./events.js";
 
 /** @typedef {import("./drawing.js").Scene} Scene @typedef {import("./drawing.js").Step} Step */
 
@@ -31,9 +30,8 @@ export function stepPlaces(s) {
   /** @type {[number, number][]} */
   const placed = [];
   for (const step of s.story) {
-    const lane = s.lane.get(s.events.process[step.event]);
-    const fault = s.events.kind[step.event] === FAULT; // it has no lane, and sits on the row of faults
-    const place = /** @type {[number, number]} */ ([s.x(step.event), lane ? (s.events.partner.has(step.event) ? lane.middle : lane.wire) : fault ? 10 : -100]);
+    const lane = s.lane.get(s.laneOf(step.event));
+    const place = /** @type {[number, number]} */ ([s.x(step.event), lane ? (s.events.partner.has(step.event) ? lane.middle : lane.wire) : -100]);
     while (placed.some(([x, y]) => Math.abs(x - place[0]) < 19 && Math.abs(y - place[1]) < 16)) place[0] += 5;
     placed.push(place);
   }

@@ -4,12 +4,14 @@
 import { d3 } from "./vendor/d3.js";
 import { orderAxis, timeAxis } from "./axis.js";
 import { FAULT_ROW, drawFaults, drawHoldings, drawPhases } from "./bands.js";
+import { placeClocks } from "./clocks.js";
 import { el, shortened, timeText } from "./dom.js";
 import { drawCone, drawDensity, drawEvents, drawTooltip, makeHiddenTest, placeOperations } from "./drawing.js";
 import { crossing, cutAt, drawCut, passes, reserveCut } from "./cut.js";
 import { drawCursor } from "./cursor.js";
+import { search } from "./events.js";
 import { Labels } from "./labels.js";
-import { arrangeLanes, layout } from "./layout.js";
+import { MIN_HEIGHT, arrangeLanes, layout } from "./layout.js";
 import { drawMessages } from "./messages.js";
 import { path } from "./order.js";
 import { drawAround } from "./around.js";
@@ -19,6 +21,7 @@ import { drawGaps, outsideGaps, gapsIn } from "./gaps.js";
 /** @typedef {import("./drawing.js").Step} Step */
 
 const FEW = 1500; // up to this many events are drawn individually
+const FIRST_CLOCKS = 40; // a run about clocks opens on this many events, so that their values can be read
 const AXIS = 18;
 const RIGHT = 10;
 
@@ -39,6 +42,8 @@ export class Viewport {
   served = null;
   /** The elections and faults around the finding. @type {{event: number, label: string}[]} */
   nearby = [];
+  /** The logical clock to write at the events. @type {import("./clocks.js").Clock | null} */
+  clock = null;
   /** The last scene that was drawn. @type {any} */
   scene = null;
   /** The past and future of the selected event. @type {import("./order.js").Cone | null} */
@@ -69,7 +74,7 @@ export class Viewport {
     /** @type {Step[]} */
     this.story = [];
     this.current = -1;
-    this.all = false;
+    this.isUnfolded = false;
     this.axisName = "order";
     this.axes = new Map();
     this.window = [0, 1];
@@ -173,6 +178,8 @@ export class Viewport {
     const { sent, received } = this.run.events;
     const inFlight = this.story.length && this.crossing?.inFlight.length <= 10 ? this.crossing.inFlight.flatMap((/** @type {number} */ k) => [sent[k], received[k]]) : [];
     const places = [...this.story.map((step) => step.event), ...inFlight].map((event) => this.axis.x[event]);
+    const isLong = this.run.events.count > FIRST_CLOCKS;
+    if (!places.length && this.clock && isLong) return this.show(this.axis.first - 1, this.axis.reach[FIRST_CLOCKS]);
     if (!places.length || this.run.events.count <= 16) return this.whole();
     const [from, to] = [Math.min(...places), Math.max(...places)];
     const margin = this.axisName === "order" ? Math.max(3, (to - from) * 0.08) : (to - from) * 0.08 || 1e6;
@@ -291,18 +298,36 @@ export class Viewport {
     return lanes.flatMap((lane) => [...lane.subarray(...this.axis.within(lane, ...this.window))]).sort((a, b) => a - b);
   }
 
-  /** The maximum height of the lanes. */
-  get maxHeight() {
-    return this.#layout(1e5).height + this.top;
+  /** The height that the story needs. */
+  get minHeight() {
+    return this.top + MIN_HEIGHT * Math.max(4, this.#storyProcesses.size);
+  }
+
+  /** @returns {Set<number>} */
+  get #storyProcesses() {
+    const marked = [...this.story, ...this.nearby.filter(({ label }) => label)];
+    return new Set(marked.map(({ event }) => this.run.laneOf(event)).concat(this.served?.server ?? []));
+  }
+
+  /** The selected events' processes matter most, then those that act or fail during the story. @param {number} process */
+  #interest(process) {
+    const { events } = this.run;
+    if ([this.cone?.event ?? -1, this.second].some((event) => events.process[event] === process)) return 2;
+    if (this.nearby.some(({ event }) => this.run.laneOf(event) === process)) return 1;
+    const steps = this.story.map((step) => step.event);
+    const lane = events.lanes[process];
+    return Number(search(lane, Math.min(...steps)) < search(lane, Math.max(...steps)));
   }
 
   /** Lays out one lane per process. The processes of a group share a lane. @param {number} height */
   #layout(height) {
     const { events, shown, clients } = this.run;
-    const rows = new Map(arrangeLanes(this.laneSpec, events.processes, shown).map((row) => [row.members[0], row]));
-    const inStory = new Set(this.story.map((step) => events.process[step.event]).concat(this.served?.server ?? []));
-    const main = new Set([...rows].filter(([, row]) => row.members.some((p) => inStory.has(p))).map(([first]) => first));
-    const placed = layout([...rows.keys()], main, clients, height, this.all);
+    const inStory = this.#storyProcesses;
+    const storyFirst = new Set([...shown.filter((/** @type {number} */ p) => inStory.has(p)), ...inStory, ...shown]);
+    const rows = new Map(arrangeLanes(this.laneSpec, events.processes, [...storyFirst]).map((row) => [row.members[0], row]));
+    const story = new Set([...rows].filter(([, row]) => row.members.some((p) => inStory.has(p))).map(([first]) => first));
+    const isUnfolded = this.isUnfolded || (this.laneSpec !== "" && MIN_HEIGHT * rows.size <= height);
+    const placed = layout([...rows.keys()], height, { story, clients, isUnfolded, interest: (p) => this.#interest(p) });
     return { ...placed, lanes: placed.lanes.flatMap((lane) => {
       const { name, members } = /** @type {{name: string, members: number[]}} */ (rows.get(lane.process));
       return members.map((process, k) => ({ ...lane, process, name: k ? "" : name }));
@@ -311,7 +336,7 @@ export class Viewport {
 
   #measure() {
     const { events: { processes }, shown } = this.run;
-    const longest = shown.reduce((/** @type {number} */ most, /** @type {number} */ p) => Math.max(most, Math.min(processes[p].length, 18)), 2);
+    const longest = [...shown, ...this.#storyProcesses].reduce((/** @type {number} */ most, /** @type {number} */ p) => Math.max(most, Math.min(processes[p].length, 18)), 2);
     this.left = 22 + 7.4 * longest;
     this.right = Math.max(this.left + 40, (this.root.clientWidth || 600) - RIGHT);
   }
@@ -342,7 +367,7 @@ export class Viewport {
     return { pen, events, ...placed, height, lane: new Map(placed.lanes.map((lane) => [lane.process, lane])), left: this.left, right: this.right,
       from, to, at, x: (/** @type {number} */ event) => at(axis.x[event]), spans, colours: this.run.theme, story: this.story, cone: this.cone,
       found: this.found, gaps, shown, drawn, legend: new Set(), bars: [], broken: this.broken || this.run.theme.violated,
-      types: this.run.types, typesInView: new Set(),
+      laneOf: this.run.laneOf, types: this.run.types, typesInView: new Set(),
       labels: new Labels(pen, { x: this.left, y: 0, width: this.right - this.left, height }) };
   }
 
@@ -361,12 +386,14 @@ export class Viewport {
     pen.translate(0, this.top);
     pen.fillStyle = colours.panel;
     pen.fillRect(0, -this.top, this.root.clientWidth, s.height + this.top);
-    pen.fillStyle = colours.line;
-    if (!this.run.phases) for (const lane of lanes) pen.fillRect(s.left, lane.middle - 0.5, s.right - s.left, 1);
+    pen.fillStyle = this.clock ? colours.lineStrong : colours.line;
+    for (const lane of lanes) pen.fillRect(s.left, lane.middle - 0.5, s.right - s.left, 1);
     reserveSteps(s);
     if (this.cut) reserveCut(s, this.cut, this.crossing);
+    const writeOwnClocks = this.clock && placeClocks(s, this.clock, true);
     const ownOperations = placeOperations(s, true);
     const writeSteps = placeSteps(s, ownOperations.labelled);
+    const writeClocks = this.clock && placeClocks(s, this.clock, false);
     const writePhases = this.run.phases && drawPhases(s, this.run.phases);
     const writeHoldings = drawHoldings(s, this.run.holdings);
     const writeFaults = drawFaults(s, this.run.faults.spans);
@@ -386,7 +413,9 @@ export class Viewport {
     drawCone(s, this.path);
     if (this.cut) drawCut(s, this.cut, this.crossing);
     drawAround(s, this.nearby);
+    writeClocks?.();
     writeSteps();
+    writeOwnClocks?.();
     drawSteps(s, this.current);
     this.#ring(s, this.pointedAt, 7);
     for (const event of [this.cone?.event, this.second]) this.#ring(s, event, 12);

@@ -14,7 +14,7 @@ const GAP = 12; // between labels, so that two do not read as one
 const SHIFTS = [0, -0.1, 0.1, -0.2, 0.2, -0.3, -0.4, -0.5]; // of a label along its arrow, as shares of the arrow's length
 const LABELS = new Map([["program-order", "then"], ["reads-from", "is read by"]]); // by `Link` code
 
-/** @param {{operations: {event: string, text: string}[], ties: Tie[]}} moment @param {import("../badge.js").Story & {width: number, theme: any, choose: (event: string) => void}} data */
+/** @param {{operations: {event: string, text: string}[], ties: Tie[]}} moment @param {import("../badge.js").Story & {width: number, height: number, theme: any, choose: (event: string) => void}} data */
 export function draw({ operations, ties }, data) {
   const { width, theme, choose } = data;
   const client = (/** @type {string} */ event) => event.slice(0, event.lastIndexOf(":"));
@@ -31,9 +31,9 @@ export function draw({ operations, ties }, data) {
   const [wide, high] = [left + column * (columns - 1) + 2 * half + 4, 2 * TOP + ROW * (rows.length - 1)];
   const badges = Object.values(boxes).map(({ x, y }) => ({ x: x - half, y: y - HALF + 2, half: BADGE, tall: BADGE }));
   const arrow = arrowsAmong([...Object.values(boxes), ...badges], wide, theme);
-  const scale = Math.max(0.62, Math.min(1, width / wide));
-  return el("figure", { class: "leading", "data-tab": "Order of operations" },
-    el("figcaption", {}, "What must happen before what", el("span", {}, "Each arrow points from an operation to one that must follow it.", cyclic.length > 0 && " The bold arrows form a cycle, so no order can satisfy them all.")),
+  const scale = scaleToFit(wide, high, data);
+  return el("figure", { class: "leading", "data-tab": "Order of operations", "data-help": "Each arrow points from an operation to one that must follow it." },
+    el("figcaption", {}, "What must happen before what", el("span", {}, cyclic.length > 0 && "The bold arrows form a cycle, so no order can satisfy them all.")),
     svg("svg", { class: "operations ties", width: wide * scale, height: high * scale, viewBox: `0 0 ${wide} ${high}` },
       rows.map(([event]) => svg("text", { class: "name", x: 4, y: boxes[event].y + 4 }, shortened(client(event), 14))),
       ties.map((tie) => {
@@ -50,6 +50,11 @@ export function draw({ operations, ties }, data) {
         svg("rect", { x: boxes[event].x - half, y: boxes[event].y - HALF, width: 2 * half, height: 2 * HALF, rx: 5 }),
         svg("text", { x: boxes[event].x, y: boxes[event].y + 4, "text-anchor": "middle" }, texts[k]))),
       operations.map(({ event }) => badgeAt(data, event, boxes[event].x - half, boxes[event].y - HALF + 2))));
+}
+
+/** The factor that makes a drawing fill its room, as long as its text stays readable. @param {number} wide @param {number} high @param {{width: number, height: number}} room */
+export function scaleToFit(wide, high, { width, height }) {
+  return Math.max(0.62, Math.min(1.35, width / wide, height / high));
 }
 
 /** A label that is short enough for an arrow. @param {Tie} tie */

@@ -10,7 +10,7 @@ import { el, number, plural, shortened, svg, timeText, traced, widthOf } from ".
  * @typedef {{start: number, end: number, from: string, kind: string, labels: string[], text: string, term?: number, group?: any}} Bar labels: the first that fits is shown
  */
 
-const [ROW, BAR, TOP, MAX_ROWS, MAX_GROUPS, LISTED] = [32, 22, 22, 12, 3, 6];
+const [ROW, BAR, TOP, MAX_ROWS, MAX_GROUPS, LISTED] = [32, 22, 22, 12, 3, 10];
 const PADDING = 4;
 const ENDINGS = new Map([["crashed", "until it crashed"], ["stepped-down", "until it stepped down"], ["still-leading", "until the end of the recording"]]);
 const SHORT_REASONS = new Map([["unreachable-peers", "unreachable"]]);
@@ -47,7 +47,7 @@ export function draw(moment, { width, theme, reveal }) {
     el("td", { class: "muted" }, unit ? timeText(bar.start, unit, Math.min(1e7, last / 300), last) : traced(bar.from)), el("td", {}, traced(bar.text)))));
   const more = el("details", {}, el("summary", {}, `${number(changes.length - LISTED)} more`));
   more.addEventListener("toggle", () => more.append(lines(changes.slice(LISTED))), { once: true }); // there may be thousands
-  const notes = [unit ? "Time runs to the right." : "Events are in causal order, because some have no timestamp.", "Click a bar to see its events.",
+  const notes = [!unit && "Events are in causal order, because some have no timestamp.",
     last < moment.last && `The run has too many changes of leader to draw, so this shows only its first ${((100 * last) / moment.last).toPrecision(2)}%.`,
     groups > MAX_GROUPS && `The first ${MAX_GROUPS} of ${number(groups)} groups are shown.`, rows.length < all.length && `${plural(all.length - rows.length, "more leader")} did not fit.`];
   return el("figure", { class: "leading", "data-tab": "Leaders" }, el("figcaption", {}, "Who led when", el("span", {}, notes.filter(Boolean).join(" "))),

@@ -1,7 +1,7 @@
 // @ts-check
 // Linearizability: the operations on one object, an order that explains all but the wrong one, and the object's resulting states.
 
-import { badgeAt } from "../badge.js";
+import { BADGE_WIDTH, drawBadge } from "../badge.js";
 import { el, plural, shortened, svg, traced, widthOf } from "../dom.js";
 import { FAIL, INVOKE, OK } from "../events.js";
 import { legend } from "../legend.js";
@@ -12,10 +12,19 @@ import { legend } from "../legend.js";
  */
 
 const [BAR, LINE, TOP, STEP] = [22, 15, 34, 16];
+const STRIP = 17; // the height of a folded row
+const MAX_PADDING = 40;
+const HELP = "Time runs to the right, not to scale. The values and the ticks show one order that explains every response except the marked one.";
 
-/** @param {Moment} given @param {import("../badge.js").Story & {width: number, theme: any, events: any, story: number[], proven: boolean, choose: (event: string) => void}} data */
+/**
+ * @typedef {import("../badge.js").Story & {width: number, height: number, theme: any, events: any, proven: boolean, isUnfolded: boolean,
+ *   choose: (event: string) => void, drawFoldButton: (count: number) => HTMLElement}} Data
+ * @typedef {{client: string, bars: ReturnType<typeof placeBars>, isFolded: boolean}} Row
+ */
+
+/** @param {Moment} given @param {Data} data */
 export function draw(given, data) {
-  const { theme, events, story, stepOf } = data;
+  const { theme, events, stepsAt } = data;
   const moment = fromZero(given);
   const { operations, states } = moment;
   const clients = [...new Set(operations.map((operation) => operation.client))].sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
@@ -24,14 +33,14 @@ export function draw(given, data) {
   const width = Math.max(data.width, left + 200, left + STEP * 1.5 * operations.length);
   const right = width - 10;
   const { x, gaps } = scale(operations, left, right);
-  let height = states.length ? TOP : 0;
-  const rows = clients.map((client) => {
-    const bars = placeBars(operations.filter((operation) => operation.client === client), x, left, right, font, moment);
-    const lines = bars.flatMap(({ labels }) => labels.map(({ line }) => line));
-    const y = height + 14 + LINE * Math.max(clients.length > 6 ? 0 : 1, ...lines) + BAR / 2;
-    height = y + BAR / 2 + 4;
-    return { client, bars, y };
-  });
+  const inStory = new Set(operations.filter(({ wrong, event }) => wrong || stepsAt(event).length).map(({ client }) => client));
+  const others = clients.filter((client) => !inStory.has(client));
+  const unplaced = [...clients.filter((client) => inStory.has(client)), ...others].map((client) => ({
+    client,
+    bars: placeBars(operations.filter((operation) => operation.client === client), x, left, right, font, moment),
+    isFolded: !inStory.has(client) && !data.isUnfolded,
+  }));
+  const { rows, height } = stackRows(unplaced, states.length ? TOP : 0, data.height - 22);
   const picture = svg("svg", { width, height: height + 22, class: "operations" },
     gaps.map((gap) => svg("g", { class: "gap" }, svg("title", {}, `${plural(gap.skipped, "more operation")} started here`), svg("rect", { x: gap.from, y: 0, width: gap.to - gap.from, height: height + 20 }),
       svg("text", { x: (gap.from + gap.to) / 2, y: height + 16, "text-anchor": "middle" }, `+${gap.skipped}`))),
@@ -43,30 +52,53 @@ export function draw(given, data) {
         svg("rect", { x: from, y: 4, width: Math.max(1, to - from - 2), height: 24, rx: 4 }),
         widthOf(text, `600 ${font}`) + 6 < to - from && svg("text", { x: (from + to) / 2, y: 20, "text-anchor": "middle" }, text));
     }),
-    rows.map(({ client, y }) => svg("g", {}, svg("line", { x1: left, x2: width, y1: y, y2: y }), svg("text", { class: "name", x: 4, y: y + 4 }, shortened(client, 18)))),
+    rows.map(({ client, y, isFolded }) => svg("g", { class: isFolded && "folded" }, svg("line", { x1: left, x2: width, y1: y, y2: y }), svg("text", { class: "name", x: 4, y: y + 4 }, shortened(client, 18)))),
     rows.map(({ bars, y }) => bars.filter(({ operation }) => operation.wrong).map(({ from, to }) =>
       svg("rect", { class: "limit", x: from, y: 0, width: states.length ? Math.max(4, to - from) : 4, height: states.length ? y : height }))),
-    rows.map(({ bars, y }) => bars.map((placed) => bar(placed, y, x, data.choose))),
-    rows.map(({ bars, y }) => {
-      let free = 0;
-      return bars.filter(({ operation }) => stepOf(operation.event) >= 0).map(({ operation, from, to }) => {
-        const event = story[stepOf(operation.event)];
-        const place = Math.max(free, events.partner.get(event) < event || !events.partner.has(event) && operation.point !== null ? to : from);
-        free = place + 19;
-        return badgeAt(data, operation.event, place, y);
-      });
-    }));
+    rows.map((row) => svg("g", { class: row.isFolded && "folded" }, row.bars.map((placed) => bar(placed, row, x, data.choose)))),
+    rows.map((row) => drawBadges(row, data)));
   const unstarted = operations.some(({ event }) => [OK, FAIL].includes(events.kind[events.find(event)]) && !events.partner.has(events.find(event))) && !events.part;
-  const notes = [`Time runs to the right, not to scale.`,
+  const notes = [
     unstarted && "Only responses were recorded, so the start of each call is assumed.",
-    states.length > 0 && `The top row shows one order that explains every response except the marked one${data.proven ? ". No order explains them all" : ""}.`,
-    operations.some(({ point }) => point !== null) && "Click an operation to see why it is allowed.",
+    states.length > 0 && "The values are those of one order that explains the other responses.",
     moment.total > operations.length && `${operations.length} of ${plural(moment.total, "operation")} are shown.`];
   const symbols = ["wrong", operations.some(({ end }) => end !== null) && "operation", operations.some(({ end }) => end === null) && "open", operations.some(({ point }) => point !== null) && "point"];
   const held = operations.some(({ event }) => events.kind[events.find(event)] < INVOKE); // the bars of a lock are not calls
-  return el("figure", { class: "leading", "data-tab": "History" },
-    el("figcaption", {}, "What happened to ", traced(moment.object), el("span", {}, notes.filter(Boolean).join(" "))), picture,
-    legend(symbols, { open: "still open", ...(held && { operation: "from start to end" }), ...(!data.proven && { wrong: "may break the rule" }) }));
+  const key = legend(symbols, { open: "still open", ...(held && { operation: "from start to end" }), ...(!data.proven && { wrong: "may break the rule" }) });
+  if (others.length) key.append(el("li", {}, data.drawFoldButton(others.length)));
+  return el("figure", { class: "leading", "data-tab": "History", "data-help": HELP },
+    el("figcaption", {}, "What happened to ", traced(moment.object), el("span", {}, notes.filter(Boolean).join(" "))), picture, key);
+}
+
+/** Gives each row its place. The unfolded ones share the spare height. @param {Row[]} unplaced @param {number} top @param {number} limit */
+function stackRows(unplaced, top, limit) {
+  const needs = unplaced.map(({ bars, isFolded }) => {
+    const lines = bars.flatMap(({ labels }) => labels.map(({ line }) => line));
+    return isFolded ? STRIP : LINE * Math.max(...lines) + BAR + 8;
+  });
+  const spare = needs.reduce((rest, need) => rest - need, limit - top);
+  const unfolded = unplaced.filter(({ isFolded }) => !isFolded).length;
+  const padding = Math.max(0, Math.min(MAX_PADDING, spare / unfolded / 2));
+  let height = top;
+  const rows = unplaced.map((row, k) => {
+    height += row.isFolded ? STRIP : needs[k] + 2 * padding;
+    return { ...row, y: height - (row.isFolded ? STRIP / 2 : padding + BAR / 2 + 4) };
+  });
+  return { rows, height };
+}
+
+/** Numbers a row's steps, each at its own end of its bar. @param {Row & {y: number}} row @param {Data} data */
+function drawBadges({ bars, y }, { events, stepsAt }) {
+  const wanted = bars.flatMap(({ operation, from, to }) => stepsAt(operation.event).map((step) => {
+    const isResponse = events.partner.has(step.event) ? events.partner.get(step.event) < step.event : operation.point !== null;
+    return { step, x: isResponse ? to : from };
+  }));
+  let free = 0;
+  return wanted.sort((a, b) => a.x - b.x).map(({ step, x }) => {
+    const place = Math.max(free, x);
+    free = place + BADGE_WIDTH;
+    return drawBadge(step, place, y);
+  });
 }
 
 /** Counts times from the first one. Nanoseconds since 1970 arrive as strings, because a double cannot tell them apart. @param {Moment} moment @returns {Moment} */
@@ -102,14 +134,15 @@ function placeBars(operations, x, left, right, font, { wanted, states }) {
   });
 }
 
-/** @param {ReturnType<typeof placeBars>[0]} placed @param {number} y @param {(time: number) => number} x @param {(event: string) => void} choose */
-function bar({ operation, from, to, labels }, y, x, choose) {
+/** @param {ReturnType<typeof placeBars>[0]} placed @param {Row & {y: number}} row @param {(time: number) => number} x @param {(event: string) => void} choose */
+function bar({ operation, from, to, labels }, { y, isFolded }, x, choose) {
+  const height = isFolded ? STRIP - 4 : BAR;
   const inside = labels[0].line === 0;
   return svg("g", { class: `operation${operation.wrong ? " wrong" : ""}${operation.end === null ? " open" : ""}`, onclick: () => choose(operation.event) },
     svg("title", {}, `${operation.client}: ${operation.text}`),
-    svg("rect", { x: from, y: y - BAR / 2, width: Math.max(4, to - from), height: BAR, rx: 4 }),
-    operation.point !== null && [-1, 1].map((side) => svg("line", { class: "point", x1: x(operation.point ?? 0), x2: x(operation.point ?? 0), y1: y + side * (inside ? 7 : 0), y2: y + side * (BAR / 2 + 2) })),
-    labels.map((label) => svg("text", { x: label.x, y: label.line ? y - BAR / 2 + 10 - LINE * label.line : y + 4, "text-anchor": "middle" }, label.text)));
+    svg("rect", { x: from, y: y - height / 2, width: Math.max(4, to - from), height, rx: 4 }),
+    operation.point !== null && [-1, 1].map((side) => svg("line", { class: "point", x1: x(operation.point ?? 0), x2: x(operation.point ?? 0), y1: y + side * (inside ? height / 3 : 0), y2: y + side * (height / 2 + 2) })),
+    labels.filter(({ line }) => !isFolded || line === 0).map((label) => svg("text", { x: label.x, y: label.line ? y - BAR / 2 + 10 - LINE * label.line : y + 4, "text-anchor": "middle" }, label.text)));
 }
 
 /** A scale with equal steps between the times at which operations start or end. Omitted operations get a narrow gap. @param {Operation[]} operations @param {number} left @param {number} right */

@@ -16,8 +16,8 @@ export function draw(moment, data) {
   const now = data.step < 0 ? moment.steps.length - 1 : Math.min(data.step, moment.steps.length - 1);
   const state = (/** @type {Node[]} */ nodes) => nodes.map(({ rank, status, next, holds }) => [rank, status, next, holds]).join();
   const before = moment.steps.slice(0, now).findLastIndex((nodes) => nodes.length >= moment.steps[now].length && state(nodes) !== state(moment.steps[now]));
-  return el("figure", { class: "leading" },
-    el("figcaption", {}, "The ring", el("span", {}, `Each node is labeled with its host and position. Arrows point to each node's successor${moment.key ? ", and a tag marks each copy of the key" : ""}.`)),
+  const help = `Each node is labeled with its host and position. Arrows point to each node's successor${moment.key ? ", and a tag marks each copy of the key" : ""}.`;
+  return el("figure", { class: "leading", "aria-label": "The ring", "data-help": help },
     el("div", { class: "rings" }, [before, now].filter((step) => step >= 0).map((step) => ring(moment, step, data))));
 }
 

@@ -14,15 +14,15 @@ const TOP = 22;
 const MARGIN = 24;
 const COLORS = ["focus", "amber", "green", "pink", "olive", "indigo", "sky", "ink", "muted"];
 
-/** @param {Chart} chart @param {{width: number, theme: import("../theme.js").Theme}} data */
-export function draw(chart, { width, theme }) {
+/** @param {Chart} chart @param {{width: number, height: number, theme: import("../theme.js").Theme}} data */
+export function draw(chart, { width, height: room, theme }) {
   const { curves } = chart;
   const values = curves.flatMap((curve) => curve.values);
   const lowest = Math.max(0, Math.min(...values) - 1);
   const highest = Math.max(lowest + 1, ...values);
   const end = Math.max(1, chart.end, ...curves.flatMap((curve) => curve.at));
 
-  const height = Math.max(140, Math.min(300, innerHeight - 580));
+  const height = Math.max(110, Math.min(240, room / 4));
   const bottom = height - MARGIN;
   const left = 14 + widthOf(number(highest), `11px ${theme.sans}`);
   const right = width - MARGIN;
@@ -38,15 +38,16 @@ export function draw(chart, { width, theme }) {
   const times = ticks.map((tick) => svg("g", { class: "tick" },
     svg("text", { x: x(tick), y: height - 4, "text-anchor": "middle" },
       timeText(tick, chart.unit === "ns" ? "ns" : "", ticks[1], end))));
+  const highestFirst = curves.toSorted((a, b) => (b.values.at(-1) ?? 0) - (a.values.at(-1) ?? 0));
   const lines = curves.map((curve, k) => svg("path", {
     class: "curve",
     d: traceSteps(curve, x, y, right),
     stroke: theme[COLORS[k]],
-    transform: `translate(0 ${2 * k - curves.length + 1})`, // or equal curves would hide each other
+    transform: `translate(0 ${2 * highestFirst.indexOf(curve) - curves.length + 1})`, // or equal curves would hide each other
   }));
 
   const title = `${chart.measure}, ${chart.unit === "ns" ? "over time" : `by ${chart.unit}`}`;
-  return el("figure", { class: "measure", "data-tab": "Progress" },
+  return el("figure", { class: "measure" },
     el("figcaption", {}, title[0].toUpperCase() + title.slice(1), drawLegend(curves)),
     svg("svg", { class: "operations", width, height, role: "img", "aria-label": title },
       drawWait(x(chart.stopped), right, bottom), levels, times, lines));

@@ -14,7 +14,7 @@ export function draw({ title, note, columns, rows, colours = {} }, data) {
   const part = (/** @type {string} */ text) => el("span", { class: "part", style: Object.hasOwn(colours, text) && `--phase: ${hues[colours[text]] ?? data.theme.phase(colours[text])}` }, traced(text));
   const cells = Object.values(rows).flatMap((row) => columns.map((column) => row[column]).filter(Boolean));
   const numbered = new Map([...cells, ...cells.filter(({ wrong }) => wrong)].map((entry) => [entry.event, entry])); // one cell of each step
-  const markOf = (/** @type {Cell} */ { wrong, right, event }) => (right ? "right" : !wrong ? "" : data.steps[data.stepOf(event)]?.wrong === false ? "evidence" : "asked");
+  const markOf = (/** @type {Cell} */ { wrong, right, event }) => (right ? "right" : !wrong ? "" : data.stepsAt(event).at(-1)?.wrong === false ? "evidence" : "asked");
   const cell = (/** @type {Cell | undefined} */ entry) => (entry
     ? el("td", { title: entry.event, onclick: () => data.choose(entry.event) },
       el("div", { class: `cell ${markOf(entry)}` }, entry.text.split(" / ").map(part), numbered.get(entry.event) === entry && badge(data, entry.event)))

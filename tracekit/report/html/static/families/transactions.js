@@ -1,8 +1,9 @@
 // @ts-check
 // Transactions with their steps and their dependency cycle. The cycle runs clockwise, below the transactions that it relies on.
 
+import { badgeAt } from "../badge.js";
 import { el, fitted, shortened, svg, traced, widthOf } from "../dom.js";
-import { arrowsAmong } from "./causality.js";
+import { arrowsAmong, scaleToFit } from "./causality.js";
 
 /**
  * @typedef {{event: string, name: string, steps: [string, boolean][]}} Transaction each step with whether it matters
@@ -12,8 +13,9 @@ import { arrowsAmong } from "./causality.js";
 const [LINE, ACROSS, DOWN, LETTERS, STEPS] = [16, 150, 44, 44, 5];
 const VERBS = new Map([["ww", "overwritten by"], ["wr", "read by"], ["rw", "misses"], ["session", "same client"], ["realtime", "ended before"]]);
 
-/** @param {{transactions: Transaction[], edges: Dependency[]}} moment @param {{width: number, theme: any, choose: (event: string) => void}} data */
-export function draw({ transactions, edges }, { width, theme, choose }) {
+/** @param {{transactions: Transaction[], edges: Dependency[]}} moment @param {import("../badge.js").Story & {width: number, height: number, theme: any, choose: (event: string) => void}} data */
+export function draw({ transactions, edges }, data) {
+  const { theme, choose } = data;
   const rows = rowsOf(transactions, edges);
   const lines = transactions.map(linesOf);
   const half = 10 + Math.max(150, ...lines.flat().map(([text]) => widthOf(text, `600 12px ${theme.sans}`))) / 2;
@@ -22,7 +24,7 @@ export function draw({ transactions, edges }, { width, theme, choose }) {
     { x: 2 + half + (2 * half + ACROSS) * column, y: 16 + tall + r * (2 * tall + DOWN), half, tall, row: r, column }]])));
   const [wide, high] = [4 * half + ACROSS + 4, rows.length * (2 * tall + DOWN) - DOWN + 28];
   const arrow = arrowsAmong(Object.values(boxes), wide, theme);
-  const scale = Math.max(0.62, Math.min(1, width / wide));
+  const scale = scaleToFit(wide, high, data);
   return el("figure", { class: "leading", "data-tab": "Transactions" },
     el("figcaption", {}, edges.length ? "Which transaction must come before which" : "The transactions",
       el("span", {}, edges.length > 0 && "The bold arrows form a cycle, so no order can satisfy them all.")),
@@ -39,7 +41,8 @@ export function draw({ transactions, edges }, { width, theme, choose }) {
         { class: `operation${k === transactions.length - 1 ? " wrong" : ""}`, transform: `translate(${boxes[event].x - half} ${boxes[event].y - tall})`, onclick: () => choose(event) },
         svg("rect", { width: 2 * half, height: 2 * tall, rx: 5 }),
         svg("text", { class: "name", x: 10, y: LINE + 2 }, fitted(`${name} · ${event}`, 2 * half - 20, `600 12px ${theme.mono}`)),
-        lines[k].map(([text, matters], line) => svg("text", { class: matters ? "matters" : "", x: 10, y: LINE * (line + 2) + 2 }, text))))),
+        lines[k].map(([text, matters], line) => svg("text", { class: matters ? "matters" : "", x: 10, y: LINE * (line + 2) + 2 }, text)))),
+      transactions.map(({ event }) => badgeAt(data, event, boxes[event].x - half + 8, boxes[event].y - tall - 3))),
     el("ol", { class: "argument" }, edges.map(({ text }) => el("li", {}, traced(text)))));
 }
 

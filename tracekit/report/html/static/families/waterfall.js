@@ -2,6 +2,7 @@
 // A request's critical path: when each span was on the path, and when it worked itself.
 
 import { d3 } from "../vendor/d3.js";
+import { BADGE_WIDTH, badgeAt } from "../badge.js";
 import { el, fitted, plural, svg, timeText, traced } from "../dom.js";
 import { legend } from "../legend.js";
 
@@ -12,14 +13,15 @@ import { legend } from "../legend.js";
 
 const [ROW, BAR, TOP, COLUMN] = [30, 16, 22, 66];
 
-/** @param {Moment} moment @param {{width: number, theme: any, choose: (event: string) => void}} data */
-export function draw({ title, took, spans, others }, { width, theme, choose }) {
-  const [left, right] = [Math.min(280, width * 0.36), width - 2 * COLUMN - 8];
+/** @param {Moment} moment @param {import("../badge.js").Story & {width: number, theme: any, choose: (event: string) => void}} data */
+export function draw({ title, took, spans, others }, data) {
+  const { width, theme, choose } = data;
+  const [left, right] = [Math.min(340, width * 0.36), width - 2 * COLUMN - 8];
   const x = (/** @type {number} */ time) => left + ((right - left) * time) / Math.max(took, 1);
   const most = spans.reduce((a, b) => (b.own > a.own ? b : a));
   const duration = (/** @type {number} */ ns) => timeText(Number(ns.toPrecision(3)), "ns");
   const row = (/** @type {Span} */ span, /** @type {number} */ k) => {
-    const [indent, middle] = [4 + 12 * Math.min(span.depth, 8), TOP + ROW * k + ROW / 2];
+    const [indent, middle] = [BADGE_WIDTH + 6 + 12 * Math.min(span.depth, 8), TOP + ROW * k + ROW / 2];
     const font = `${span.failed || span === most ? 700 : 400} 12px ${theme.sans}`;
     const box = (/** @type {number} */ start, /** @type {number} */ end, /** @type {string} */ name) =>
       svg("rect", { class: name, x: x(start), y: middle - BAR / 2, width: Math.max(name ? 0.5 : 2, x(end) - x(start)), height: BAR, rx: name ? 0 : 2 });
@@ -31,13 +33,13 @@ export function draw({ title, took, spans, others }, { width, theme, choose }) {
   };
   const ticks = d3.ticks(0, took, Math.max(1, Math.floor((right - left) / 120)));
   const height = TOP + ROW * spans.length + 4;
-  const notes = ["These are the spans that the request waited for (its critical path).",
-    spans.length > 1 && `${most.name} has the longest self time: ${duration(most.own)}.`, spans.some((span) => span.failed) && "Red spans failed.", others && `${plural(others, "shorter span")} ${others > 1 ? "are" : "is"} not shown.`];
-  return el("figure", { class: "leading", "data-tab": "Critical path" }, el("figcaption", {}, traced(title), el("span", {}, traced(notes.filter(Boolean).join(" ")))),
+  const notes = [spans.length > 1 && `${most.name} has the longest self time: ${duration(most.own)}.`, spans.some((span) => span.failed) && "Red spans failed.", others && `${plural(others, "shorter span")} ${others > 1 ? "are" : "is"} not shown.`];
+  return el("figure", { class: "leading", "data-tab": "Critical path", "data-help": "These are the spans that the request waited for." }, el("figcaption", {}, traced(title), el("span", {}, traced(notes.filter(Boolean).join(" ")))),
     svg("svg", { width, height, class: "operations" },
       ticks.map((/** @type {number} */ tick) => svg("g", { class: "tick" }, svg("line", { x1: x(tick), x2: x(tick), y1: TOP - 4, y2: height }),
         svg("text", { x: x(tick), y: 12, "text-anchor": "middle" }, timeText(tick, "ns", ticks[1] - ticks[0], took)))),
       ["total", "self"].map((name, column) => svg("text", { class: "name", x: width - 4 - COLUMN * (1 - column), y: 12, "text-anchor": "end" }, name)),
-      spans.map(row)),
+      spans.map(row),
+      spans.map((span, k) => badgeAt(data, span.event, BADGE_WIDTH / 2, TOP + ROW * (k + 0.5)))),
     legend(["own", spans.length > 1 && "waiting"]));
 }

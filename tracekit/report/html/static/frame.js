@@ -1,0 +1,109 @@
+// @ts-check
+// The main view of an article. It shows one thing at a time: the family's picture, the lanes, or the details.
+
+import { button, el } from "./dom.js";
+
+/** @typedef {"picture" | "lanes" | "details"} View */
+
+/** What a picture's caption and legend take, in pixels. */
+const CAPTION_HEIGHT = 62;
+
+/** Whether the page fills the window exactly, as in `window.css`. On a phone and on paper it is a long column. */
+export function fillsWindow() {
+  return matchMedia("screen and (min-width: 900px)").matches;
+}
+
+export class Frame {
+  /** @type {View} */
+  view = "lanes";
+  /** The view that the article opens with. @type {View} */
+  usual = "lanes";
+  picture = el("section", { class: "moment" });
+  stage = el("section", { class: "stage", "aria-label": "The run" });
+  /** @type {HTMLElement | null} */
+  #body = null;
+  /** @type {HTMLElement | null} */
+  #details = null;
+  #tabs;
+  #tools;
+  #bar;
+  #footer;
+
+  /**
+   * @param {HTMLElement} tools the controls of the lanes
+   * @param {HTMLElement[]} notes what is written below the lanes
+   * @param {(view: View) => void} choose called when a tab is pressed
+   */
+  constructor(tools, notes, choose) {
+    this.#tabs = {
+      picture: button("", () => choose("picture")),
+      lanes: button("All processes", () => choose("lanes")),
+      details: button("Details", () => choose("details")),
+    };
+    this.#tools = tools;
+    this.#bar = el("div", { class: "bar" }, el("div", { class: "tabs" }, Object.values(this.#tabs)), tools);
+    this.#footer = el("footer", {}, notes);
+    this.stage.append(this.#footer);
+
+    // The notes change with the view. If they could also shrink, the lanes would jump while the user zooms.
+    new ResizeObserver(([{ contentRect }]) => {
+      this.#footer.style.minHeight = `${contentRect.height}px`;
+    }).observe(this.#footer);
+  }
+
+  /** @param {HTMLElement} article */
+  moveTo(article) {
+    this.#body = article.querySelector(".body");
+    this.#details = article.querySelector(".body .more");
+    this.#body?.prepend(this.#bar, this.picture, this.stage);
+    this.#footer.style.minHeight = "";
+    this.picture.replaceChildren();
+    this.show("lanes");
+  }
+
+  /** The size that a picture may take, in pixels. */
+  measureRoom() {
+    if (!this.#body) return { width: 0, height: 0 };
+    const height = fillsWindow() ? this.#body.clientHeight - this.#bar.offsetHeight : innerHeight;
+    return { width: this.#body.clientWidth, height: height - CAPTION_HEIGHT };
+  }
+
+  /** @param {Node | undefined} figure */
+  setPicture(figure) {
+    this.picture.replaceChildren(...(figure ? [figure] : []));
+    this.show(this.view);
+  }
+
+  /** Whether the picture has the numbers of all these steps. @param {{number: number}[]} steps */
+  hasSteps(steps) {
+    return steps.every(({ number }) => this.picture.querySelector(`[data-step="${number}"]`));
+  }
+
+  /** Returns the view with this name, or the lanes if the article has none. @param {string} name @returns {View} */
+  findView(name) {
+    if (name === "picture" && this.#pictureName) return name;
+    if (name === "details" && this.#details) return name;
+    return "lanes";
+  }
+
+  /** @param {View} view */
+  show(view) {
+    this.view = view;
+    const name = this.#pictureName;
+    this.picture.hidden = view !== (name ? "picture" : "lanes");
+    this.stage.hidden = view !== "lanes";
+    this.#tools.hidden = view !== "lanes";
+    if (this.#details) this.#details.hidden = view !== "details";
+
+    this.#tabs.picture.textContent = name;
+    for (const [each, tab] of Object.entries(this.#tabs)) {
+      tab.hidden = this.findView(each) !== each;
+      tab.setAttribute("aria-pressed", String(each === view));
+    }
+  }
+
+  /** A picture with a name has a tab of its own. One without lies above the lanes. */
+  get #pictureName() {
+    return this.picture.firstElementChild?.getAttribute("data-tab") ?? "";
+  }
+}
