@@ -22,6 +22,7 @@ class Row:
     finding: str
     setup: str
     confirmed: str = ""
+    upstream: str = ""
     runs: int = 1
     apt: str = ""
     conda: str = ""
@@ -80,4 +81,6 @@ def _write_section(name: str, row: Row) -> str:
     ]
     if row.confirmed:
         lines.append(f"- **Confirmed:** {row.confirmed}")
+    if row.upstream:
+        lines.append(f"- **Upstream:** {row.upstream}")
     return "\n".join(lines)
