@@ -1,8 +1,8 @@
 """Checks that an installed tracekit needs nothing from a checkout.
 
 ``python tests/installed.py`` installs the wheel and the last commit's git URL, each in a fresh
-environment, and checks both. It takes a few minutes. The test suite checks the wheel only, and
-borrows the dependencies.
+environment, and checks both. It takes a few minutes. The test suite also installs in both ways,
+but borrows the dependencies.
 """
 
 from __future__ import annotations
@@ -31,17 +31,26 @@ def build_wheel(folder: Path, *options: str) -> Path:
     return next(folder.glob("tracekit-*.whl"))
 
 
-def check(environment: Path, folder: Path) -> None:
-    """Runs the README's main job, and then `check_commands`, in a folder outside the checkout."""
+def variables_for(environment: Path) -> dict[str, str]:
     variables = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
     variables["PATH"] = f"{environment / 'bin'}{os.pathsep}{os.environ['PATH']}"
+    return variables
+
+
+def check_main_job(environment: Path, folder: Path) -> None:
+    """Runs the README's main job, which must pass and write its report."""
     job = re.findall(r"pip install -q \. && (.*)", (ROOT / "README.md").read_text("utf-8"))[0]
-    subprocess.run(["bash", "-c", job], cwd=folder, env=variables, check=True)
+    subprocess.run(["bash", "-c", job], cwd=folder, env=variables_for(environment), check=True)
     assert "<html" in (folder / "report.html").read_text("utf-8")
+
+
+def check(environment: Path, folder: Path) -> None:
+    """Runs the README's main job, and then `check_commands`, in a folder outside the checkout."""
+    check_main_job(environment, folder)
     subprocess.run(
         [environment / "bin/python", "-P", __file__, "inside"],
         cwd=folder,
-        env=variables,
+        env=variables_for(environment),
         check=True,
     )
 
