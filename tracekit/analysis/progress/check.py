@@ -118,6 +118,13 @@ def _judge(progress: Progress) -> CheckResult:
         sentence = f"the log of {progress.unseen} ends before the others, while it still owes work"
         step = "read its last lines; if the test stopped it, describe that line (=> crash)"
         return replace(result, reasons=(Statement(Why.EVENTS_MISSING, sentence),), tried=(step,))
+    if progress.untimed_candidate:
+        sentence = (
+            f"the log of {progress.untimed_candidate} ends during an election, and without times "
+            "the other logs cannot show that a leader was elected afterward"
+        )
+        step = "read its last lines, and have the servers log timestamps"
+        return replace(result, reasons=(Statement(Why.EVENTS_MISSING, sentence),), tried=(step,))
     if progress.lacks_lines:
         why = Statement(
             Why.INPUT_SKIPPED, "the lines that gave no events could show a stall or a panic"

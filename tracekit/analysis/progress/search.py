@@ -49,6 +49,7 @@ class Progress:
     undescribed: the lines that would show whether other work was done.
     lacks_lines: whether the run was converted from logs whose other lines are not at hand.
     unseen: a process that owes work where its log ends, long before the others.
+    untimed_candidate: a server whose log ends in an election, if nothing orders the logs.
     """
 
     stall: Stall | None
@@ -56,6 +57,7 @@ class Progress:
     undescribed: Sequence[str]
     lacks_lines: bool = False
     unseen: str = ""
+    untimed_candidate: str = ""
 
 
 def search(
@@ -104,7 +106,19 @@ def search(
         stall = stall if is_asked else None
     lacks_lines = not whole.texts and has_other_lines(execution.trace.accounts)
     unseen = _find_unseen(logs) if is_asked else ""
-    return replace(progress, stall=stall, lacks_lines=lacks_lines, unseen=unseen)
+    candidate = _find_untimed_candidate(logs.execution) if is_asked else ""
+    return replace(
+        progress, stall=stall, lacks_lines=lacks_lines, unseen=unseen, untimed_candidate=candidate
+    )
+
+
+def _find_untimed_candidate(execution: Execution) -> str:
+    """Without times, a leader in another log may have been elected before this candidacy."""
+    if execution.derive(chronology_of).is_shared:
+        return ""
+    from tracekit.checks.leaders.progress import find_last_candidates
+
+    return min(find_last_candidates(execution), default="")
 
 
 def _find_unseen(logs: Logs) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, difference, isin, unique
+from tracekit.base.arrays import Bool, Int64, difference, isin, unique
 from tracekit.base.words import count, listed
 from tracekit.checks.leaders.elections import REQUESTS, RESPONSES
 from tracekit.checks.leaders.reigns import STEPPED_DOWN, next_stop, reigns_of, times_of
@@ -44,6 +44,12 @@ def find_short_reigns(execution: Execution) -> Int64:
     """The elections of the last leaders, as far back as most were soon deposed while running."""
     series = (elections.find_short_reigns() for elections in execution.derive(_elections_of))
     return max(series, key=len, default=NO_ROWS)
+
+
+def find_last_candidates(execution: Execution) -> list[str]:
+    """The servers whose logs end in an election that no leader's term shows to be over."""
+    groups = execution.derive(_elections_of)
+    return [name for elections in groups for name in elections.find_last_candidates()]
 
 
 @transient
@@ -92,10 +98,7 @@ class _Elections:
         closed = self.order.first_after(self.rows[at], signs)
         is_owed = (closed == OPEN) & bool(len(self.candidates))
         if len(self.view.trace.accounts) > 1:  # Terms order them better than several clocks.
-            term = self.roles.term[at]
-            is_owed &= (term < 0) | (
-                term + self.roles.tentative[at] > self.reigns.term.max(initial=-1)
-            )
+            is_owed &= self._may_outrank_leaders(at)
         owed = at[is_owed]
         owner = self.cluster.owners(at)
         still_standing = owed[isin(self.view.process[owed], self.candidates)]
@@ -119,6 +122,16 @@ class _Elections:
             undescribed="" if _is_server_log(trace) else undescribed,
             patience_ns=ELECTION_NS,
         )
+
+    def find_last_candidates(self) -> list[str]:
+        """The servers that still campaign, for an unknown term or one above every leader's."""
+        ends = self.cluster.ends[self.roles.campaigns[self.cluster.ends]]
+        return [self.view.name(int(end)) for end in ends[self._may_outrank_leaders(ends)]]
+
+    def _may_outrank_leaders(self, at: Int64) -> Bool:
+        term = self.roles.term[at]
+        is_higher: Bool = term + self.roles.tentative[at] > self.reigns.term.max(initial=-1)
+        return (term < 0) | is_higher
 
     def _terms_led(self) -> Measure:
         led = self.reigns[self.reigns.term >= 0]
