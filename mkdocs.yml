@@ -32,9 +32,10 @@ nav:
       - getting-started/output.md
       - getting-started/report.md
   - Guides:
-      - guides/lines.md
-      - guides/progress.md
-      - guides/log-formats.md
+      - guides/raft-lab.md
+      - guides/cluster-down.md
+      - guides/json-logs.md
+      - guides/pandas.md
       - guides/what-to-log.md
       - guides/recording.md
       - guides/pytest.md
@@ -44,7 +45,6 @@ nav:
       - guides/databases.md
       - guides/transactions.md
       - guides/spans.md
-      - guides/python.md
       - guides/sql.md
       - guides/large-runs.md
       - guides/inspecting.md
@@ -61,6 +61,11 @@ nav:
       - reference/cli.md
       - reference/configuration.md
       - reference/api.md
+      - reference/python.md
+      - reference/verdict-rules.md
+      - reference/progress.md
+      - reference/lines.md
+      - reference/log-formats.md
       - reference/mapping.md
       - Input formats:
           - reference/formats/README.md

@@ -45,6 +45,12 @@ def test_a_page_opens_by_its_name(name, title):
     assert explain(name).startswith(f"# {title}\n")
 
 
+@pytest.mark.parametrize("name", ["lines", "log-formats", "progress", "python"])
+@pytest.mark.parametrize("form", ["{}", "guides/{}", "docs/guides/{}.md"])
+def test_a_page_that_has_moved_opens_by_its_released_names(name, form):
+    assert read_page(f"reference/{name}") in explain(form.format(name))
+
+
 def test_every_topic_that_the_manual_names_exists():
     names = {
         name

@@ -1,4 +1,4 @@
-"""The commands as Python functions. docs/guides/python.md shows how to use them.
+"""The commands as Python functions. docs/reference/python.md shows how to use them.
 
 This module has `analyze` and its keywords, which `show`, `shrink` and `sql` take too.
 """

@@ -12,6 +12,15 @@ from tracekit.base.shipped import shipped
 
 LINK = re.compile(r"\[([^\]]+)\]\((?!https?:)([^)#]*)[^)]*\)")
 """A link within the manual: its text, and the path without the anchor."""
+MOVED = {
+    "case-studies": "real-anomalies",
+    "learn/case-studies": "real-anomalies",
+    "guides/lines": "reference/lines",
+    "guides/log-formats": "reference/log-formats",
+    "guides/progress": "reference/progress",
+    "guides/python": "reference/python",
+}
+"""The names that pages had in a release, with their current names."""
 
 
 @cache
@@ -34,8 +43,7 @@ def manual() -> Mapping[str, Path]:
 def find_pages(name: str) -> list[str]:
     """The full names of the pages whose path ends with this name, nearest to the top first."""
     name = name.removeprefix("docs/").removesuffix(".md").removesuffix("/README")
-    if name in ("case-studies", "learn/case-studies"):  # Releases had the page under this name.
-        name = "real-anomalies"
+    name = MOVED.get(name, name)
     return sorted(
         (full for full in manual() if f"/{full}".endswith(f"/{name}")),
         key=lambda full: full.count("/"),

@@ -8,5 +8,6 @@
     records                     the same for the dictionaries of a reader function
     linking                     what needs all logs of a run
 
-None of it knows any English. docs/guides/lines.md describes the language. Start with `reader.py`.
+None of it knows any English. docs/reference/lines.md describes the language.
+Start with `reader.py`.
 """
