@@ -70,7 +70,11 @@ def test_the_readme_links_to_the_most_common_tasks():
     linked = re.findall(r"\]\(docs/(.+?)\.md", TOP[0].read_text("utf-8"))
     assert {
         "reference/formats/jepsen",
-        "guides/log-formats",
+        "reference/log-formats",
+        "guides/raft-lab",
+        "guides/cluster-down",
+        "guides/json-logs",
+        "guides/pandas",
         "getting-started/report",
         "guides/pytest",
     } <= set(linked)
