@@ -156,3 +156,10 @@ def test_a_skipped_file_is_not_surveyed(tmp_path, monkeypatch):
     (tmp_path / "a.log").write_text(LOG)
     (tmp_path / "run.jsonl").write_text('{"process": "a", "kind": "internal"}\n')
     assert "skipped" in run("analyze", tmp_path).output
+
+
+@pytest.mark.parametrize(("log", "is_json"), [('{"msg": "quoted"}\n', True), (LOG, False)])
+def test_only_a_json_log_is_sent_to_the_json_guide(tmp_path, log, is_json):
+    (tmp_path / "a.log").write_text(log)
+    advice = LogShapes([tmp_path / "a.log"]).as_options()
+    assert ("tracekit explain json-logs" in advice) == is_json

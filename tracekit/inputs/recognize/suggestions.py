@@ -30,6 +30,7 @@ SHOWN_NAMES = 3
 EXAMPLE = "Node {process} leads term {term}"
 ASK_FOR_DRAFT = "to let tracekit guess, name each log explicitly, or add --from infer"
 MANUAL = "tracekit explain lines has each verb's fields, with examples"
+JSON_HINT = "a JSON line needs only a telling word and its keys; see tracekit explain json-logs"
 
 
 class LogShapes:
@@ -81,6 +82,11 @@ class LogShapes:
         """Whether most lines are sentences, and not the rows of a table or JSON."""
         return 2 * sum(map(is_sentence, self.lines)) > len(self.lines)
 
+    @property
+    def is_json(self) -> bool:
+        """Whether most lines begin like JSON objects."""
+        return 2 * sum(line.startswith('{"') for line in self.lines) > len(self.lines)
+
     def as_options(self) -> str:
         """Returns one screen of advice.
 
@@ -99,6 +105,7 @@ class LogShapes:
                 f"({hidden:,} more shapes; tracekit convert FILES --infer lists all of them)",
                 *map(self._option, rare),
             ]
+        hints = [JSON_HINT] if self.is_json else []
         return "\n".join(
             [
                 "say what the lines that matter mean.",
@@ -108,6 +115,7 @@ class LogShapes:
                 "VERB is one of these:",
                 indent(describe_verbs(), "  "),
                 MANUAL,
+                *hints,
             ]
         )
 
