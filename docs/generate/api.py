@@ -19,7 +19,7 @@ from tracekit.order.happens_before import HappensBefore
 INTRODUCTION = """# Python API
 
 This page describes every [public name](compatibility.md). For an introduction, see
-[Python](../guides/python.md), [pytest](../guides/pytest.md) and [Your own rules](../guides/monitors.md)."""
+[Python](python.md), [pytest](../guides/pytest.md) and [Your own rules](../guides/monitors.md)."""
 ORDER_MEMBERS = (
     "precedes", "concurrent", "past", "future", "path", "linearized", "frontiers", "lamport", "edges", "unordered",
     "words", "to_networkx",
