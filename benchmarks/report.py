@@ -69,6 +69,16 @@ MOVE = """async () => {
     slider.value = (slider.max * ((7 * k) % 15 + 0.5)) / 15;
     return new Event("input");
   };
+  const search = async (query) => {
+    const [field, status] = ["input[type=search]", "output"].map((name) => document.querySelector(name));
+    const begin = performance.now();
+    field.value = query;
+    status.textContent = "";
+    field.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter" }));
+    while (!status.textContent.includes("event")) await frame();
+    await frame();
+    return performance.now() - begin;
+  };
   await frame();
   const opening = longest;
   for (const closed of document.querySelectorAll(".switches [aria-pressed=false]")) {
@@ -85,6 +95,7 @@ MOVE = """async () => {
     "click, ms": await median((k) => new MouseEvent("click", { ...at, clientX: at.clientX + 12 * k })),
     "cursor jump, ms": await median(jump, slider),
     "cursor step, ms": await median(() => new KeyboardEvent("keydown", { key: "ArrowRight", bubbles: true })),
+    "search, ms": await search("e"), "motif search, ms": await search("motif(broadcast)"),
     "opening freeze, ms": opening, "longest freeze, ms": longest,
     "heap, MB": performance.memory.usedJSHeapSize / 1e6,
     elements: document.querySelectorAll("*").length };

@@ -203,8 +203,9 @@ def test_motifs_are_found_by_their_shape(tab: Tab) -> None:
     found = of_events(
         tab,
         Columns(Execution(script.builder.build())),
-        """["motif(broadcast)", "motif(gather)", "motif(request)", "motif(request) b send", "concurrent(b:0)"].map(
-          (query) => modules.search.find(events, query).found.map((event) => events.name(event)).join(" "))""",
+        """Promise.all(["motif(broadcast)", "motif(gather)", "motif(request)", "motif(request) b send", "concurrent(b:0)"]
+          .map((query) => modules.search.find(events, query)))
+          .then((all) => all.map(({ found }) => found.map((event) => events.name(event)).join(" ")))""",
     )
     assert found == ["a:0 b:0 a:1 c:0", "a:0 b:0 c:1 b:1", "c:1 b:1 b:2 c:2", "b:2", "a:1 c:0 c:1"]
 
@@ -290,3 +291,17 @@ def test_a_label_without_room_is_truncated_and_not_dropped(tab: Tab) -> None:
     assert line.endswith("…")
     assert LONG_LABEL.startswith(line[:-1])
     assert len(line) > 15
+
+
+def test_a_long_search_lets_the_browser_work_and_misses_no_event(tab: Tab) -> None:
+    script = Script(("a", "b"))
+    for k in range(12_000):
+        script.event("ab"[k % 2], "internal")
+    search = """(async () => {
+      let hasWorked = false;
+      modules.packing.pause().then(() => { hasWorked = true; });
+      const { found } = await modules.search.find(events, "internal");
+      return [hasWorked, found];
+    })()"""
+    columns = Columns(Execution(script.builder.build()))
+    assert of_events(tab, columns, search) == [True, list(range(12_000))]

@@ -51,18 +51,23 @@ export async function start(pictures) {
 
   for (const [k, root] of roots.entries()) {
     const status = el("output", { class: "muted" });
+    const search = async () => {
+      status.textContent = field.value && "searching…";
+      const outcome = await reports[k].search(field.value);
+      if (outcome !== null) status.textContent = visible(outcome);
+    };
     const example = reports[k].lines ? "any text" : "n1 vote";
     const field = /** @type {HTMLInputElement} */ (el("input", { type: "search", placeholder: `find: ${example}, term=2, before(n1:27)`, "aria-label": "Find events", spellcheck: "false",
-      oninput: async () => {
-        if (!field.value) status.textContent = await reports[k].search("");
+      oninput: () => {
+        if (!field.value) search();
       },
       onkeydown: async (/** @type {KeyboardEvent} */ key) => {
         key.stopPropagation(); // Escape clears only the search, so that the cursor stays at the match.
         await reports[k].run?.events.read();
-        if (key.key === "Enter") status.textContent = visible(await reports[k].search(field.value));
+        if (key.key === "Enter") search();
         if (key.key !== "Escape") return;
-        field.value = status.textContent = "";
-        reports[k].search("");
+        field.value = "";
+        search();
         field.blur();
       } }));
     const runs = reports.length > 1 && el("select", { "aria-label": "Recording", onchange: (/** @type {any} */ event) => { location.hash = `#${reports[Number(event.target.value)].articles[0].id}`; } },

@@ -7,6 +7,7 @@ import { button, el } from "./dom.js";
 
 /** What a picture's caption and legend take, in pixels. */
 const CAPTION_HEIGHT = 62;
+const SCROLLBAR_WIDTH = 12;
 
 /** Whether the page fills the window exactly, as in `window.css`. On a phone and on paper it is a long column. */
 export function fillsWindow() {
@@ -65,7 +66,7 @@ export class Frame {
   measureRoom() {
     if (!this.#body) return { width: 0, height: 0 };
     const height = fillsWindow() ? this.#body.clientHeight - this.#bar.offsetHeight : innerHeight;
-    return { width: this.#body.clientWidth, height: height - CAPTION_HEIGHT };
+    return { width: this.#body.clientWidth - SCROLLBAR_WIDTH, height: height - CAPTION_HEIGHT };
   }
 
   /** @param {Node | undefined} figure */

@@ -45,7 +45,7 @@ export function drawGaps(s) {
     pen.fillStyle = colours.muted;
     const text = gap.missing ? "density only" : `··· ${(events.place(gap.end) - events.place(gap.first)).toLocaleString("en-US")} events ···`;
     const wide = pen.measureText(text).width;
-    if (!gap.missing || wide < end - begin) s.labels.write([text], [[(begin + end - wide) / 2, gap.missing ? 1 : s.height - 12], [(begin + end - wide) / 2, 1]], 11);
+    if (!gap.missing || wide < end - begin) s.labels.write([text], [[(begin + end - wide) / 2, 1], [(begin + end - wide) / 2, s.height - 12]], 11);
     if (!gap.missing) s.labels.take({ x: begin, y: 0, width: end - begin, height: s.height });
   }
 }

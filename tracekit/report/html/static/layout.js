@@ -15,7 +15,8 @@
 export const MIN_HEIGHT = 34;
 const MAX_HEIGHT = 240;
 const STRIP_HEIGHT = 17;
-const MAX_SHARE_OF_STRIPS = 0.2;
+const SHARE_OF_STRIPS = 0.2;
+const MAX_FULL_LANES = 200; // browsers limit the height of a canvas
 
 /**
  * @param {number[]} processes those that may have a lane, in order
@@ -29,15 +30,18 @@ const MAX_SHARE_OF_STRIPS = 0.2;
  */
 export function layout(processes, height, { story, clients, isUnfolded, interest }) {
   const others = isUnfolded ? [] : processes.filter((process) => !story.has(process));
-  const roomBesideStory = Math.min(MAX_SHARE_OF_STRIPS * height, height - MIN_HEIGHT * story.size);
+  const spare = Math.max(SHARE_OF_STRIPS * height, height - MAX_HEIGHT * story.size);
+  const roomBesideStory = Math.min(spare, height - MIN_HEIGHT * story.size);
   const capacity = Math.max(0, Math.floor((story.size ? roomBesideStory : height) / STRIP_HEIGHT));
-  const ranked = others.toSorted((p, q) => interest(q) - interest(p));
+  const scored = others.map((process) => ({ process, score: interest(process) }));
+  const ranked = scored.sort((a, b) => b.score - a.score).map(({ process }) => process);
   const hidden = new Set(ranked.slice(capacity));
   const strips = new Set(story.size ? ranked.slice(0, capacity) : []);
   const shown = processes.filter((process) => !hidden.has(process));
 
   const share = (height - STRIP_HEIGHT * strips.size) / (shown.length - strips.size);
-  const fullHeight = Math.max(isUnfolded ? MIN_HEIGHT : STRIP_HEIGHT, Math.min(MAX_HEIGHT, Math.floor(share)));
+  const least = isUnfolded && shown.length <= MAX_FULL_LANES ? MIN_HEIGHT : STRIP_HEIGHT;
+  const fullHeight = Math.max(least, Math.min(MAX_HEIGHT, Math.floor(share)));
   let bottom = 0;
   const lanes = shown.map((process) => {
     const top = bottom;

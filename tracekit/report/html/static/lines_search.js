@@ -2,7 +2,7 @@
 // Searches the original lines, ignoring case. The strictest reading of a query that matches some line is used.
 
 import { Lines } from "./lines_data.js";
-import { pause } from "./packing.js";
+import { inTurns } from "./packing.js";
 import { find } from "./search.js";
 
 /**
@@ -11,7 +11,6 @@ import { find } from "./search.js";
  */
 
 const RELATION = /\b(?:before|after|concurrent|motif)\([^)]*\)/g;
-const LINES_PER_TURN = 20_000;
 const MAX_QUERY_LENGTH = 1_000;
 
 /**
@@ -23,7 +22,7 @@ export async function findLines(lines, query, askServer) {
   if (byText) return byText;
   await lines.events.read();
   let matches = findBySource(lines, query);
-  if (!matches.length) matches = findByEvents(lines, query);
+  if (!matches.length) matches = await findByEvents(lines, query);
   const related = matches.length ? null : await findRelatedText(lines, query);
   return related ?? { lines, matches, total: matches.length, marks: null };
 }
@@ -60,11 +59,11 @@ function writePattern(term, wholeNumbers) {
 /** @param {string[]} texts @param {string[]} patterns */
 async function matchAll(texts, patterns) {
   const expressions = patterns.map((pattern) => new RegExp(pattern, "i"));
+  /** @type {number[]} */
   const matches = [];
-  for (let line = 0; line < texts.length; line++) {
+  await inTurns(texts.length, (line) => {
     if (expressions.every((expression) => expression.test(texts[line]))) matches.push(line);
-    if ((line + 1) % LINES_PER_TURN === 0) await pause();
-  }
+  });
   return matches;
 }
 
@@ -76,8 +75,10 @@ function findBySource(lines, query) {
 }
 
 /** @param {Lines} lines @param {string} query */
-function findByEvents(lines, query) {
-  const owners = new Set(find(lines.events, query).found.map((event) => lines.lineOf(event)));
+async function findByEvents(lines, query) {
+  const { found } = await find(lines.events, query);
+  const owners = new Set();
+  await inTurns(found.length, (k) => owners.add(lines.lineOf(found[k])));
   return [...lines.texts.keys()].filter((line) => owners.has(line));
 }
 
@@ -88,7 +89,7 @@ async function findRelatedText(lines, query) {
   if (!relations || !text) return null;
   const result = await findText(lines, text, false);
   if (!result) return null;
-  const related = new Set(findByEvents(lines, relations.join(" ")));
+  const related = new Set(await findByEvents(lines, relations.join(" ")));
   const matches = result.matches.filter((line) => related.has(line));
   return { ...result, matches, total: matches.length };
 }

@@ -36,6 +36,15 @@ export function pause() {
   });
 }
 
+/** Visits the numbers below `count`, and lets the browser work in between. @param {number} count @param {(k: number) => void} visit */
+export async function inTurns(count, visit) {
+  for (let start = 0; start < count; start += LARGE) {
+    if (start) await pause();
+    const end = Math.min(count, start + LARGE);
+    for (let k = start; k < end; k++) visit(k);
+  }
+}
+
 /** @param {string} text */
 export async function unpackedText(text) {
   return new TextDecoder().decode(await inflate(text));

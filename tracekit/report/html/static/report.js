@@ -7,6 +7,7 @@ import { cursorAt, isInGap } from "./cursor.js";
 import { crossing, cutOf } from "./cut.js";
 import { Dock } from "./dock.js";
 import { button, el, number, patchChildren, plural } from "./dom.js";
+import { EventSet } from "./event_set.js";
 import { chooseView, findEntryInQuestion, fitStory, scrollToElement } from "./first_screen.js";
 import { Frame } from "./frame.js";
 import { LaneLegend } from "./legend.js";
@@ -40,6 +41,7 @@ export class Report {
   loading = null;
   navigation = new Navigation(this);
   query = "";
+  latestQuery = "";
   hit = -1;
   settleTimer = 0;
   annotation = 0;
@@ -164,7 +166,7 @@ export class Report {
     const { lines, viewport } = this;
     lines?.follow(this.navigation.cursor);
     if (!lines || viewport?.found?.size !== 0) return;
-    viewport.found = new Set(lines.matchingEvents);
+    viewport.found = new EventSet(this.run.events.count, lines.matchingEvents);
     viewport.draw();
   }
 
@@ -179,13 +181,14 @@ export class Report {
     this.offline = !data;
     const run = data && await openRun(data);
     const state = await run?.readState();
+    const matches = run && await find(run.events, this.query);
     if (!run || !wanted() || !this.viewport) return false;
     this.asked = query;
     this.data = data;
     Object.assign(this.run, run, { state, reach: null, loadingLines: null });
     this.#loadLines().then(() => this.#markLines());
     this.viewport.axes.clear();
-    this.viewport.found = this.query.trim() ? new Set(find(run.events, this.query).found) : null;
+    this.viewport.found = this.query.trim() ? new EventSet(run.events.count, matches.found) : null;
     return true;
   }
 
@@ -420,18 +423,23 @@ export class Report {
     location.hash = `#${this.turns[at < 0 ? (by > 0 ? 0 : count - 1) : (at + by + count) % count].id}`;
   }
 
-  /** Highlights the matching events and goes to the next one. @param {string} query */
+  /** Highlights the matching events and goes to the next one.
+   * @param {string} query @returns {Promise<string | null>} the status, or null if another query has overtaken this one */
   async search(query) {
     const { run, viewport } = /** @type {any} */ (this);
     if (!run) return "";
-    const inEvents = find(run.events, query);
-    const inLines = await this.lines?.search(query) ?? { lines: 0, events: [] };
+    const { events } = run;
+    this.latestQuery = query;
+    const [inEvents, inLines = { lines: 0, events: [] }] = await Promise.all([find(events, query), this.lines?.search(query)]);
+    if (inLines.lines) await pause(); // listing the lines was long enough for one task
+    if (query !== this.latestQuery) return null;
+    if (events !== run.events) return this.search(query); // the server has replaced them meanwhile
     // `n1` means the events of n1, and not all whose lines mention it.
     const found = inEvents.found.length ? inEvents.found : inLines.events;
     const problem = inLines.lines ? "" : inEvents.problem;
     if (inLines.lines && query.trim()) this.dock.showPane("Lines");
     if (found.length) this.showView("lanes");
-    viewport.found = query.trim() ? new Set(found) : null;
+    viewport.found = query.trim() ? new EventSet(events.count, found) : null;
     viewport.draw();
     this.#list();
     // A search for a finding's key must not lose the finding's moment.

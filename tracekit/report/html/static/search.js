@@ -4,6 +4,7 @@
 import { KINDS } from "./events.js";
 import { MOTIFS } from "./motifs.js";
 import { cone, relation } from "./order.js";
+import { inTurns } from "./packing.js";
 
 /** @typedef {import("./events.js").Events} Events @typedef {(event: number) => boolean} Test */
 
@@ -12,27 +13,30 @@ const RELATIONS = { before: "past", after: "future", concurrent: "concurrent" };
 /**
  * The numbers of the matching events, in ascending order.
  * @param {Events} events @param {string} query
- * @returns {{found: number[], problem: string}}
+ * @returns {Promise<{found: number[], problem: string}>}
  */
-export function find(events, query) {
+export async function find(events, query) {
   const parts = query.match(/\w+\([^)]*\)|\S+/g) || [];
   /** @type {Test[]} */
   const tests = [];
   for (const part of parts) {
-    const test = testOf(events, part);
+    const test = await testOf(events, part);
     if (typeof test === "string") return { found: [], problem: test };
     tests.push(test);
   }
+  /** @type {number[]} */
   const found = [];
-  if (tests.length) for (let event = 0; event < events.count; event++) if (tests.every((test) => test(event))) found.push(event);
+  await inTurns(tests.length ? events.count : 0, (event) => {
+    if (tests.every((test) => test(event))) found.push(event);
+  });
   return { found, problem: "" };
 }
 
-/** @param {Events} events @param {string} part @returns {Test | string} the term's test, or an error message */
-function testOf(events, part) {
+/** @param {Events} events @param {string} part @returns {Promise<Test | string>} the term's test, or an error message */
+async function testOf(events, part) {
   const motif = /^motif\((.*)\)$/.exec(part);
   if (motif) {
-    const members = MOTIFS.get(motif[1].trim())?.(events);
+    const members = await MOTIFS.get(motif[1].trim())?.(events);
     return members ? (event) => members.has(event) : `motifs are ${[...MOTIFS.keys()].join(", ")}`;
   }
   const causal = /^(before|after|concurrent)\((.*)\)$/.exec(part);

@@ -56,7 +56,7 @@ export class Viewport {
   cut = null;
   /** The messages that cross the cut. @type {any} */
   crossing = null;
-  /** The matches of the current search. @type {Set<number> | null} */
+  /** The matches of the current search. @type {import("./event_set.js").EventSet | null} */
   found = null;
 
   /**

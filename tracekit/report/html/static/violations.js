@@ -9,7 +9,7 @@ export function showViolations(article, articles) {
   const siblings = articles.filter((other) => other.dataset.check === article.dataset.check);
   const list = siblings.map((other) => other.querySelector(".violations")).find(Boolean);
   if (list && !article.contains(list)) {
-    article.querySelector(".side")?.prepend(list);
+    article.querySelector(".about")?.after(list);
     markCurrent(list, siblings.indexOf(article));
   }
   restoreFocus(article);
