@@ -71,7 +71,8 @@ VERBS = {
     "send": Verb({"kind": "send"}, _MESSAGE),
     "receive": Verb({"kind": "receive"}, _MESSAGE | {"stamp": "carried.lamport"}),
     "call": Verb({"kind": "invoke"}, _CALL, needs=("f",)),
-    **{kind: Verb({"kind": kind}, _CALL) for kind in ("ok", "fail", "info")},
+    "ok": Verb({"kind": "ok"}, _CALL | {"outcome": "outcome"}),
+    **{kind: Verb({"kind": kind}, _CALL) for kind in ("fail", "info")},
     **{kind: Verb({"kind": kind}) for kind in ("crash", "restart")},
 }
 

@@ -257,6 +257,26 @@ CASES = {
         ],
         ("timeout", "OK"),
     ),
+    "outcomes of responses": (
+        "a put 1 / a done 204 / a put 2 / a done timeout / b get / b got 1",
+        [
+            "{process} put {value} => call f=write",
+            "{process} done {outcome} => ok",
+            "{process} get => call f=read",
+            "{process} got {value} => ok",
+        ],
+        ("timeout", "memorized"),
+    ),
+    "failed responses": (
+        "a put 1 / a done 204 / a put 2 / a done OK / b get / b got 2",
+        [
+            "{process} put {value} => call f=write",
+            "{process} done {outcome} => ok",
+            "{process} get => call f=read",
+            "{process} got {value} => ok",
+        ],
+        ("OK", "fail"),
+    ),
     "results": (
         "add 1 / has 1 true",
         ["add {value} => add took=0", "has {value} {result} => contains took=0"],

@@ -249,6 +249,8 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
     if column == "kind":
         kinds = values.map(lambda word: word.lower() if word.lower() in KINDS else None)
         return kinds, f"one of {', '.join(KINDS)}"
+    if column == "outcome" and verb == "ok":  # The verb itself says what an unknown word means.
+        return values.map(lambda word: _outcome_of(word) or "ok"), "an outcome"
     if column == "outcome":
         return values.map(_outcome_of), "ok, fail or info"
     if column == "snapshot.value" and verb == "in-flight":
