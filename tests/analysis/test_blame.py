@@ -196,6 +196,18 @@ class TestNoFalseStatements:
             stale, skew_ns=1000
         )
 
+    def test_equal_times_do_not_excuse_a_read_after_its_own_clients_write(self) -> None:
+        for value, is_stale in ((1, True), (2, False)):
+            text = history("c1 write 1 1", "c1 write 2 2", f"c1 read null {value}")
+            for start, last_end in ((20, 10), (40, 30)):
+                tied = text.replace(f"time_ns={start}", f"time_ns={last_end}")
+                # Out of order, the lines cannot break the tie.
+                other = "c2 invoke f=read time_ns=1\nc2 ok f=read value=1 time_ns=2"
+                result = analyze(recording(f"{tied}\n{other}"))
+                assert bool(result["consistency.linearizable"].violations) == is_stale
+                remark = result["consistency.bounded-staleness"].remark
+                assert (remark == "no stale reads") != is_stale
+
     def test_a_model_that_a_reader_chose_is_not_declared(self, tmp_path: Path) -> None:
         path = tmp_path / "history.txt"
         path.write_text("w(1,1,1,1)\nr(1,1,2,2)\n")

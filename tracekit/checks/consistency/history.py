@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Bool, Int32, Int64, inverse_permutation, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Link, Statement, Why
 from tracekit.base.words import listed
@@ -25,7 +25,7 @@ from tracekit.history.canonical import json_text
 from tracekit.history.models import MODELS, Actions, Choice, Model, actions_of, choose, parse_model
 from tracekit.history.models.choice import Chosen, recorded_functions
 from tracekit.history.models.transactions import TRANSACTIONS
-from tracekit.history.operations import NEVER, Operations, Outcome
+from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, out_of_turn
 from tracekit.history.sessions import READS
 from tracekit.results import Violation
 from tracekit.trace.columns import Column, ListColumn
@@ -472,3 +472,24 @@ def transactional(execution: Execution) -> bool:
     )
     fits = model in TRANSACTIONS or (has_steps and model is not None and model.make is None)
     return fits and len(execution.operations) > 0
+
+
+def unordered_calls(execution: Execution) -> Bool:
+    """Operations that, by the clock, did not begin after their client's earlier ones ended.
+
+    Use `execution.derive`.
+    """
+    return out_of_turn(execution.trace, execution.operations, -1)
+
+
+def rank_times(
+    history: History, operation: Int32 | Int64, start: Int64, end: Int64
+) -> tuple[Int64, Int64]:
+    """Ranks the starts and ends of some operations by time, sequence number and row."""
+    operations = history.operations
+    row = np.concatenate([operations.invoke[operation], operations.completion[operation]])
+    order = order_by(np.concatenate([start, end]), history.execution.trace.seq[row], row)
+    rank = inverse_permutation(order)
+    start_rank = np.where(start == BEGINNING, BEGINNING, rank[: len(start)])
+    end_rank = np.where(end == NEVER, NEVER, rank[len(start) :])
+    return start_rank, end_rank

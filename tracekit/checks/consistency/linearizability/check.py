@@ -19,7 +19,7 @@ from tracekit.checks.consistency.durability import converging
 from tracekit.checks.consistency.effort import OptionalSearches
 from tracekit.checks.consistency.examined import FINER_TIMES, why_no_real_time, why_no_response
 from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
-from tracekit.checks.consistency.history import GIVE_SKEW, History, history_of
+from tracekit.checks.consistency.history import GIVE_SKEW, History, history_of, unordered_calls
 from tracekit.checks.consistency.linearizability import readings, responses_only, skewed
 from tracekit.checks.consistency.linearizability.picture import operations_around
 from tracekit.checks.consistency.linearizability.readings import Judgement
@@ -183,7 +183,7 @@ def _classify_unclear(subhistories: Subhistories) -> Iterator[tuple[Int64, Why, 
     operations = history.operations
     skew = history.skew or 0
 
-    too_early = history.execution.derive(skewed.unordered_calls) & ~operations.doubtful
+    too_early = history.execution.derive(unordered_calls) & ~operations.doubtful
     if too_early.any():
         too_early &= out_of_turn(history.execution.trace, operations, skew)
     by_how_much = f" more than {duration(skew)}" if skew else ""

@@ -16,12 +16,13 @@ from tracekit.base.arrays import Bool, inverse_permutation, isin, order_by, uniq
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import duration
 from tracekit.checks.consistency.findings import Broken, Findings
+from tracekit.checks.consistency.history import rank_times, unordered_calls
 from tracekit.checks.consistency.linearizability import methods, registers
 from tracekit.checks.consistency.linearizability.search import exhaustive
 from tracekit.checks.consistency.linearizability.search.core import relax
 from tracekit.checks.consistency.subhistories import Subhistories, of_keys, without_unobserved
 from tracekit.execution import Budget, Execution
-from tracekit.history.operations import BEGINNING, NEVER, out_of_turn, overlapping
+from tracekit.history.operations import NEVER, overlapping
 
 MAX_OPERATIONS = 200_000
 """Keys with more operations skip the search for the smallest skew that would excuse them."""
@@ -33,14 +34,6 @@ at once."""
 CLOCKLESS_BUDGET_S = 3.0
 """The budget for confirming violations without the clocks. That search has little order to prune
 with."""
-
-
-def unordered_calls(execution: Execution) -> Bool:
-    """Operations that, by the clock, did not begin after their client's earlier ones ended.
-
-    Use `execution.derive`.
-    """
-    return out_of_turn(execution.trace, execution.operations, -1)
 
 
 def with_program_order(subhistories: Subhistories) -> tuple[Subhistories, Bool]:
@@ -190,15 +183,7 @@ def _proven_by_messages(
 def break_ties(subhistories: Subhistories) -> Subhistories:
     """Breaks all ties between equal times, by sequence number and then by row."""
     actions = subhistories.actions
-    operations = subhistories.history.operations
-    trace = subhistories.history.execution.trace
-    row = np.concatenate(
-        [operations.invoke[actions.operation], operations.completion[actions.operation]]
-    )
-    order = order_by(np.concatenate([actions.start, actions.end]), trace.seq[row], row)
-    rank = inverse_permutation(order)
-    start = np.where(actions.start == BEGINNING, BEGINNING, rank[: len(actions.start)])
-    end = np.where(actions.end == NEVER, NEVER, rank[len(actions.start) :])
+    start, end = rank_times(subhistories.history, actions.operation, actions.start, actions.end)
     return replace(subhistories, actions=replace(actions, start=start, end=end))
 
 

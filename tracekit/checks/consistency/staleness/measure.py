@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.examined import why_no_real_time
+from tracekit.checks.consistency.history import rank_times, unordered_calls
 from tracekit.checks.consistency.session_history import SessionHistory, session_history
 from tracekit.execution import Execution
 from tracekit.history.operations import BEGINNING, NEVER
@@ -147,7 +148,7 @@ class Staleness:
             least, most = (least, least) if outcome == atomicity.ATOMIC else (least + 1, most)
         return least, most
 
-    @property
+    @cached_property
     def rules_out_stale_reads(self) -> bool:
         """Whether the recording shows that no read was stale.
 
@@ -163,7 +164,16 @@ class Staleness:
             and not len(self.stale)
             and not len(self.history.sessions.unclear)
             and self.k == (1, 1)
+            and self._is_atomic_in_program_order()
         )
+
+    def _is_atomic_in_program_order(self) -> bool:
+        """Equal times make a client's consecutive calls look concurrent, which excuses too much."""
+        history = self.history
+        if not history.execution.derive(unordered_calls).any():
+            return True
+        start, end = rank_times(history, history.sessions.operation, self.start, self.end)
+        return _measure(history, start, end).k == (1, 1)
 
     def _is_atomic(self, k: int) -> int:
         """Whether the reads of every key are k-atomic.
@@ -216,7 +226,12 @@ def staleness_of(execution: Execution) -> Staleness:
     operations = history.operations
     start = operations.start[sessions.operation]
     end = operations.end[sessions.operation]
-    bound = operations.real_time.skew_ns
+    return _measure(history, start, end)
+
+
+def _measure(history: SessionHistory, start: Int64, end: Int64) -> Staleness:
+    sessions = history.sessions
+    bound = history.operations.real_time.skew_ns
     source = sessions.source.astype(np.int64)
     skew = bound or 0
     group = sessions.key
@@ -244,7 +259,7 @@ def staleness_of(execution: Execution) -> Staleness:
         end,
         done,
         early,
-        _clock(execution),
+        _clock(history.execution),
         bound,
     )
 
