@@ -14,9 +14,11 @@ from tracekit.analysis.causes.log_files import as_quoted
 from tracekit.analysis.progress.lines.stretch import STAMP, Stretch
 from tracekit.analysis.progress.lines.texts import Text, is_near
 from tracekit.analysis.progress.lines.writers import find_writers
+from tracekit.base import exact_json
 from tracekit.base.arrays import Int64, combine_codes, factorize, isin, unique
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
+from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.leftovers import MAX_LINE, mask
@@ -43,11 +45,25 @@ def read_stretch(name: str, numbers: Int64, texts: pa.Array) -> tuple[Stretch, p
         Values.of_texts(pc.utf8_slice_codeunits(words, 0, SHAPE_LENGTH)).take(masked.codes),
         Values.of_texts(messages).codes.astype(np.int64),
         None,
-        lambda at: as_quoted(" ".join(messages[at].as_py().split())),
+        lambda at: as_quoted(" ".join(_unwrap_json(messages[at].as_py()).split())),
         lambda at: f"{name}:{numbers[at]}",
         partial(matching, texts),
     )
     return stretch, messages
+
+
+def _unwrap_json(line: str) -> str:
+    """Puts a JSON line's level, message and error first, since a long quote loses its end."""
+    fields = parse_object(line.encode()) or {}
+    message = fields.pop("msg", None) or fields.pop("message", None)
+    if not isinstance(message, str):
+        return line
+    if level := fields.pop("level", None):
+        message = f"[{level}] {message}"
+    fields.pop("caller", None)
+    names = sorted(fields, key=lambda name: name not in ("error", "err"))
+    details = [f"{name}={exact_json.dumps(fields[name])}" for name in names]
+    return " ".join([message, *details])
 
 
 class Reader:
