@@ -1,12 +1,14 @@
 """A misconfigured etcd cluster: ``python cluster.py FOLDER`` runs it and writes its logs there.
 
-It starts three members on loopback, kills the leader, and gives the others 15 s to take over. It
-needs ``etcd`` on the path. The guide "My cluster is down" finds and repairs the mistake.
+It starts three members on loopback, kills the leader, and waits until another takes over or each
+has lost a dozen elections. It needs ``etcd`` on the path. The guide "My cluster is down" finds
+and repairs the mistake.
 
-The logs in ``down`` come from this script and etcd 3.4.23. Those in ``repaired`` come from the
-repaired script.
+The logs in ``down`` come from this cluster on etcd 3.4.23, and those in ``repaired`` from the
+repaired one. Both recordings were stopped 15 s after the leader was killed.
 """
 
+import re
 import socket
 import subprocess
 import sys
@@ -16,6 +18,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 TOKENS = {"n1": "shop", "n2": "shop", "n3": "shop-staging"}
+LOST_ELECTIONS = 12
 
 
 def free_urls() -> tuple[dict[str, str], dict[str, str]]:
@@ -45,13 +48,33 @@ def command(name: str, peers: dict[str, str], clients: dict[str, str]) -> list[s
     ]
 
 
+def last_term(folder: Path, name: str, role: str) -> int:
+    """Returns the last term in which a member took a role, or 0."""
+    log = (folder / f"{name}.log").read_text()
+    terms = re.findall(rf"became {role} at term (\d+)", log)
+    return max(map(int, terms), default=0)
+
+
 def wait_for_leader(folder: Path) -> str:
-    for _ in range(10):
+    for _ in range(30):
         time.sleep(4)
-        for name in TOKENS:
-            if "became leader" in (folder / f"{name}.log").read_text():
-                return name
+        latest = max(TOKENS, key=lambda name: last_term(folder, name, "leader"))
+        if last_term(folder, latest, "leader"):
+            return latest
     raise TimeoutError(f"no member became leader; see the logs in {folder}")
+
+
+def wait_for_outcome(folder: Path, killed: str) -> None:
+    """Waits until a survivor takes over, or each has lost many elections."""
+    term = last_term(folder, killed, "leader")
+    survivors = [name for name in TOKENS if name != killed]
+    for _ in range(120):
+        time.sleep(1)
+        if any(last_term(folder, name, "leader") > term for name in survivors):
+            return
+        if all(last_term(folder, name, "candidate") > term + LOST_ELECTIONS for name in survivors):
+            return
+    raise TimeoutError(f"the survivors held too few elections; see the logs in {folder}")
 
 
 def main(folder: Path) -> None:
@@ -66,7 +89,7 @@ def main(folder: Path) -> None:
             running.callback(member.kill)
         leader = wait_for_leader(folder)
         members[leader].kill()
-        time.sleep(15)
+        wait_for_outcome(folder, leader)
 
 
 if __name__ == "__main__":
