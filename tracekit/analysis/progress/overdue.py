@@ -7,6 +7,9 @@ hold:
 
 - It is much longer than such work used to take: in time, or else in lines.
 - The run has meanwhile gone through many rounds of something, such as heartbeats.
+
+Retries that back off make few rounds. So the first condition alone raises a suspicion, if the
+pauses between some lines keep growing or the wait exceeds `LONG_WAIT_NS`.
 """
 
 from __future__ import annotations
@@ -46,6 +49,7 @@ class Overdue:
     undisturbed: the same, or the last repair if that is later.
     waited, usual: in ns, or if it is not `is_timed` in lines of the log.
     is_long: false for a wait that is only shown because the user looks for a lead.
+    lacks_rounds: it is long by the clock alone, which does not prove a stall.
     """
 
     work: Work
@@ -61,6 +65,7 @@ class Overdue:
     rounds: int
     retries: int
     is_long: bool
+    lacks_rounds: bool
 
 
 def find_overdue(work: Work, logs: Logs, with_short: bool) -> Iterator[Overdue]:
@@ -138,11 +143,15 @@ class _Judge:
             (self.order.rank[wait.retries] >= self.order.rank[undisturbed]).sum()
         )
         is_long = _has_retried(retries, waited, is_timed)
+        lacks_rounds = False
         if not is_long:
             echoes = stretch.count_echoes(start, self.work.opened) - self._largest_batch
             rounds = max(echoes, stretch.count_slices(start, usual or 0), wait.overtaken)
             has_gone_on = rounds >= (MIN_ROUNDS if len(lengths) else 2 * MIN_ROUNDS)
-            is_long = has_gone_on and waited > self._find_limit(lengths, is_timed, rounds)
+            is_late = waited > self._find_limit(lengths, is_timed, rounds)
+            if is_late and is_timed and not has_gone_on:
+                lacks_rounds = waited > LONG_WAIT_NS or stretch.backs_off(start)
+            is_long = is_late and (has_gone_on or lacks_rounds)
         return Overdue(
             self.work,
             wait,
@@ -157,6 +166,7 @@ class _Judge:
             rounds,
             retries,
             (is_long or wait.is_certain) and not wait.has_lapsed,
+            lacks_rounds and not wait.is_certain,
         )
 
     def _skip_repairs(self, since: int, owner: str) -> int:
@@ -169,9 +179,10 @@ class _Judge:
     def _is_recent(self, log: Log, row: int) -> bool:
         """Whether the end is so near that no line needs to be read."""
         time = self.order.time
-        if time is not None and log.length == log.numbers[-1]:
-            return bool(time[log.rows[-1]] - time[row] <= MIN_WAIT_NS)
-        return bool(log.length - log.locate(np.array([row]))[0] < MIN_RETRIES // 2)
+        if time is None:
+            return bool(log.length - log.locate(np.array([row]))[0] < MIN_RETRIES // 2)
+        ends_with_event = log.length == log.numbers[-1]
+        return bool(ends_with_event and time[log.rows[-1]] - time[row] <= MIN_WAIT_NS)
 
     def _find_limit(self, lengths: Int64, is_timed: bool, rounds: int) -> int:
         floor = self.work.patience_ns if is_timed else 0

@@ -32,14 +32,16 @@ class Doubt(IntEnum):
 
     NONE = 0
     MISREAD = 1
-    SILENT = 2
+    FEW_ROUNDS = 2
+    """Much time has passed, but with few attempts, and the next one may succeed."""
+    SILENT = 3
     """A server has stopped logging, and a test may have stopped it without saying so."""
-    UNDESCRIBED = 3
-    SHORT = 4
-    LAPSED = 5
-    UNREACHED = 6
+    UNDESCRIBED = 4
+    SHORT = 5
+    LAPSED = 6
+    UNREACHED = 7
     """A server runs, but logs no message from the others."""
-    CUT_OFF = 7
+    CUT_OFF = 8
     """A minority cannot reach the others, which go on."""
 
 
@@ -50,6 +52,8 @@ def find_doubt(overdue: Overdue, logs: Logs) -> Doubt:
     if overdue.work.undescribed:
         return Doubt.UNDESCRIBED if overdue.is_long else Doubt.SHORT
     doubt = _find_other_explanation(overdue, logs)
+    if overdue.lacks_rounds:
+        doubt = max(doubt, Doubt.FEW_ROUNDS)
     return doubt if overdue.is_long else max(doubt, Doubt.SHORT)
 
 
@@ -160,6 +164,9 @@ def _conclude(doubt: Doubt, root: Overdue) -> tuple[State, str]:
                 State.SUSPECTED,
                 "Some lines may have been misread. Say what they mean with --line.",
             )
+        case Doubt.FEW_ROUNDS:
+            advice = "The log shows too few attempts to be sure. Record a few more minutes."
+            return State.SUSPECTED, advice
         case Doubt.SILENT | Doubt.UNREACHED:
             name = root.wait.done_by or root.owner
             advice = f"If the test stopped {name}, describe that line (=> crash or => disconnect)."

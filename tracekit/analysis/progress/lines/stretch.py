@@ -24,6 +24,8 @@ STAMP = (
 """Matches a timestamp, or a counter at the start of a line."""
 SLICES = 100
 """A wait is cut into this many slices of time. What repeats within one is a burst, not a round."""
+BACKOFF = 1.4
+"""A pause has grown if it is this many times as long as the one before it."""
 
 
 @immutable
@@ -87,13 +89,26 @@ class Stretch:
 
     def count_slices(self, start: int, pace_ns: int) -> int:
         """Counts the slices of time since a position in which one shape occurs."""
+        shapes, _ = self._find_slices(start, pace_ns)
+        return int(np.bincount(shapes).max(initial=0))
+
+    def backs_off(self, start: int) -> bool:
+        """Whether the pause between lines of one shape grows three times in a row."""
+        shapes, slices = self._find_slices(start, 0)
+        pauses = np.diff(slices)
+        is_one_shape = shapes[2:] == shapes[:-2]
+        has_grown = is_one_shape & (pauses[1:] >= BACKOFF * pauses[:-1])
+        return bool((has_grown[:-2] & has_grown[1:-1] & has_grown[2:]).any())
+
+    def _find_slices(self, start: int, pace_ns: int) -> tuple[Int64, Int64]:
+        """The sorted pairs of a shape and a slice of time in which it occurs, since a position."""
         at = np.arange(start, len(self))
         if self.times is None or not len(at):
-            return 0
+            return at[:0], at[:0]
         elapsed = np.maximum(self.times[at] - self.times[at[0]], 0)
         slices = elapsed // max(pace_ns, 1 + int(elapsed.max()) // SLICES)
         pairs = unique(self.shapes.codes[at].astype(np.int64) * SLICES + slices)
-        return int(np.bincount(pairs // SLICES).max())
+        return pairs // SLICES, pairs % SLICES
 
     def is_running(self, name: str, start: int) -> bool:
         """Whether a process may still log in the later half of the lines since a position."""
