@@ -203,7 +203,8 @@ def test_motifs_are_found_by_their_shape(tab: Tab) -> None:
     found = of_events(
         tab,
         Columns(Execution(script.builder.build())),
-        """Promise.all(["motif(broadcast)", "motif(gather)", "motif(request)", "motif(request) b send", "concurrent(b:0)"]
+        """Promise.all(
+          ["motif(broadcast)", "motif(gather)", "motif(request)", "motif(request) b send", "concurrent(b:0)"]
           .map((query) => modules.search.find(events, query)))
           .then((all) => all.map(({ found }) => found.map((event) => events.name(event)).join(" ")))""",
     )
