@@ -277,6 +277,21 @@ CASES = {
         ],
         ("OK", "fail"),
     ),
+    "missing keys in responses": (
+        "a put 1 / a done ErrNoKey / b get / b got nil ErrNotFound / a put 2 / a done 204 / b get / b got 2 OK",
+        [
+            "{process} put {value} => call f=write",
+            "{process} done {outcome} => ok",
+            "{process} get => call f=read",
+            "{process} got {value} {outcome} => ok",
+        ],
+        ("2 OK", "nil ErrNoKey"),
+    ),
+    "missing keys in whole calls": (
+        "b get 0 ErrNoKey / a put 1 / b get 1 200 / b get 1 OK",
+        ["{process} put {value} => write took=0", "{process} get {value} {outcome} => read took=0"],
+        ("1 OK", "nil ErrNoKey"),
+    ),
     "results": (
         "add 1 / has 1 true",
         ["add {value} => add took=0", "has {value} {result} => contains took=0"],

@@ -15,7 +15,8 @@ from tracekit.base.arrays import Bool, Int64, combine_codes
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.events import INSTANT, ORIGIN, WHOLE, select
+from tracekit.inputs.read.descriptions.columns import NULL
+from tracekit.inputs.read.descriptions.events import INSTANT, NO_KEY, ORIGIN, WHOLE, select
 from tracekit.inputs.read.descriptions.log import Log, deduplicate, latest
 from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.inputs.read.mappings.events.blanks import WRITES
@@ -57,8 +58,27 @@ def pair_calls(events: Events, log: Log) -> tuple[Events, Int64]:
     if is_call.any():
         requests = combine_codes(events.columns["process"].codes, events.column("op").codes)
         calls = latest(is_call, requests)
+    events = _settle_missing_keys(events, calls)
     _require_values(events, log, calls)
     return events, calls
+
+
+def _settle_missing_keys(events: Events, calls: Int64) -> Events:
+    """A missing key is the result of a read, which may show a lost write. Otherwise it is an error."""
+    kind = events.columns["kind"]
+    lacks_key = kind.among((NO_KEY,))
+    if not lacks_key.any():
+        return events
+    own = events.column("f")
+    is_read = own.or_else(own.take(calls).only(calls >= 0)).among(READS)
+
+    # Beside an error, a whole call may log a filler such as 0 for its value.
+    is_nil = events.column("value").or_else(events.column("answer")).among((NULL,))
+    has_result = is_nil | ~own.present
+    succeeded = Values.constant("ok", len(kind)).only(lacks_key & is_read & has_result)
+    others = kind.map(lambda word: "info" if word == NO_KEY else word)
+    kind = deduplicate(succeeded.or_else(others))
+    return replace(events, columns={**events.columns, "kind": kind})
 
 
 def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses) -> Events:

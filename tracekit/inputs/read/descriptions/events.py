@@ -49,10 +49,13 @@ WHOLE = "@whole"
 HAS_ENTRY = "@entry"
 """The column that marks the lines which write one entry."""
 INSTANT = "instant"
+NO_KEY = "no key"
+"""The outcome of an error such as ``ErrNoKey``, until the call's function is known."""
 DATA = ("value", "old", "answer")
 NIL = r"^[<(]?(?:nil|null|NULL|None|undefined)[>)]?$"
 """Matches how programming languages print that there is no value. A word such as ``none`` may be a
 value."""
+MISSING_KEY = re.compile(r"(?i)(?:err(?:or)?|key).?not.?found|no.?(?:such.?)?key")
 NARROW = (
     "correct the template, or put a template for such lines before it, "
     "with the verb `ignore` if they do not matter"
@@ -283,7 +286,11 @@ def _without_brackets(values: Values) -> Values:
 def _outcome_of(word: str) -> str | None:
     if re.fullmatch(r"2\d\d", word):
         return "ok"
-    return OUTCOMES.get(word.lower()) or ("info" if TROUBLE.search(word) else None)
+    if word.lower() in OUTCOMES:
+        return OUTCOMES[word.lower()]
+    if not TROUBLE.search(word):
+        return None
+    return NO_KEY if MISSING_KEY.search(word) else "info"
 
 
 def _sum_of(text: str) -> int | None:
