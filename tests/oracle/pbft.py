@@ -90,15 +90,14 @@ def equivocation(rows: Sequence[Row]) -> set[Any]:
     }
 
 
-def votes(rows: Sequence[Row], phase: str, at: int, but: str | None = None) -> set[str]:
+def votes(rows: Sequence[Row], phase: str, case: Row, at: int) -> set[str]:
     """Whose matching messages a process had before an event."""
-    case = rows[at]
     same = [
         r
         for _, r in named(rows[:at], phase)
         if r["process"] == case["process"] and about(r) == about(case)
     ]
-    return {signer(row) for row in same} - {but}
+    return {signer(row) for row in same}
 
 
 def claims(rows: Sequence[Row], name: str) -> Iterator[int]:
@@ -111,29 +110,51 @@ def claims(rows: Sequence[Row], name: str) -> Iterator[int]:
             seen.add((row["process"], about(row)))
 
 
-def prepared_certificate(rows: Sequence[Row]) -> set[Any]:
-    """Commits without a pre-prepare and two prepares of backups. A primary needs no pre-prepare of
-    another; of view 1 only those are judged who know how it began.
+def last_restart(rows: Sequence[Row], case: Row, at: int) -> int | None:
+    """Where the replica last restarted before some place. It may count what it had signed by then,
+    even if that was never sent.
     """
-    broken = set()
-    for at in claims(rows, "commit"):
-        name = rows[at]["process"]
-        said = about(rows[at])
-        mine = [
-            by for i, has, by, what in proposals(rows) if i < at and has == name and what == said
-        ]
-        begun = said[0] == 0 or any(row["process"] == name for _, row in named(rows, "new_view"))
-        led = {by for _, _, by, what in proposals(rows) if what[0] == said[0]}
-        if mine:
-            primary = mine[0]
-        elif name in led:
-            primary = name
-        else:
-            primary = None
-        unproposed = not mine and begun and led and name not in led
-        if unproposed or len(votes(rows, "prepare", at, primary)) < QUORUM - 1:
-            broken.add(at)
-    return broken
+    own = [i for i, row in named(rows[:at], "restart") if row["process"] == case["process"]]
+    return max(own, default=None)
+
+
+def pre_prepare(rows: Sequence[Row], case: Row, at: int) -> tuple[bool, str | None]:
+    """Whether the replica may have had a pre-prepare before some place, and whose. A primary needs
+    none of another; of view 1 only those are judged who know how it began.
+    """
+    name = case["process"]
+    said = about(case)
+    signers = [by for i, has, by, what in proposals(rows) if i < at and (has, what) == (name, said)]
+    if signers:
+        return True, signers[0]
+    begun = said[0] == 0 or any(row["process"] == name for _, row in named(rows, "new_view"))
+    led = {by for _, _, by, what in proposals(rows) if what[0] == said[0]}
+    if name in led:
+        return True, name
+    return not (begun and led), None
+
+
+def is_prepared(rows: Sequence[Row], case: Row, at: int) -> bool:
+    """Whether the replica had a pre-prepare and two prepares of backups before some place."""
+    proposed, primary = pre_prepare(rows, case, at)
+    backups = votes(rows, "prepare", case, at)
+    crash = last_restart(rows, case, at)
+    if crash and pre_prepare(rows, case, crash)[0]:
+        backups.add(case["process"])
+    return proposed and len(backups - {primary}) >= QUORUM - 1
+
+
+def is_committed(rows: Sequence[Row], case: Row, at: int) -> bool:
+    signers = votes(rows, "commit", case, at)
+    crash = last_restart(rows, case, at)
+    if crash and is_prepared(rows, case, crash):
+        signers.add(case["process"])
+    return len(signers) >= QUORUM
+
+
+def prepared_certificate(rows: Sequence[Row]) -> set[Any]:
+    """Commits of requests that are not prepared."""
+    return {at for at in claims(rows, "commit") if not is_prepared(rows, rows[at], at)}
 
 
 def committed_certificate(rows: Sequence[Row]) -> set[Any]:
@@ -141,7 +162,7 @@ def committed_certificate(rows: Sequence[Row]) -> set[Any]:
     fetched them.
     """
     had = {(row["process"], about(row)) for _, row in named(rows, "commit")}
-    early = {at for at in claims(rows, "execute") if len(votes(rows, "commit", at)) < QUORUM}
+    early = {at for at in claims(rows, "execute") if not is_committed(rows, rows[at], at)}
     return {at for at in early if (rows[at]["process"], about(rows[at])) in had}
 
 

@@ -118,6 +118,8 @@ def anything(seed: int) -> list[Row]:
             )
         else:
             rows.append(new_view(draw, name, "n2" if name != "n2" else None))
+    for name in draw.choices(REPLICAS, k=draw.choice((0, 6))):
+        rows.insert(draw.randint(len(beginning()), len(rows)), row(name, "restart", "restart"))
     return rows
 
 

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 
 import numpy as np
@@ -258,11 +260,7 @@ def prepared_certificate(p: Pbft) -> Finding:
     is_own = p.commits.process == p.commits.signer
     commits = p.commits[is_own & p.honest[p.commits.signer]].first("process", *MATCH)
     had_pre_prepare, primary = _had_pre_prepare(p, commits)
-
-    # The primary counts toward the quorum through its pre-prepare, and not through a prepare.
-    had_prepares = _quorum_signed(
-        p, commits, p.prepares, "pbft.prepare", others=1, excluded=primary
-    )
+    had_prepares = _had_prepares(p, commits, primary)
 
     def describe(case: int) -> Violation:
         if had_pre_prepare[case] == NO:
@@ -326,17 +324,44 @@ def _had_pre_prepare(p: Pbft, commits: Messages) -> tuple[Answers, Int64]:
     return answers, primary
 
 
+def _had_prepares(p: Pbft, claims: Messages, primary: Int64) -> Answers:
+    """Whether each replica had enough prepares by then."""
+    unsent = _before_last_crash(p, claims, lambda then: _had_pre_prepare(p, then)[0])
+    # The primary counts toward the quorum through its pre-prepare, and not through a prepare.
+    return _quorum_signed(p, claims, p.prepares, "pbft.prepare", unsent, others=1, excluded=primary)
+
+
+def _was_prepared(p: Pbft, claims: Messages) -> Answers:
+    """Whether each replica was entitled to commit by then."""
+    had_pre_prepare, primary = _had_pre_prepare(p, claims)
+    return np.minimum(had_pre_prepare, _had_prepares(p, claims, primary))
+
+
+def _before_last_crash(p: Pbft, claims: Messages, ask: Callable[[Messages], Answers]) -> Answers:
+    """Asks about each claim as of its replica's latest crash. Without a crash, the answer is NO."""
+    is_stop = p.kind(Kind.CRASH, Kind.RESTART)
+    crashed_at = p.carry_forward(np.arange(len(is_stop)), is_stop)[claims.at]
+    has_crashed = crashed_at >= 0
+    answers = np.full(len(claims), NO)
+    if has_crashed.any():
+        answers[has_crashed] = ask(replace(claims, at=crashed_at)[has_crashed])
+    return answers
+
+
 def _quorum_signed(
     p: Pbft,
     claims: Messages,
     votes: Messages,
     name: str,
+    unsent: Answers,
     others: int = 0,
     excluded: Int64 | None = None,
 ) -> Answers:
     """Whether each claim's process then held matching messages from a quorum of distinct replicas.
 
     votes, name: the messages that count, and the name of their events.
+    unsent: whether the replica was entitled to its own message when it last crashed. It logs that
+        message before it sends it, so it may count one that nobody has seen.
     others: how many replicas count without a message.
     excluded: for each claim, the replica whose message does not count.
     """
@@ -353,7 +378,10 @@ def _quorum_signed(
     is_own = votes.signer[vote] == claims.process[claim]
     counts_own = isin(np.arange(len(claims)), claim[is_own])
     records_own = p.records_in_run(lambda run: run.named(name) & ~run.kind(Kind.RECEIVE))
-    may_lack_own = ~counts_own & (excluded != claims.process) & ~records_own[claims.process]
+    lacks_own = ~counts_own & (excluded != claims.process)
+    had_own = np.maximum(unsent, np.where(records_own[claims.process], NO, MAYBE))
+    signers += lacks_own & (had_own == YES)
+    may_lack_own = lacks_own & (had_own == MAYBE)
     too_few = p.enough(signers + may_lack_own, others) == NO
 
     # If no message ever matches, one digest may be of a batch and the other of a request.
@@ -394,7 +422,8 @@ def _witness(
 def committed_certificate(p: Pbft) -> Finding:
     """An honest replica executes a request only with matching commits of a quorum."""
     executed = p.executed.first("process", *MATCH)
-    had_commits = _quorum_signed(p, executed, p.commits, "pbft.commit")
+    unsent = _before_last_crash(p, executed, partial(_was_prepared, p))
+    had_commits = _quorum_signed(p, executed, p.commits, "pbft.commit", unsent)
 
     # A replica that was away fetches requests from others, with a proof that is not a commit
     # message.
@@ -450,7 +479,7 @@ def checkpoint(p: Pbft) -> Finding:
     # Where the recorded proof does not decide, the messages can show a quorum but not refute it.
     stable = _stable(p)
     by_proof = p.quorum_proof(stable.at)
-    by_messages = _quorum_signed(p, stable, messages, "pbft.checkpoint")
+    by_messages = _quorum_signed(p, stable, messages, "pbft.checkpoint", np.full(len(stable), NO))
     stable_by_quorum = every(
         stable,
         np.where(by_proof == MAYBE, np.maximum(by_messages, MAYBE), by_proof),

@@ -8,7 +8,7 @@ from __future__ import annotations
 from functools import partial
 
 from tracekit.analysis.parts.splitter import Partitioner, Splitter
-from tracekit.analysis.parts.splitters.choosing import by, columns, of_domain
+from tracekit.analysis.parts.splitters.choosing import by, columns, of_domain, stops
 from tracekit.base.arrays import Bool
 from tracekit.checks.pbft.messages import OF_VIEWS, VOTES, Pbft
 from tracekit.execution import Execution
@@ -26,11 +26,11 @@ def _fits(sample: Execution) -> bool:
 
 
 def _rows(names: tuple[str, ...], chunk: Trace) -> Bool:
-    return chunk.named(*names, *OF_VIEWS)
+    return chunk.named(*names, *OF_VIEWS) | stops(chunk)
 
 
 def _shared(column: str, chunk: Trace) -> Bool:
-    return chunk.named(*OF_VIEWS) | ~having(chunk, column)
+    return chunk.named(*OF_VIEWS) | stops(chunk) | ~having(chunk, column)
 
 
 def _partitioner(
