@@ -85,7 +85,8 @@ def steps_to_confirm(
     if execution.options.skew_ns:
         options += ["--skew", f"{execution.options.skew_ns}ns"]
 
-    for proposed in _descriptions(check, trace) if len(trace) <= MAX_EVENTS else ():
+    is_small = trace.outline is None and len(trace) <= MAX_EVENTS
+    for proposed in _descriptions(check, trace) if is_small else ():
         with suppress(TracekitError, OSError):
             lines = _used_lines(proposed, files)
             if lines and any(map(is_confirmed, _read(lines, files))):

@@ -105,7 +105,7 @@ class Guess(Statement):
         return guess
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Guess, (self.code, self.chosen, self.evidence, self.declare), vars(self.frozen())
+        return Guess, (self.code, self.chosen, self.evidence, self.declare), vars(self.untriable())
 
     def reduce_with_readings(self) -> tuple[Any, ...]:
         """Tells `pickle` to keep the alternatives ready to be tried.
@@ -127,12 +127,14 @@ class Guess(Statement):
             self.code, self.chosen, reword(self.evidence), self.declare, others, **self.facts
         )
 
-    def frozen(self) -> Guess:
-        """The guess as plain data, which outlives its input.
+    def untriable(self) -> Guess:
+        """The guess with alternatives that can be named but not tried. It outlives its input."""
+        others = (replace(other, reread=None, options={}) for other in self.alternatives)
+        return self.with_alternatives(others)
 
-        Its alternatives can be named but not tried.
-        """
-        others = [replace(other, reread=None, options={}) for other in self.alternatives]
+    def frozen(self) -> Guess:
+        """The untriable guess as plain data, which can be stored."""
+        others = self.untriable().alternatives
         facts = {name: fact for name, fact in self.facts.items() if name != DRAFT}
         return Guess(self.code, self.chosen, self.evidence, self.declare, others, **facts)
 

@@ -290,6 +290,7 @@ class Outline:
     events: by process, how many events it has. It is empty while the run goes on.
     by_column: whether other parts have events of the same period, so that messages may order more
         than the part shows.
+    is_only_part: whether the part has all events of the run that its checks read.
     lost_send: describes a receive in some part whose send is missing or not unique, once that has
         been looked for.
     """
@@ -302,6 +303,7 @@ class Outline:
     overlap: Mapping[str, int] = field(default_factory=dict, kw_only=True)
     events: Mapping[str, int] = field(default_factory=dict, kw_only=True)
     by_column: bool = field(default=False, kw_only=True)
+    is_only_part: bool = field(default=False, kw_only=True)
     lost_send: Statement | None = field(default=None, kw_only=True)
 
 
@@ -378,6 +380,11 @@ class Trace:
         Ask it what the run records at all.
         """
         return self if self.outline is None else self.outline.sample
+
+    @property
+    def has_other_parts(self) -> bool:
+        """Whether it is a part, and others have more of the events that its checks read."""
+        return self.outline is not None and not self.outline.is_only_part
 
     @property
     def run_seq(self) -> NDArray[np.int64]:

@@ -77,7 +77,7 @@ def encode(value: Any, tables: list[pa.Buffer]) -> Any:
                 value.evidence,
                 value.declare,
                 value.frozen().alternatives,
-                value.facts,
+                value.frozen().facts,
             )
             return {"guess": each(parts)}
         case Statement():

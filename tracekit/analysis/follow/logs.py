@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from tracekit.analysis.follow.inputs import Arrival
@@ -19,6 +20,7 @@ from tracekit.inputs.read.chunk_scope import not_in_chunks
 from tracekit.inputs.recognize.choice import has_lines
 from tracekit.inputs.whole.many_files import Origins
 from tracekit.inputs.whole.runs import as_run, join_aligned
+from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.run import SAMPLED
@@ -228,6 +230,10 @@ def _join(traces: Mapping[str, Trace], logs: Sequence[Log], config: Config) -> T
         rows = with_doubts_of_order(rows) if WEIGHT in rows else in_real_order(rows)
         origins[rows.declaring(config.settings(log.name).complete, None)] = (log.name,)
     run = as_run(_only_run(origins), config)
+    if any(account.reader == DRAFTED for account in run.accounts):
+        # A violation's lines are read again, to see whether the draft has misread them.
+        paths = (Path(log.name) for log in logs)
+        run = replace(run, files=tuple(path for path in paths if path.is_file()))
     for log in logs:
         if log.state.lost:
             entry = SetAside(log.name, LOST_LINES, log.state.lost)

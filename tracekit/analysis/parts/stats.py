@@ -136,7 +136,7 @@ def untriable(inferred: Iterable[str]) -> tuple[str, ...]:
 
     A verdict that one may change is unknown.
     """
-    return tuple(phrase.frozen() if isinstance(phrase, Guess) else phrase for phrase in inferred)
+    return tuple(phrase.untriable() if isinstance(phrase, Guess) else phrase for phrase in inferred)
 
 
 def count_on(summaries: Sequence[ChunkSummary]) -> tuple[list[ChunkSummary], list[Int64]]:

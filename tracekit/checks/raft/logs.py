@@ -404,7 +404,7 @@ class Logs:
         raft = self.raft
         policy = raft.assumed_whole
         server = raft.process[changes.at]
-        is_cut = policy.may_end_early[server] | (raft.trace.outline is not None)
+        is_cut = policy.may_end_early[server] | raft.trace.has_other_parts
 
         # Where servers are seen to put back what they remove, a log may well end in between.
         is_restored = (self.changes.until > self.changes.at) & (self.changes.replaced == 0)

@@ -60,7 +60,7 @@ def voted_by_states(raft: ServerStates, won: Leaders, votes: Votes) -> Answers:
 
 def _have_no_vote_left(raft: ServerStates, won: Leaders, votes: Votes) -> Bool:
     """Shape (elections, names): who has a recorded vote in that term, or records all its votes."""
-    is_complete = raft.gaps.declared_complete and raft.trace.outline is None
+    is_complete = raft.gaps.declared_complete and not raft.trace.has_other_parts
     have_none = np.full((len(won), len(raft.names)), is_complete)
     election, vote = won.join(votes, "term")
     have_none[election, votes.voter[vote]] = True
@@ -91,7 +91,7 @@ def _is_seen_long_enough(raft: ServerStates, won: Leaders) -> Bool:
     Logs that nothing orders may cover different periods, and a part of a run ends where it was cut.
     """
     is_ordered = raft.one_recorder or raft.sections.any(raft.execution.messages.send_of >= 0)
-    if is_ordered and raft.trace.outline is None:
+    if is_ordered and not raft.trace.has_other_parts:
         return np.ones((len(won), len(raft.names)), np.bool_)
     goes_past = raft.assumed_whole.goes_past(np.arange(len(raft.names)), won.at[:, None])
     return goes_past | ends_unable_to_vote(raft, won)
@@ -117,7 +117,7 @@ def _is_cast_there(raft: ServerStates, vote: Int64, election: Int64) -> Bool:
     States may be polled if the election has no event of its own, or if the voter ever repeats an
     unchanged state. A part of a run may lack those repeats.
     """
-    if raft.trace.outline is not None:
+    if raft.trace.has_other_parts:
         return np.zeros(len(vote), np.bool_)
     shows_vote = raft.kind(Kind.INTERNAL) & raft.present("raft.vote")
     is_unchanged = (raft.vote == raft.before(raft.vote)) & (raft.term == raft.before(raft.term))

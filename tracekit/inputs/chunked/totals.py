@@ -169,14 +169,14 @@ class Totals:
         current: dict[str | Tally, str] = {}
         for statement in chunk.inferred:
             if isinstance(statement, Guess) and _is_handed_on(statement):
-                subject = self._add_guess(statement.frozen())
+                subject = self._add_guess(statement.untriable())
                 current[subject] = ""
             elif counted := tally_of(statement):
                 tally, rows = counted
                 self.tallies[tally] = self.tallies.get(tally, 0) + rows
                 current[tally] = ""
             elif isinstance(statement, Guess):
-                current[statement] = statement.frozen()
+                current[statement] = statement.untriable()
             else:
                 current[statement] = statement
 
