@@ -150,12 +150,16 @@ def extent(values: Int64, valid: Bool) -> tuple[int, int]:
 
 @kernel
 def dense(values: Int64, valid: Bool, low: int, dense_out: Int64) -> None:
-    """Subtracts the lowest value from each, and gives -1 for invalid ones.
+    """Subtracts `low` from each value, and gives -1 for invalid ones and for those below it.
 
     If `valid` is empty, all are valid.
     """
     for row in range(len(values)):
-        dense_out[row] = values[row] - low if len(valid) == 0 or valid[row] else -1
+        # The distance to a value far below might not fit in 64 bits.
+        if (len(valid) == 0 or valid[row]) and values[row] >= low:
+            dense_out[row] = values[row] - low
+        else:
+            dense_out[row] = -1
 
 
 @kernel
