@@ -21,6 +21,7 @@ from tracekit.inputs.parse.times.columns import SAMPLE, parse_times, rank_times
 from tracekit.inputs.parse.times.dates import as_typed
 from tracekit.inputs.parse.times.finding import (
     anywhere,
+    avoid_values,
     extract_times,
     find_candidates,
     find_spelling,
@@ -35,8 +36,11 @@ from tracekit.trace.memory import shared
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary import find_field
 
 PLACES = {"line", "index"}
+DATA = ("key", "value", "txn", "peer")
+"""The fields of the schema that hold a line's own text, but never its time."""
 
 
 def find_in_columns(log: Trace, names: Sequence[str]) -> Evidence | None:
@@ -87,7 +91,10 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
     if not len(sample):
         return None
 
-    for expression in find_candidates(texts[0].as_py(), sample):
+    for candidate in find_candidates(texts[0].as_py(), sample):
+        expression = avoid_values(candidate, _lines_with_values(log, rows, texts))
+        if expression is None:
+            continue
         if len(texts) <= rows.max():
             if not _starts_like_a_clock(log, rows, extract_times(texts, expression)):
                 continue
@@ -98,6 +105,20 @@ def find_in_lines(log: Trace, file: Path) -> Evidence | None:
         if evidence and _is_time(evidence, written):
             return evidence
     return _find_above(log, file, rows, texts)
+
+
+def _lines_with_values(log: Trace, rows: Int64, texts: pa.Array) -> list[tuple[str, list[str]]]:
+    """Returns the first lines, each with the values that checks read from its events."""
+    names = [name for name in log.columns if name in DATA or find_field(name)]
+    lines = []
+    first_events = np.flatnonzero(rows < min(len(texts), rows.min() + SAMPLE))
+    for row in unique(rows[first_events]).tolist():
+        values = []
+        for event in first_events[rows[first_events] == row][:SAMPLE].tolist():
+            values.append(log.processes[log.process[event]])
+            values += [str(log.columns[name].at(event)) for name in names]
+        lines.append((texts[row].as_py(), values))
+    return lines
 
 
 def _find_above(log: Trace, file: Path, rows: Int64, start: pa.Array) -> Evidence | None:

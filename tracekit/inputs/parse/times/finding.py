@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 
 import pyarrow as pa
 
@@ -21,6 +21,8 @@ PREFIX = (
     r"|[A-Za-z][\w.-]{0,30} *[|:][ \t\[(<]*){0,3}?"
 )
 """Matches what may precede a line's timestamp: a level, a day, or the name of a logger."""
+MAX_SEARCHED = 1000
+"""Python's expressions may backtrack, so they get only this many characters of a line."""
 
 Place = Callable[[str], str]
 """Turns a spelling into an expression with the group `time`."""
@@ -80,3 +82,36 @@ def _named_cell(header: str) -> str | None:
 def extract_times(lines: pa.Array, expression: str) -> Values:
     """Returns the time of each line as it is written."""
     return Values.of_bulk(extract_groups(lines, expression).flatten()[0])
+
+
+def avoid_values(expression: str, lines: Iterable[tuple[str, Collection[str]]]) -> str | None:
+    """Adapts an expression for times to lines whose values look like times too.
+
+    lines: a few lines, each with its values that are known to mean something else.
+
+    Suppose that the value is ``[7]``. If most lines are like this, the result is:
+
+        [3] a wrote [7]         the expression itself
+        a wrote [7] at [3]      one that finds its last match
+        a wrote [7]             None
+    """
+    with_times = only_values = value_first = value_last = 0
+    for line, values in lines:
+        times = [match["time"] for match in re.finditer(expression, line[:MAX_SEARCHED])]
+        if not times:
+            continue
+        marked = " ".join(set(values))
+        is_value = [_count(time, line) <= _count(time, marked) for time in times]
+        with_times += 1
+        only_values += all(is_value)
+        value_first += is_value[0]
+        value_last += is_value[-1]
+
+    if 2 * only_values > with_times:
+        return None
+    return f"^.*(?:{expression})" if value_first > value_last else expression
+
+
+def _count(time: str, text: str) -> int:
+    """Returns how often a time occurs, other than within a longer number."""
+    return len(re.findall(rf"(?<!\d){re.escape(time)}(?!\d)", text))

@@ -106,6 +106,7 @@ class Accountant:
         matches: Sequence[Matches],
         is_free: Bool,
         leftovers: Leftovers,
+        announcements: Int64,
     ) -> None:
         self.log = log
         self.ledger = ledger
@@ -115,7 +116,7 @@ class Accountant:
         is_other[leftovers.misfits] = False
         is_other[leftovers.undecoded] = False
         self.others = np.flatnonzero(is_other)
-        self.near_misses = leftovers.near_rows
+        self.near_misses = np.setdiff1d(leftovers.near_rows, announcements)
         ledger.undecoded = log.numbers[leftovers.undecoded] - 1
         ledger.use(log.numbers[~is_free])
         for some in matches:

@@ -16,6 +16,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.base.words import shorten
 from tracekit.inputs.parse.numbers import parse_integer
+from tracekit.inputs.parse.outcomes import read_outcome
 from tracekit.inputs.parse.times.columns import Times, parse_times
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.rejects import Rejects
@@ -33,7 +34,6 @@ from tracekit.inputs.read.language.description import (
     own_column,
 )
 from tracekit.inputs.read.language.mapping import Source
-from tracekit.inputs.read.mappings.events.blanks import OUTCOMES, TROUBLE
 from tracekit.inputs.read.mappings.events.channels import channel_contents
 from tracekit.inputs.read.mappings.events.column_reader import ColumnReader, type_of
 from tracekit.inputs.read.mappings.events.from_rows import Events
@@ -286,11 +286,8 @@ def _without_brackets(values: Values) -> Values:
 def _outcome_of(word: str) -> str | None:
     if re.fullmatch(r"2\d\d", word):
         return "ok"
-    if word.lower() in OUTCOMES:
-        return OUTCOMES[word.lower()]
-    if not TROUBLE.search(word):
-        return None
-    return NO_KEY if MISSING_KEY.search(word) else "info"
+    outcome = read_outcome(word)
+    return NO_KEY if outcome == "info" and MISSING_KEY.search(word) else outcome
 
 
 def _sum_of(text: str) -> int | None:

@@ -190,7 +190,8 @@ class Fields:
                 continue
             fields[name], is_doubtful = headers.look_up(some.rows, process)
             is_field = name not in settings and self.description.column_of(some.line, clause, name)
-            if (is_field and clause.is_event) or name in _references(settings):
+            is_used = (is_field and clause.is_event) or name in _references(settings)
+            if is_used and self._are_exact(some):
                 self._doubtful.append(
                     (name, some.rows[is_doubtful], fields[name].present[is_doubtful])
                 )
@@ -242,10 +243,14 @@ class Fields:
             name: values.or_else(inherited.get(name, values)) for name, values in fields.items()
         }
 
+    def _are_exact(self, some: Matches) -> bool:
+        """Whether these lines are read, as opposed to those that only resemble a template."""
+        return any(some is own for own in self.matches)
+
     def _count(self, some: Matches, process: Values, counter: str) -> dict[str, Values]:
         groups = deduplicate(process).codes
         numbers = count_within(self.runs[some.rows], groups)
-        if self.log.scope.is_chunked and any(some is own for own in self.matches):
+        if self.log.scope.is_chunked and self._are_exact(some):
             numbers = self.log.scope.count_on(
                 f"{some.line}: {counter}", self.log.numbers[some.rows], groups, numbers
             )

@@ -23,6 +23,7 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.descriptions.account import Accountant
 from tracekit.inputs.read.descriptions.columns import Columns
+from tracekit.inputs.read.descriptions.doubts.announcements import find_announcements
 from tracekit.inputs.read.descriptions.doubts.late_lines import doubt_late_lines
 from tracekit.inputs.read.descriptions.doubts.near_misses import doubt_near_misses
 from tracekit.inputs.read.descriptions.doubts.placeholders import (
@@ -107,9 +108,8 @@ def _read(
 
     fields = Fields(log, description, matches, columns)
     batches = list(fields.batches(matches))
-    translator = Translator(
-        log, description, find_line_times(columns, matches, batches, mapping.zone), mapping.zone
-    )
+    line_times = find_line_times(columns, description, matches, batches, mapping.zone)
+    translator = Translator(log, description, line_times, mapping.zone)
     events = translator.translate(batches)
     if not mapping.drafted:  # This names the value that is not a number.
         mistyped = list(fields.batches(leftovers.mistyped))
@@ -119,6 +119,7 @@ def _read(
     traces = []
     doubts_of_zones = list(doubt_zone_names(log, translator.line_times))
     near_rows = leftovers.near_rows
+    announcements = find_announcements(fields, batches, leftovers.near_misses)
     doubts_of_late_lines = doubt_late_lines(log, events, fields.runs)
     for number, own in split_runs(events, fields.runs, near_rows):
         guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
@@ -131,9 +132,9 @@ def _read(
             guesses.made += doubt_long_names(description, guesses)
         if len(rows := near_rows[fields.runs[near_rows] == number]):
             read_all = partial(_read_one, partial(reread, reads_near_misses=True), number, mapping)
-            guesses.made.append(doubt_near_misses(log, rows, read_all))
+            guesses.made.append(doubt_near_misses(log, rows, announcements, read_all))
         traces.append(build_run(path, own, translator, guesses, number))
-    accountant = Accountant(log, ledger, matches, matcher.is_free, leftovers)
+    accountant = Accountant(log, ledger, matches, matcher.is_free, leftovers, announcements)
     last = accountant.close(traces.pop(), mapping, batches)
     traces = [replace(trace, accounts=last.accounts, set_aside=last.set_aside) for trace in traces]
     traces.append(last)

@@ -16,6 +16,7 @@ from tracekit.inputs.parse.times.finding import (
     TIMESTAMP,
     as_word,
     at_start,
+    avoid_values,
     extract_times,
     find_spelling,
 )
@@ -25,12 +26,17 @@ from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.log import Log, scatter
 from tracekit.inputs.read.descriptions.matching import Matches
+from tracekit.inputs.read.language.description import Description
 from tracekit.trace.columns import matching
 from tracekit.trace.guesses import Alternative, Guess
 
 
 def find_line_times(
-    columns: Columns, matches: Sequence[Matches], batches: Sequence[Batch], zone: int | None
+    columns: Columns,
+    description: Description,
+    matches: Sequence[Matches],
+    batches: Sequence[Batch],
+    zone: int | None,
 ) -> Times | None:
     """Returns the time of each row, unless all events give their own.
 
@@ -42,7 +48,7 @@ def find_line_times(
     if not untimed:
         return None
     rows = unique(np.concatenate([batch.rows for batch in untimed]))
-    for written, unit in _find_candidates(columns, matches, rows):
+    for written, unit in _find_candidates(columns, description, matches, rows):
         if not written.present[rows].all():
             written = log.carry_down(written)
         elif log.scope.is_chunked:
@@ -77,11 +83,12 @@ def doubt_zone_names(log: Log, times: Times | None) -> Iterator[Guess]:
 
 
 def _find_candidates(
-    columns: Columns, matches: Sequence[Matches], rows: Int64
+    columns: Columns, description: Description, matches: Sequence[Matches], rows: Int64
 ) -> Iterator[tuple[Values, str | None]]:
     """Yields the strings that may be the rows' times, each with the unit in its column's name."""
     log = columns.log
-    if columns.table is None and (expression := _choose_expression(log, matches, rows)):
+    expression = _choose_expression(log, matches, rows) if columns.table is None else None
+    if expression and avoid_values(expression, _first_lines(log, description, matches)):
         yield _extract(log, rows, expression), None
     for name, sample in columns.at(rows[:SAMPLE], COLUMNS).items():
         if sample.present.all():
@@ -89,6 +96,20 @@ def _find_candidates(
                 scatter([(rows, columns.at(rows, [name])[name])], len(log)),
                 name.partition("_")[2] or None,
             )
+
+
+def _first_lines(
+    log: Log, description: Description, matches: Sequence[Matches]
+) -> Iterator[tuple[str, list[str]]]:
+    """Yields each template's first line, with the values that it marks as anything but a time."""
+    first = np.zeros(1, np.int64)
+    for some in (some for some in matches if len(some.rows)):
+        values = [
+            own.take(first).texts()[0].as_py() or ""
+            for name, own in some.values.items()
+            if description.is_data(some.line, name)
+        ]
+        yield log.texts[some.rows[0]].as_py(), values
 
 
 def _choose_expression(log: Log, matches: Sequence[Matches], rows: Int64) -> str | None:

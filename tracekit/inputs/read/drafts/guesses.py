@@ -21,6 +21,7 @@ from tracekit.inputs.parse.numbers import (
     may_have_separators,
     notation_of,
 )
+from tracekit.inputs.parse.outcomes import is_negated_error
 from tracekit.inputs.parse.times.dates import NO_TIME, without_exponent
 from tracekit.inputs.parse.times.spellings import TIMES, unit_of_times
 from tracekit.inputs.parse.words import WORDS, split_words
@@ -128,7 +129,7 @@ def words(name: str) -> list[str]:
 
 def outcome_of(text: str) -> str | None:
     """Returns ok, fail or info if a word or an HTTP status says how a call ended."""
-    if MISSING.fullmatch(text) or text.lower() in listed("@succeeded"):
+    if MISSING.fullmatch(text) or text.lower() in listed("@succeeded") or is_negated_error(text):
         return "ok"
     if re.fullmatch(r"[2-5]\d\d", text):
         if text < "300" and text != "202":

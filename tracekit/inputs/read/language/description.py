@@ -149,6 +149,14 @@ class Description:
             return None
         return column
 
+    def is_data(self, line: Line, field: str) -> bool:
+        """Whether one of a line's verbs reads a field, and not as a time or a logical clock."""
+        if TIME_FIELD.fullmatch(field) or field in ("lamport", "vclock"):
+            return False
+        return any(
+            self.column_of(line, clause, field) for clause in line.clauses if clause.is_event
+        )
+
     def _gives_current_term(self, line: Line, clause: Clause) -> bool:
         """Whether `term` is the server's, as it is shared with other lines or is a second term."""
         is_own = "term" in (*line.placeholders, *clause.settings)

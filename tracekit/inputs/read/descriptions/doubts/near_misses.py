@@ -10,7 +10,7 @@ from itertools import groupby
 
 import numpy as np
 
-from tracekit.base.arrays import Int64
+from tracekit.base.arrays import Int64, isin
 from tracekit.base.statements import Assumed
 from tracekit.base.words import clean, listed
 from tracekit.inputs.parse.regex.expressions import Expression
@@ -29,7 +29,7 @@ from tracekit.inputs.read.descriptions.templates import (
 )
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
-from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 QUOTED_LINES = 3
@@ -60,16 +60,28 @@ def compile_near(line: Line, description: Description) -> Expression:
     return Expression(f"(?i){exact.text}", exact.groups)
 
 
-def doubt_near_misses(log: Log, rows: Int64, reread: Callable[[], Trace]) -> Guess:
+def doubt_near_misses(
+    log: Log, rows: Int64, announcements: Int64, reread: Callable[[], Trace]
+) -> Guess:
     """Returns the guess that the near misses in some rows mean nothing."""
+    advice = "give them a template"
+    doubtful = rows[~isin(rows, announcements)]
+    if len(doubtful):
+        other = Alternative("such lines are read too", _quote_rarest(log, doubtful), advice, reread)
+    else:
+        # An announced step may take effect before it is logged, which can explain a violation.
+        reading = "steps take effect when they are announced"
+        evidence = _quote_rarest(log, rows)
+        other = Alternative(reading, evidence, advice, reread, reverses=(VIOLATION,))
+    return Guess(Assumed.READER, NOT_EVENTS, "assumed", "describe them with => ignore", [other])
+
+
+def _quote_rarest(log: Log, rows: Int64) -> str:
     shapes = mask(log.texts_at(rows)).codes
     _, firsts, counts = np.unique(shapes, return_index=True, return_counts=True)
     rarest = rows[firsts[np.argsort(counts, kind="stable")[:QUOTED_LINES]]]
     quotes = [f'{log.place(row)} says "{log.text(row)}"' for row in rarest]
-    other = Alternative(
-        "such lines are read too", clean(listed(quotes)), "give them a template", reread
-    )
-    return Guess(Assumed.READER, NOT_EVENTS, "assumed", "describe them with => ignore", [other])
+    return clean(listed(quotes))
 
 
 def doubts_of_near_misses(log: Trace) -> tuple[str, ...]:

@@ -12,6 +12,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 
+from tracekit.inputs.parse.outcomes import is_negated_error
 from tracekit.inputs.read.drafts.guesses import (
     CALLS,
     LOCK_MODES,
@@ -470,10 +471,18 @@ def call(s: Sentence) -> Reading | None:
         if any_of("@not_found").search(phrase):
             return Reading("read ok", verb, slots | {"value": None})
 
-    outcomes = {OUTCOMES[word] for k in outcome_words for word in s.at(k).words if word in OUTCOMES}
+    outcomes = {outcome for k in outcome_words for outcome in _outcomes_at(s, k)}
     default = "invoke" if start_signs and not s.positions("@returns") else "ok"
     kind = next((word for word in ("info", "fail", "ok") if word in outcomes), default)
     return Reading(f"{f} {kind}", verb, slots)
+
+
+def _outcomes_at(s: Sentence, position: int) -> set[str]:
+    """Returns what a token says about a call's end. The token before it may negate it."""
+    token = s.at(position)
+    if is_negated_error(f"{s.at(position - 1).text} {token.text}"):
+        return {"ok"}
+    return {OUTCOMES[word] for word in token.words if word in OUTCOMES}
 
 
 def _fill_operands(

@@ -14,6 +14,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, order_by
 from tracekit.history.models import MODELS
 from tracekit.history.models.objects import COUNTING
+from tracekit.inputs.parse.outcomes import is_negated_error
 from tracekit.inputs.parse.times.dates import nanoseconds
 from tracekit.inputs.parse.words import split_words
 from tracekit.inputs.read.drafts.guesses import (
@@ -735,5 +736,7 @@ def _phase(text: str) -> str:
 
     An unknown phrase is returned as it is, so that its lines are reported.
     """
+    if is_negated_error(text):
+        return "ok"
     kinds = {KINDS.get(word) for word in split_words(text)}
     return next((kind for kind in ("info", "fail", "ok", "invoke") if kind in kinds), text)

@@ -16,6 +16,7 @@ import numpy as np
 from tracekit.base.arrays import Bool
 from tracekit.base.words import listed
 from tracekit.history.sessions import READS
+from tracekit.inputs.parse.outcomes import read_outcome
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.mappings.guessing import Guesses
@@ -25,14 +26,6 @@ from tracekit.trace.columns import matching
 from tracekit.trace.guesses import Alternative
 from tracekit.trace.schema import KINDS
 
-OUTCOMES = {"ok": "ok", "true": "ok", "success": "ok", "fail": "fail"}
-"""The meanings of outcomes that the mapping does not translate."""
-TROUBLE = re.compile(
-    r"(?i)info|false|time.{0,3}out|err|fail|unknown|indeterm|refus|reset|unavail|unreach|exception|abort|cancel|lost|"
-    r"crash|pending|deadline|denied|reject|conflict|busy|closed|broken|eof|mismatch|^(?!404)[45]\d\d\b"
-)
-"""Matches the other outcomes that are understood. They mean that nobody knows whether the call took
-effect."""
 SYNONYMS = {
     "outcome": (
         "every call succeeded",
@@ -113,14 +106,10 @@ class Blanks:
         if outcome is None:
             return Values.constant("ok", len(self.table))
         kinds = outcome.map(
-            lambda word: word if str(word) in KINDS else OUTCOMES.get(str(word).lower(), "info")
+            lambda word: word if str(word) in KINDS else read_outcome(str(word)) or "info"
         )
-        strange = [
-            word
-            for word in outcome.labels
-            if word.lower() not in OUTCOMES and not TROUBLE.search(word)
-        ]
-        if strange := [word for word in strange if word not in KINDS]:
+        strange = [word for word in outcome.labels if word not in KINDS and not read_outcome(word)]
+        if strange:
             reason = (
                 f"the outcome is not understood; map it under `outcome` in {self.mapping.title}"
             )
@@ -172,7 +161,7 @@ class Blanks:
             for name in [name for name in names if name in columns and part not in columns][:1]:
                 words = columns[name].labels[:100]
                 if part == "outcome":
-                    telling = [word for word in words if TROUBLE.search(word)]
+                    telling = [word for word in words if read_outcome(word) in ("fail", "info")]
                 else:
                     telling = words[1:]
                 if telling:
