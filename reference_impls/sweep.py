@@ -5,6 +5,9 @@ For example: ``python -m reference_impls.sweep raft --seeds 300``.
 Every run must hold, with all of its claims decided. Each seed draws its faults from those that the
 protocol tolerates. The seeds cycle through all supported networks and several cluster sizes, unless
 you name one. The exit code is 0 if all runs hold. ``all`` runs every protocol.
+
+``--fault mid-step-crash`` gives every run that fault: alone with an even seed, and beside the drawn
+ones with an odd seed. ``all`` then means the protocols that tolerate it.
 """
 
 from __future__ import annotations
@@ -17,6 +20,8 @@ from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 
+from reference_impls.runtime.faults import FAULTS
+from reference_impls.runtime.schedule import draw_faults
 from tracekit.protocols import NETWORKS, Protocol, Simulation, protocols
 from tracekit.trace.run import PROGRESS
 
@@ -33,8 +38,13 @@ def main() -> int:
     )
     parser.add_argument("--nodes", type=int, help="the number of nodes (default: several sizes)")
     parser.add_argument("--jobs", type=int, default=1, help="the number of parallel processes")
+    parser.add_argument("--fault", choices=FAULTS, metavar="NAME", help="a fault for every run")
     arguments = parser.parse_args()
     names = sorted(protocols()) if arguments.protocol == "all" else [arguments.protocol]
+    if arguments.fault:
+        names = [name for name in names if arguments.fault in protocols()[name].faults]
+    if not names:
+        parser.error(f"no chosen protocol tolerates the fault {arguments.fault}")
     return max(_sweep(name, arguments) for name in names)
 
 
@@ -92,8 +102,15 @@ def _simulations(protocol: Protocol, arguments: argparse.Namespace) -> Iterator[
             nodes=arguments.nodes or sizes[seed // 3 % len(sizes)],
             seed=seed,
             network=arguments.network or protocol.networks[seed % len(protocol.networks)],
+            faults=faults_with(arguments.fault, protocol, seed) if arguments.fault else None,
             operations=arguments.operations,
         )
+
+
+def faults_with(fault: str, protocol: Protocol, seed: int) -> tuple[str, ...]:
+    """Returns a fault alone, or with the drawn ones if the seed is odd."""
+    drawn = draw_faults(seed, protocol.faults) if seed % 2 else ()
+    return (fault, *drawn)
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ from reference_impls.runtime.plan import Plan
 from reference_impls.runtime.process import Process, Stable
 from reference_impls.runtime.recording import Recording
 from reference_impls.runtime.simulator import Host, Simulator
+from reference_impls.runtime.world import ChooseCrash
 
 
 class Cluster:
@@ -41,7 +42,10 @@ class Cluster:
             random = plan.random(name)
             self._add_host(name, lambda index=index, random=random: plan.make_node(index, random))  # type: ignore[misc]  # bound at once
         self.nemesis = Nemesis(
-            self, plan.random("faults"), pace=max(1.0, plan.simulation.operations / 1000)
+            self,
+            plan.random("faults"),
+            pace=max(1.0, plan.simulation.operations / 1000),
+            repair_ns=plan.repair_ns,
         )
 
     def run(self) -> Recording:
@@ -123,6 +127,10 @@ class Cluster:
         self.simulator.crash(host)
         if not keep:
             host.stable = Stable()
+
+    def crash_in_steps(self, name: str, choose: ChooseCrash | None) -> None:
+        """Lets `choose` crash the process within each further step."""
+        self.simulator.hosts[name].choose_crash = choose
 
     def restart(self, name: str) -> None:
         """Restarts a crashed process, unless it had finished."""

@@ -3,9 +3,10 @@
 A protocol never touches a socket, a clock or a disk.
 
 A *step* is one call of `on_start`, `on_message` or `on_timer`. It returns its effects in the order
-in which they must happen. The simulator performs a step atomically, so crashes happen between
-steps. A real process may be killed after any row of a step, and its stable state then matches the
-rows that it recorded (`tcp/storage.py`).
+in which they must happen. A process may crash between any two of them, so what must survive together
+belongs in one `Persist`. The simulator does that with the fault ``mid-step-crash``
+(`crash_points.py`). A real process may be killed after any row of a step, and its stable state then
+matches the rows that it recorded (`tcp/storage.py`).
 
 Steps become rows of the trace as follows:
 

@@ -17,8 +17,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from random import Random
 
+from reference_impls.runtime.crash_points import CrashPoints
+from reference_impls.runtime.effects import Effect
 from reference_impls.runtime.network import MILLISECOND
 from reference_impls.runtime.world import World
 
@@ -80,7 +83,9 @@ class Fault:
     pause, lasting: the ranges, in ms, of the time between two such faults and of their duration.
         Without a pause, the fault lasts for the whole run.
     delays: whether messages may arrive later than the network promises.
-    simulated: whether it needs the simulator, because real processes on one machine share a clock.
+    simulated: whether it needs the simulator, which controls each process's clock and steps.
+    on_request: whether it occurs only if it is named. Drawing a new fault would change the run
+        that each seed gives.
     """
 
     meaning: str
@@ -92,6 +97,7 @@ class Fault:
     lasting: tuple[float, float] = (200, 600)
     delays: bool = False
     simulated: bool = False
+    on_request: bool = False
 
 
 @dataclass(eq=False)
@@ -102,17 +108,22 @@ class Nemesis:
     ----------
     pace: scales the pauses between faults, with 1.0 for a run of a few seconds. The number of
         faults should not grow with the length of the run, because every restart replays the log.
+    repair_ns: how long random crashes pause after a restart.
     happened: the names of the faults that actually started.
     most_down: the maximum number of nodes that were down at once.
+    repairs: how many processes have restarted within the last `repair_ns`.
     """
 
     world: World
     random: Random
     pace: float
+    repair_ns: int = 0
     happened: dict[str, None] = field(default_factory=dict)
     most_down: int = 0
     stopped: bool = False
     active: set[Step] = field(default_factory=set)
+    crash_points: CrashPoints = field(default_factory=CrashPoints)
+    repairs: int = 0
 
     def begin(self, names: Iterable[str], ambushes: Sequence[Ambush] = ()) -> None:
         """Starts injecting the named faults at random, and arms the ambushes."""
@@ -146,14 +157,40 @@ class Nemesis:
 
         None means no limit.
         """
-        world = self.world
-        down = sum(not world.is_up(node) for node in world.nodes)
-        is_node = name in world.nodes
-        if not world.is_up(name) or (is_node and within is not None and down >= within):
+        if not self._may_crash(name, within):
             return False
-        world.crash(name, keep)
-        self.most_down = max(self.most_down, down + is_node)
+        self._count_crash(name)
+        self.world.crash(name, keep)
         return True
+
+    def choose_crash(self, step: Step, effects: Sequence[Effect]) -> int | None:
+        """Returns after how many effects a process crashes, if at all, and plans its restart."""
+        name = step.process
+        within = self.minority() if step.drawn else None
+        if self.stopped or not self._may_crash(name, within):
+            return None
+        performed = self.crash_points.choose(effects, self.random)
+        if performed is not None:
+            self._count_crash(name)
+            # Some bugs show only if it is back before the others notice, and some only if not.
+            downtime = self.random.choice([(1, 20), (20, 400)])
+            self.world.later(self.duration(*downtime), lambda: self.restart(name))
+        return performed
+
+    def _may_crash(self, name: str, within: int | None) -> bool:
+        if not self.world.is_up(name):
+            return False
+        if within is None or name not in self.world.nodes:
+            return True
+        return self._nodes_down() < within and not self.repairs
+
+    def _count_crash(self, name: str) -> None:
+        """Counts a process that is about to crash."""
+        is_node = name in self.world.nodes
+        self.most_down = max(self.most_down, self._nodes_down() + is_node)
+
+    def _nodes_down(self) -> int:
+        return sum(not self.world.is_up(node) for node in self.world.nodes)
 
     def minority(self) -> int:
         """The maximum number of nodes that random faults keep down at once."""
@@ -161,8 +198,15 @@ class Nemesis:
 
     def restart(self, name: str) -> None:
         """Restarts a crashed process."""
-        if not self.world.is_up(name):
-            self.world.restart(name)
+        if self.world.is_up(name):
+            return
+        self.world.restart(name)
+        if self.repair_ns:
+            self.repairs += 1
+            self.world.later(self.repair_ns, self._end_repair)
+
+    def _end_repair(self) -> None:
+        self.repairs -= 1
 
     def block(self, name: str, groups: Sequence[Sequence[str]], one_way: bool = False) -> None:
         """Blocks messages from each group to the later ones, and back unless `one_way` is set."""
@@ -339,6 +383,11 @@ def _crash(nemesis: Nemesis, step: Step, keep: bool = True) -> bool:
     return begun
 
 
+def _crash_mid_step(nemesis: Nemesis, step: Step) -> bool:
+    nemesis.world.crash_in_steps(step.process, partial(nemesis.choose_crash, step))
+    return True
+
+
 def _slow(nemesis: Nemesis, step: Step) -> bool:
     nemesis.world.slow(step.process, step.time_ns)
     nemesis.note("slow", **{"fault.process": step.process, "fault.service_ns": step.time_ns})
@@ -454,6 +503,15 @@ FAULTS: Mapping[str, Fault] = {
         lambda n, s: n.restart(s.process),
         (300, 900),
         (50, 600),
+    ),
+    "mid-step-crash": Fault(
+        "nodes crash between two writes or sends of one step, and restart (only if you name it)",
+        ("process",),
+        lambda n: [Step(name) for name in n.world.at_risk],
+        _crash_mid_step,
+        lambda n, s: n.world.crash_in_steps(s.process, None),
+        simulated=True,
+        on_request=True,
     ),
 }
 """Every fault by name. Its event has the same name, except for crashes, which are events of the

@@ -71,6 +71,7 @@ class Design:
     tolerates: the names of the faults that a correct run must tolerate.
     not_tolerated: gives the faults that it does not tolerate under the given settings.
     f: gives how many of n nodes may be faulty.
+    repair_ns: the time that it needs to replace the data that a node has lost in a crash.
     strategies: the Byzantine strategies by name, if it tolerates Byzantine nodes. `settings` then
         includes `byzantine.settings`.
     model: the sequential specification of the clients' operations, if there is one.
@@ -99,6 +100,7 @@ class Design:
     tolerates: Sequence[str] = tuple(FAULTS)
     not_tolerated: Callable[[Mapping[str, str]], Sequence[str]] = lambda settings: ()
     f: Callable[[int], int] = lambda nodes: (nodes - 1) // 2
+    repair_ns: int = 0
     strategies: Mapping[str, type[Strategy]] = field(default_factory=dict)
     model: str | None = None
     arguments: Callable[[Simulation, int], Mapping[str, Any]] = lambda simulation, index: {}
@@ -144,6 +146,11 @@ class Plan:
     def tolerates(self) -> Sequence[str]:
         """The faults that the protocol tolerates under this run's settings."""
         return self.design.tolerated(self.simulation.settings)
+
+    @property
+    def repair_ns(self) -> int:
+        """How long crashes must pause after a restart. Ordinary ones have their own pauses."""
+        return self.design.repair_ns if "mid-step-crash" in self.schedule.kinds else 0
 
     @property
     def fifo(self) -> bool:

@@ -174,6 +174,7 @@ WHAT_HAPPENED = {
     "one-way-partition": "The network was partitioned in one direction",
     "flapping-partition": "The network was partitioned again and again",
     "crash": "A node crashed",
+    "mid-step-crash": "A node crashed in the middle of a step",
     "clock-drift": "Clocks drifted",
     "clock-step": "A clock jumped",
     "slow": "A node was slow",

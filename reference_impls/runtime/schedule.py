@@ -125,7 +125,7 @@ def schedule_of(simulation: Simulation, tolerated: Collection[str]) -> Schedule:
 
 def draw_faults(seed: int, tolerated: Iterable[str]) -> tuple[str, ...]:
     """Draws two to four of the tolerated faults from the seed."""
-    names = list(tolerated)
+    names = [name for name in tolerated if not FAULTS[name].on_request]
     random = Random(f"{seed}/fault names")
     count = min(len(names), random.randint(2, 4))
     return tuple(sorted(random.sample(names, count), key=names.index))

@@ -22,6 +22,7 @@ from reference_impls.runtime.effects import (
 from reference_impls.runtime.network import Network
 from reference_impls.runtime.process import Process, Stable
 from reference_impls.runtime.recording import Recording
+from reference_impls.runtime.world import ChooseCrash
 
 NO_END_NS = 1 << 62
 
@@ -36,6 +37,7 @@ class Host:
     service_ns: the time that one step takes. Messages queue up at a slow machine.
     deadlines: when each timer expires, in true time.
     pending: when each timer's heap entry is due. This is never later than its deadline.
+    choose_crash: decides whether it crashes within a step.
     """
 
     def __init__(self, name: str, make: Callable[[], Process], recording: Recording) -> None:
@@ -53,6 +55,7 @@ class Host:
         self.busy_until = 0
         self.deadlines: dict[str, int] = {}
         self.pending: dict[str, int] = {}
+        self.choose_crash: ChooseCrash | None = None
 
     def clock(self, now: int) -> int:
         """Reads the host's physical clock at the true time `now`."""
@@ -153,7 +156,7 @@ class Simulator:
             host.process = host.make()
         host.up = host.started = True
         host.busy_until = self.now
-        self._perform(
+        self._step(
             host, "restart" if is_restart else "internal", host.process.on_start(host.stable), None
         )
 
@@ -174,7 +177,7 @@ class Simulator:
         if self._defer_if_busy(host, self._deliver, envelope):
             return
         effects = host.process.on_message(host.clock(self.now), envelope.sender, envelope.message)
-        self._perform(host, "receive", effects, envelope)
+        self._step(host, "receive", effects, envelope)
 
     def _expire(self, host: Host, name: str) -> None:
         """Handles a timer's heap entry.
@@ -193,7 +196,7 @@ class Simulator:
             host.pending[name] = host.busy_until
         else:
             del host.deadlines[name]
-            self._perform(host, "internal", host.process.on_timer(host.clock(self.now), name), None)
+            self._step(host, "internal", host.process.on_timer(host.clock(self.now), name), None)
 
     def _defer_if_busy(self, host: Host, action: Callable[[Any, Any], None], what: Any) -> bool:
         """Defers the action and returns True if the host is busy.
@@ -233,10 +236,21 @@ class Simulator:
             host.pending[name] = deadline
             self.at(deadline, self._expire, host, name)
 
+    def _step(
+        self, host: Host, kind: str, effects: Sequence[Effect], envelope: Envelope | None
+    ) -> None:
+        """Performs a step, or the part of it that precedes a crash."""
+        performed = host.choose_crash(effects) if host.choose_crash else None
+        if performed is None:
+            self._perform(host, kind, effects, envelope)
+        else:
+            self._perform(host, kind, effects[:performed], envelope)
+            self.crash(host)
+
     def _perform(
         self, host: Host, kind: str, effects: Sequence[Effect], envelope: Envelope | None
     ) -> None:
-        """Performs a step. `effects` explains how it becomes rows."""
+        """Performs effects in order. `effects.py` explains how they become rows."""
         cause_recorded = False
         for effect in effects:
             if isinstance(effect, SetTimer):

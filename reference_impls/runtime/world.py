@@ -10,9 +10,13 @@ from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any, Protocol
 
+from reference_impls.runtime.effects import Effect
 from reference_impls.runtime.network import Network
 from reference_impls.runtime.process import Process
 from tracekit.protocols import Simulation
+
+ChooseCrash = Callable[[Sequence[Effect]], int | None]
+"""Returns how many of a step's effects precede a crash, or None if there is no crash."""
 
 
 class World(Protocol):
@@ -38,6 +42,9 @@ class World(Protocol):
 
     def crash(self, name: str, keep: bool = True) -> None:
         """Crashes the process. Its stable state survives only with `keep`."""
+
+    def crash_in_steps(self, name: str, choose: ChooseCrash | None) -> None:
+        """Lets `choose` crash the process within each further step. None ends that."""
 
     def restart(self, name: str) -> None:
         """Restarts a crashed process."""

@@ -325,7 +325,7 @@ class TestThreePhaseCommit:
         )
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BOTH)
 @pytest.mark.parametrize("seed", range(4))
 def test_a_correct_run_breaks_no_rule(name: str, seed: int) -> None:
@@ -341,7 +341,7 @@ def test_a_correct_run_breaks_no_rule(name: str, seed: int) -> None:
     assert {rule: broken(run) for rule, broken in rules.items()} == {rule: set() for rule in rules}
 
 
-@pytest.mark.sweep(quick=1, slow=9)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(
     ("name", "fault"), [(n, fault) for n, p in BOTH.items() for fault in p.faults]
 )

@@ -52,7 +52,7 @@ def test_the_nemesis_leaves_a_majority_up_and_ends_with_everything_healed() -> N
     rows = rows_of(cluster.run().trace(Run()))
     names = {row["name"] for row in rows if "name" in row}
     assert 1 <= most <= 2
-    assert {f"fault.{name}" for name in FAULTS if name != "crash"} | {
+    assert {f"fault.{name}" for name in FAULTS if not name.endswith("crash")} | {
         "raft.crash",
         "fault.heal",
     } <= names
@@ -143,7 +143,7 @@ def test_a_file_that_is_not_a_schedule(text: str, code: str, words: str, tmp_pat
     assert words in str(caught.value)
 
 
-@pytest.mark.sweep(quick=1, slow=4)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("name", designs())
 def test_the_schedule_that_help_shows_is_one_for_every_protocol(name: str, tmp_path: Path) -> None:
     file = tmp_path / "faults.toml"

@@ -4,7 +4,7 @@ definitions.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from random import Random
 from typing import Any
 
@@ -27,7 +27,7 @@ from reference_impls.protocols.pbft.messages import (
     Status,
     ViewChange,
 )
-from reference_impls.protocols.pbft.mutants import BUGS
+from reference_impls.protocols.pbft.mutants import BUGS, AnnounceEarly
 from reference_impls.protocols.pbft.node import PbftNode
 from reference_impls.protocols.pbft.protocol import signed
 from reference_impls.protocols.pbft.replica import CHECKPOINT, WINDOW
@@ -76,6 +76,15 @@ def sent(done: Sequence[Effect], kind: type) -> list[Any]:
         if isinstance(e, (Send, effects.Reply)) and isinstance(e.message, kind)
     ]
     return [message for i, message in enumerate(found) if message not in found[:i]]
+
+
+def restarts_after_each(done: Sequence[Effect], name: str) -> Iterator[PbftNode]:
+    """Yields the replica as it would restart after each of its writes."""
+    stable = process.Stable()
+    for effect in done:
+        if isinstance(effect, Persist):
+            stable.write(*effect)
+            yield replica(name, stable)
 
 
 def executed(done: Sequence[Effect]) -> list[str]:
@@ -254,6 +263,31 @@ class TestViewChanges:
         )
         assert executed(hear(again, ("n3", write(2)))) == [said.digest]
 
+    @pytest.mark.parametrize("mutant", [False, True])
+    def test_a_primary_that_dies_while_it_begins_a_view_reuses_no_number(self, mutant) -> None:
+        node = (AnnounceEarly if mutant else PbftNode)("n2", MEMBERS, Random(0))
+        change = ViewChange(1, self.nothing, (self.prepared,))
+        done = [*node.on_start(process.Stable()), *hear(node, ("n3", change), ("n4", change))]
+        numbers = set()
+        for again in restarts_after_each(done, "n2"):
+            proposed = sent(hear(again, ("c1", write(9))), PrePrepare)
+            numbers |= {message.proposal.sequence for message in proposed}
+        assert numbers == ({1, 2, 3} if mutant else {3})
+
+    def test_a_backup_that_dies_while_it_enters_a_view_accepts_no_number_again(self) -> None:
+        done = hear(replica("n4"), ("n2", self.new_view()))
+        rival = PrePrepare(proposal(2, write(9), view=5), write(9))
+        for again in restarts_after_each(done, "n4"):
+            assert sent(hear(again, ("n2", rival)), Prepare) == []
+
+    def test_a_lagging_replica_uses_no_number_below_the_checkpoint_of_the_view(self) -> None:
+        change = ViewChange(1, Stable(CHECKPOINT, "x", ("n1", "n3", "n4")), ())
+        done = hear(replica(), ("n3", change), ("n4", change), ("c1", write(9)))
+        assert [one.proposal.sequence for one in sent(done, PrePrepare)] == [CHECKPOINT + 1]
+        (new_view,) = sent(done, NewView)
+        reused = PrePrepare(proposal(CHECKPOINT, write(9), view=1), write(9))
+        assert sent(hear(replica("n4"), ("n2", new_view), ("n2", reused)), Prepare) == []
+
     def test_an_unproven_view_change_is_ignored(self) -> None:
         node = replica()
         # n1 is the primary, no backup
@@ -288,7 +322,7 @@ def test_the_definitions_hold_in_whole_runs(seed: int) -> None:
     assert sum(row["name"] == "pbft.execute" for row in rows) >= 8
 
 
-@pytest.mark.sweep(quick=1, slow=6)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     result = analyze(PROTOCOL.simulate(Simulation(4, 3, faults=(fault,), operations=50), None))

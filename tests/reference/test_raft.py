@@ -36,7 +36,7 @@ def run(
     return simulate(Simulation(nodes, seed, network, faults, operations=200))
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(10))
 def test_a_correct_run_breaks_no_rule(seed: int) -> None:
     rows = rows_of(run(seed, NETWORKS[seed % 3]))
@@ -44,7 +44,7 @@ def test_a_correct_run_breaks_no_rule(seed: int) -> None:
     assert stale_reads(rows) == []
 
 
-@pytest.mark.sweep(quick=1, slow=7)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("fault", PROTOCOL.faults)
 def test_every_fault_is_tolerated(fault: str) -> None:
     trace = run(3, faults=(fault,))
@@ -66,7 +66,7 @@ def test_clusters_of_other_sizes(nodes: int) -> None:
 ORACLE = {"consistency.linearizable": "stale-read"}
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings",
     [
@@ -119,7 +119,7 @@ def test_leases_rest_on_clocks() -> None:
             designs()["raft"], Simulation(3, seed, settings={"reads": "lease"})
         ).schedule.kinds
     }
-    assert kinds == set(PROTOCOL.faults) - {"clock-drift", "clock-step"}
+    assert kinds == set(PROTOCOL.faults) - {"clock-drift", "clock-step", "mid-step-crash"}
 
 
 SEEDS = {

@@ -51,7 +51,7 @@ def test_settings_that_cannot_be_run(wrong: dict[str, Any], code: str, words: st
 
 def test_default_faults_are_drawn_from_the_seed_and_all_of_them_occur() -> None:
     drawn = [schedule_of(Simulation(5, seed), RAFT.faults).names for seed in range(80)]
-    assert set().union(*drawn) == set(RAFT.faults)
+    assert set().union(*drawn) == set(RAFT.faults) - {"mid-step-crash"}
     assert {len(names) for names in drawn} == {2, 3, 4}
     assert schedule_of(Simulation(5, 3), RAFT.faults).names == drawn[3]
     assert schedule_of(Simulation(5, 3, faults=("nemesis",)), RAFT.faults).names == drawn[3]
@@ -74,7 +74,7 @@ print(hashlib.sha256(repr((table.to_pydict(), table.schema.metadata)).encode()).
 """
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("mutant", ["", "forget-vote"])
 def test_the_same_seed_makes_the_same_trace_whatever_the_hash_seed(mutant: str) -> None:
     digests = {

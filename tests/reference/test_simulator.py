@@ -248,3 +248,12 @@ def test_partial_synchrony_keeps_the_bound_from_gst_on() -> None:
         a - network.gst for _ in range(20_000) for a in network.arrivals("a", "b", network.gst)
     ]
     assert max(after) <= DELAY_BOUND
+
+
+def test_only_the_effects_before_the_crash_happen():
+    send = Send("b", Word("hello"))
+    step = [Persist({"first": 1}), send, Persist({"second": 2}), send]
+    lab = Lab(a=Scripted(start=lambda stable: step), b=Scripted())
+    lab.hosts["a"].choose_crash = lambda effects: 2
+    assert [row["kind"] for row in lab.rows()] == ["send", "crash", "internal", "receive"]
+    assert lab.hosts["a"].stable.cells == {"first": 1}

@@ -374,7 +374,7 @@ def same_updates_same_state(rows: list[dict[str, Any]]) -> bool:
     return all(len(digests) == 1 for digests in states.values())
 
 
-@pytest.mark.sweep(quick=1, slow=10)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("seed", range(6))
 def test_a_correct_run_keeps_what_the_store_claims(store: str, seed: int) -> None:
@@ -392,7 +392,7 @@ def test_a_correct_run_keeps_what_the_store_claims(store: str, seed: int) -> Non
     assert trace.run.quiescent is True
 
 
-@pytest.mark.sweep(quick=1, slow=10)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("store", STORES)
 @pytest.mark.parametrize("fault", protocols()["abd"].faults)
 def test_every_fault_is_tolerated(store: str, fault: str) -> None:
@@ -447,7 +447,7 @@ fulfils it in every run in which nobody reads a value before it is written, so n
 """
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.slow
 @pytest.mark.parametrize(("store", "rung"), ABOVE)
 def test_a_store_is_on_its_rung_and_on_no_higher_one(store: str, rung: str) -> None:
     verdicts = (analyze(run(store, seed), check=[rung]).verdict for seed in range(20))

@@ -179,7 +179,7 @@ def test_a_lost_disk() -> None:
     )
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["raft", "abd", "chandy-lamport"])
 def test_no_operations_at_all(name: str) -> None:
     trace = protocols()[name].simulate(over_tcp(2, 0), None)

@@ -137,6 +137,7 @@ class TestFrames:
         for candidate in (data, dumps(ClientRequest(COMMAND_X))[: len(data)] + data):
             with suppress(InvalidFrame):
                 loads(candidate)
+            assert loads(dumps(ClientRequest(COMMAND_X))) == ClientRequest(COMMAND_X)
 
 
 cells = st.dictionaries(st.sampled_from(["term", "vote"]), st.integers(0, 9), max_size=2)

@@ -88,9 +88,10 @@ class DhtHost(Copies):
         self.incarnation = stable.cells.get("incarnation", 0) + 1
         # so that responses from before a crash match no new question
         self.number = self.incarnation << 32
+        # The write comes first, or a founder that crashes here would come back with its old links.
         self.effects = [
-            Note({}, "dht.init" if self.incarnation == 1 else "dht.restart"),
             Persist({"incarnation": self.incarnation}),
+            Note({}, "dht.init" if self.incarnation == 1 else "dht.restart"),
         ]
         if self.incarnation > 1:
             self.note("reset")

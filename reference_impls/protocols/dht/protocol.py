@@ -20,7 +20,11 @@ most 20 ms."""
 SETTINGS = {
     "replicas": Setting("Store each key on this many hosts.", ("3", "2", "1")),
     "virtual": Setting("Give each host this many virtual nodes on the ring.", ("2", "1", "4")),
-    "bits": Setting("Use this many bits for positions on the ring.", ("16", "6", "32")),
+    "bits": Setting(
+        "Use this many bits for positions on the ring. "
+        "With 6, two nodes may join at one position, which breaks the ring.",
+        ("16", "6", "32"),
+    ),
 }
 
 
@@ -52,10 +56,13 @@ DESIGN = Design(
     workload=clients_and_churn,
     bugs=BUGS,
     # Silence must mean failure (Zave 2017), so no message may be lost or exceed the delay bound.
-    tolerates=("duplication", "reordering", "crash", "clock-drift", "clock-step"),
-    not_tolerated=lambda settings: ("crash",) if settings["replicas"] == "1" else (),
+    tolerates=("duplication", "reordering", "crash", "mid-step-crash", "clock-drift", "clock-step"),
+    not_tolerated=lambda settings: (
+        ("crash", "mid-step-crash") if settings["replicas"] == "1" else ()
+    ),
     networks=("sync",),
     f=lambda nodes: min(2, nodes - 1),
+    repair_ns=600 * MILLISECOND,
     model="kv",
     quiescent=True,
     arguments=_arguments,

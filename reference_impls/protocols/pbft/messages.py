@@ -6,7 +6,7 @@ changes (4.4).
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
@@ -150,12 +150,17 @@ class NewView(Named):
     view_changes: tuple[tuple[str, ViewChange], ...]
     proposals: tuple[Proposal, ...]
 
+    @property
+    def stable(self) -> Stable:
+        """The checkpoint from which the view starts."""
+        return latest_stable(change for _, change in self.view_changes)
+
     def fields(self) -> Mapping[str, Any]:
         changes = [change for _, change in self.view_changes]
         return {
             "pbft.view": self.view,
             "pbft.signers": [signer for signer, _ in self.view_changes],
-            "pbft.stable": max(change.stable.sequence for change in changes),
+            "pbft.stable": self.stable.sequence,
             **prepared_fields([one for change in changes for one in change.prepared]),
             "pbft.new_sequences": [proposal.sequence for proposal in self.proposals],
             "pbft.new_digests": [proposal.digest for proposal in self.proposals],
@@ -202,3 +207,8 @@ def prepared_fields(prepared: tuple[Prepared, ...] | list[Prepared]) -> dict[str
         "pbft.prepared_sequences": [proposal.sequence for proposal in proposals],
         "pbft.prepared_digests": [proposal.digest for proposal in proposals],
     }
+
+
+def latest_stable(messages: Iterable[ViewChange]) -> Stable:
+    """min-s: the latest stable checkpoint in V, with its proof (4.4)."""
+    return max((message.stable for message in messages), key=lambda stable: stable.sequence)

@@ -8,8 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from reference_impls.protocols.multi_paxos.machine import NO_OP
-from reference_impls.protocols.pbft.messages import Proposal, Request, ViewChange
+from reference_impls.protocols.pbft.messages import NewView, Proposal, Request, ViewChange
 from reference_impls.protocols.pbft.node import PbftNode
+from reference_impls.runtime.effects import Persist
 from reference_impls.runtime.faults import Ambush
 from reference_impls.runtime.network import MILLISECOND
 from reference_impls.runtime.plan import Bug, by_name
@@ -72,6 +73,17 @@ class StableAlone(PbftNode):
 
     def _proof_needed(self) -> int:
         return 1
+
+
+class AnnounceEarly(PbftNode):
+    """Sends a new view before it persists the view's proposals."""
+
+    def _announce(self, message: NewView) -> None:
+        self._send_all(message)
+        self._effects.append(Persist({"view": (message.view, message)}))
+        self._enter(message)
+        for proposal in message.proposals:
+            self._effects.append(Persist(self._cells_of([proposal])))
 
 
 PRIMARIES = Ambush(
@@ -152,6 +164,16 @@ BUGS = by_name(
             "pbft.checkpoint",
         ),
         StableAlone,
+    ),
+    Bug(
+        Mutant(
+            "announce-early",
+            "a new primary assigns each sequence number once, even if it restarts (4.2, 4.4)",
+            "pbft.equivocation",
+        ),
+        AnnounceEarly,
+        ("mid-step-crash",),
+        (PRIMARIES,),
     ),
 )
 """The bugs, by mutant name."""

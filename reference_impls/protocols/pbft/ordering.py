@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from reference_impls.protocols.multi_paxos.machine import NO_OP, digest_of
 from reference_impls.protocols.pbft.checkpoints import Checkpoints
 from reference_impls.protocols.pbft.messages import (
@@ -72,12 +74,20 @@ class Ordering(Checkpoints):
         """
         ordered = {proposal.digest for proposal in self.accepted.values()}
         for digest in [digest for digest in self.waiting if digest not in ordered]:
-            sequence = max(self.accepted, default=max(self.stable.sequence, self.executed)) + 1
+            settled = max(self.stable.sequence, self.executed, self._view_base())
+            sequence = max(self.accepted, default=settled) + 1
             if not self._is_open(sequence):
                 return
             proposal = Proposal(self.view, sequence, digest)
             self._accept(proposal)
             self._send_all(PrePrepare(proposal, self.requests[digest]))
+
+    def _view_base(self) -> int:
+        """min-s: earlier views have used all sequence numbers up to this one (4.4).
+
+        The replica's own stable checkpoint may be older, for example after a restart.
+        """
+        return self.new_view.stable.sequence if self.new_view else 0
 
     def _on_pre_prepare(self, sender: str, message: PrePrepare) -> None:
         """A backup accepts the proposal of its view's primary, and broadcasts a prepare (4.2)."""
@@ -100,7 +110,9 @@ class Ordering(Checkpoints):
 
     def _is_free(self, proposal: Proposal) -> bool:
         """Whether no pre-prepare for this view and sequence number was accepted before (4.2)."""
-        return self._is_open(proposal.sequence) and proposal.sequence not in self.accepted
+        sequence = proposal.sequence
+        is_used = sequence in self.accepted or sequence <= self._view_base()
+        return self._is_open(sequence) and not is_used
 
     def _is_digest(self, digest: str, request: Request) -> bool:
         """Whether d is the digest for m (4.2)."""
@@ -108,10 +120,19 @@ class Ordering(Checkpoints):
 
     def _accept(self, proposal: Proposal) -> None:
         """Adds a proposal to the log, and persists it before anything is sent."""
+        self._add_to_log(proposal)
+        self._effects.append(Persist(self._cells_of([proposal])))
+
+    def _add_to_log(self, proposal: Proposal) -> None:
         self.accepted[proposal.sequence] = proposal
         self.open.add(proposal.sequence)
-        entry = (proposal, self.requests.get(proposal.digest))
-        self._effects.append(Persist({f"accepted {proposal.sequence}": entry}))
+
+    def _cells_of(self, proposals: Iterable[Proposal]) -> dict[str, object]:
+        """Returns what stable storage keeps of accepted proposals: each one with its request."""
+        return {
+            f"accepted {proposal.sequence}": (proposal, self.requests.get(proposal.digest))
+            for proposal in proposals
+        }
 
     # Prepare (4.2)
 

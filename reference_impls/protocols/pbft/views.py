@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from reference_impls.protocols.multi_paxos.machine import NO_OP
-from reference_impls.protocols.pbft.messages import NewView, Proposal, Stable, ViewChange
+from reference_impls.protocols.pbft.messages import NewView, Proposal, ViewChange, latest_stable
 from reference_impls.protocols.pbft.ordering import Ordering
 from reference_impls.protocols.pbft.replica import WINDOW
 from reference_impls.runtime.effects import Note, Persist
@@ -71,6 +71,11 @@ class Views(Ordering):
         message = NewView(
             self.view, tuple(messages.items()), self._carried_over(self.view, messages.values())
         )
+        self._announce(message)
+
+    def _announce(self, message: NewView) -> None:
+        """Persists the new view before anybody hears of it, and enters it."""
+        self._persist_view(message)
         self._send_all(message)
         self._enter(message)
 
@@ -100,7 +105,16 @@ class Views(Ordering):
         )
         expected = self._carried_over(message.view, messages.values()) if proven else ()
         if proven and sender == self._primary(message.view) and message.proposals == expected:
+            self._persist_view(message)
             self._enter(message)
+
+    def _persist_view(self, message: NewView) -> None:
+        """Persists a view and O in one write.
+
+        A replica that restarted with the view but without O would use O's sequence numbers again.
+        """
+        view = {"view": (message.view, message)}
+        self._effects.append(Persist(view | self._cells_of(message.proposals)))
 
     def _enter(self, message: NewView) -> None:
         """Enters a view, and adopts the latest stable checkpoint and O (4.4).
@@ -110,9 +124,8 @@ class Views(Ordering):
         self.view = message.view
         self.active = True
         self.new_view = message
-        self._effects.append(Persist({"view": (self.view, message)}))
         self._effects.append(Note({"pbft.view": self.view}, "pbft.enter_view"))
-        self._prove(latest_stable(change for _, change in message.view_changes))
+        self._prove(message.stable)
         self.view_changes = {
             view: changes for view, changes in self.view_changes.items() if view > self.view
         }
@@ -130,11 +143,6 @@ class Views(Ordering):
         self.open = set()
         for proposal in message.proposals:
             if proposal.sequence > self.stable.sequence:
-                self._accept(proposal)
+                self._add_to_log(proposal)
                 if not self._leads():
                     self._prepare(proposal)
-
-
-def latest_stable(messages: Iterable[ViewChange]) -> Stable:
-    """min-s: the latest stable checkpoint in V, with its proof (4.4)."""
-    return max((message.stable for message in messages), key=lambda stable: stable.sequence)

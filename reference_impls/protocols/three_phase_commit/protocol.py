@@ -22,7 +22,7 @@ DESIGN = Design(
     bugs=BUGS,
     # A timeout must mean a failure (7.5), so no message may be lost, partitioned or delayed beyond
     # the bound.
-    tolerates=("duplication", "reordering", "crash", "clock-drift", "clock-step"),
+    tolerates=("duplication", "reordering", "crash", "mid-step-crash", "clock-drift", "clock-step"),
     networks=("sync",),
     f=lambda nodes: nodes,
     quiescent=True,

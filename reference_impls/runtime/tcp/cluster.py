@@ -24,6 +24,7 @@ from reference_impls.runtime.tcp.node import Job, clock, log_of
 from reference_impls.runtime.tcp.processes import NodeProcess
 from reference_impls.runtime.tcp.proxy import Proxy
 from reference_impls.runtime.tcp.wire import Notification, Slow, Start, Stop, Watch
+from reference_impls.runtime.world import ChooseCrash
 from tracekit.trace.recorder import Recorder
 from tracekit.trace.schema import NEMESIS
 
@@ -317,6 +318,10 @@ class ProcessCluster:
         """Makes every further step of the process take `service_ns`."""
         self._slow[name] = service_ns
         self._proxy.send(name, Slow(service_ns))
+
+    def crash_in_steps(self, name: str, choose: ChooseCrash | None) -> None:
+        """Never called, since `reference.py` rejects schedules with this fault before the run."""
+        raise TypeError("a signal cannot be aimed at a point within a step")
 
     def clock(self, name: str, rate: float | None, by_ns: int) -> None:
         """Never called, since `reference.py` rejects schedules with clock faults before the run."""
