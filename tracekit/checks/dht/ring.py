@@ -261,7 +261,10 @@ class Ring(Timeline):
         joins = self.shows(self.texts("dht.status", lambda text: int(text == "joining")) == 1)
         down = since + np.append(self.kind(Kind.CRASH), False)[since]
         until = np.where(left | joins[states.process], until, np.minimum(until, down))
-        sure = since < until
+        # While its host is away, another one may have taken over a node's position.
+        hosts = states.per("node")
+        is_shared = states.among(hosts.where(hosts.differ("process")).facts, "node")
+        sure = (since < until) & ~is_shared
         return Spans(since[sure], until[sure], states.node[sure], states.process[sure])
 
     @cached_property
@@ -269,15 +272,17 @@ class Ring(Timeline):
         """The last state of each node, in ring order.
 
         A node whose process crashed is off the ring. If the process restarted, or may have, the
-        node may be back.
+        node may be back. If several hosts have had a position, the one that still has it counts.
         """
-        states = self.states[::-1].first("node")
+        states = self.states[::-1].first("node", "process")
         last = self.last[states.process]
         now = np.where(
             self.kind(Kind.CRASH)[last] & self.declared_to_end[states.process], OUT, MAYBE_IN
         )
         stopped = (states.member == IN) & (states.incarnation != self.incarnation[last])
-        return replace(states, member=np.where(stopped, now, states.member))
+        states = replace(states, member=np.where(stopped, now, states.member))
+        best_first = order_by(states.member != IN, states.member == OUT, -states.process)
+        return states[best_first].first("node")
 
     @cached_property
     def members(self) -> States:
