@@ -20,6 +20,8 @@ PARENT, JUMP, DEPTH, TERM, DIGEST, CHANGE, FIRST = range(7)
 # The columns of `changes`.
 LOG_FROM, KNOWN_FROM, FIRST_ENTRY, ENTRIES = range(4)
 SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM, KEEPS_LATER = range(4, 9)
+# The value of `KEEPS_LATER`, in place of 1, if the process's snapshot may already have the entry.
+IN_SNAPSHOT = 2
 # The columns of `states`.
 LOG, FLOOR, REPLACED, TAKEN_FOR, AGREES = range(5)
 # The columns of `commits` and `leaders`. They begin with `LOG` and `FLOOR` too.
@@ -400,6 +402,8 @@ def one_change(
         e = changes[k, FIRST_ENTRY]
         if _holds(nodes, tip, start, entries[e, 0], entries[e, 1]):
             start = UNKNOWN
+    elif changes[k, KEEPS_LATER] == IN_SNAPSHOT and start <= depth:
+        start = UNKNOWN  # There is no entry to compare it with, and the snapshot stays as it is.
 
     # Cut the log before `start`, and append the new entries.
     if start >= 1:

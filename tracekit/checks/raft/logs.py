@@ -29,6 +29,7 @@ from tracekit.kernels.raft import (
     ENTRIES,
     FLOOR,
     HEADS,
+    IN_SNAPSHOT,
     LAST_TERM,
     LOG,
     LOG_FROM,
@@ -754,6 +755,13 @@ class Logs:
         if raft.trace.run.is_described:  # An installed snapshot may have replaced the whole log.
             installs = (snapshot >= 0) & ~raft.named("raft.take_snapshot")
             snapshot_term[installs & (snapshot_term < 0)] = ANY
+        keeps_later = raft.named("raft.store")[at]
+        if keeps_later.any():
+            is_covered = start[at] <= raft.running_max(snapshot)[at]
+            terms_stored = np.where(counts > 0, np.append(entries[0], -1)[begin], -1)
+            slot = combine_codes(raft.sections.of(at), start[at])
+            is_again = _may_repeat(slot, terms_stored, is_covered)
+            keeps_later = np.where(keeps_later & is_again, IN_SNAPSHOT, keeps_later)
         changes = [
             start[at],
             known[at],
@@ -763,7 +771,7 @@ class Logs:
             snapshot_term[at],
             last[at],
             last_term[at],
-            raft.named("raft.store")[at],
+            keeps_later,
         ]
         terms_and_digests = entries[:2].T.copy()
         configurations = entries[2]
@@ -813,6 +821,19 @@ class Logs:
                 return nodes[:count].copy(), states
             changes[several, SNAPSHOT_TERM] = ANY
             changes[several, LAST_TERM] = ANY
+
+
+def _may_repeat(slot: Int64, term: Int64, is_covered: Bool) -> Bool:
+    """Which of the writes that their server's snapshot covers may be of the snapshot's own entry.
+
+    slot: a code for each write's group and index.
+
+    A write is of another entry if the logs have only had other terms at its index.
+    """
+    is_original = ~is_covered & (term >= 0)
+    entry = combine_codes(slot, term)
+    is_another = (term >= 0) & isin(slot, slot[is_original]) & ~isin(entry, entry[is_original])
+    return is_covered & ~is_another
 
 
 def _divide_by_group(bounds: Int64, starts: Int64, changes: Int64) -> Int64:

@@ -202,3 +202,11 @@ def test_a_converted_run_has_the_same_findings(stored):
     assert command("convert", *write(log), *options, "-o", stored)[0] == 0
     (violation,) = tracekit.analyze(stored).violations
     assert violation.summary == judge(log).violations[0].summary
+
+
+def test_storing_an_entry_of_a_snapshot_again_removes_nothing():
+    committed = f"{TWO} / a commits 2 / b commits 2"
+    again = judge(f"{committed} / b installs 2 / b stores 1 1", complete=True)
+    assert again.exit_code == HOLDS
+    another = judge(f"{committed} / b installs 2 / b stores 1 2", complete=True)
+    assert another["raft.commit-stability"].verdict == "violated"
