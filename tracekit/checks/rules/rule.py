@@ -127,7 +127,9 @@ def every(
     def proven() -> Sequence[int]:
         return [] if certain is None else broken[certain[broken]].tolist()
 
-    examined = (len(cases) if examined is None else examined) - len(undecided)
+    # A total may count only what is recorded in full, and so be less than the undecided cases.
+    total = len(cases) if examined is None else examined
+    examined = max(total - len(undecided), 0)
     locate = cases.at.take
     return Finding(
         examined, broken.tolist(), describe, proven, undecided, why, locate=locate, **more
