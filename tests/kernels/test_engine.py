@@ -337,7 +337,7 @@ def test_one_compilation_serves_all_integers_and_read_only_arrays() -> None:
     out = np.empty(4, np.int64)
     for values, low in ((VALUES, 1), (np.frombuffer(VALUES.tobytes(), np.int64), np.int8(-1))):
         engine.kernels("order", MUCH).dense(values, ALL, low, out)
-        assert (out == VALUES - low).all()
+        assert (out == np.maximum(VALUES - low, -1)).all()
     assert len(engine._loaded) == 1
 
 

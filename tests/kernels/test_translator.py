@@ -65,7 +65,7 @@ def test_expressions_on_extreme_integers(define, expression):
             assert fast(a, b) == plain(a, b), (a, b)
 
 
-@pytest.mark.sweep(quick=4, slow=27)
+@pytest.mark.sweep(quick=4)
 @pytest.mark.parametrize("body", [
     "out[-1], out[0] = grid[a, b], grid[b][a]",
     "grid[a, b] += bump(out, 2)",
@@ -166,7 +166,7 @@ NARROW_ITEMS = {
 }
 
 
-@pytest.mark.sweep(quick=5, slow=26)
+@pytest.mark.sweep(quick=5)
 @pytest.mark.parametrize("source", NARROW_ITEMS)
 @pytest.mark.parametrize("dtype", ["?", "i1", "u1", "i2", "u2", "i4", "u4"])
 def test_narrow_integers_are_widened_when_interpreted_too(define, dtype, source):
@@ -259,7 +259,7 @@ def random_block(draw, depth, in_loop=False):
     return "\n".join(statements)
 
 
-@pytest.mark.sweep(quick=3, slow=16)
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("seed", range(40))
 def test_random_programs(define, seed):
     draw = random.Random(seed)

@@ -54,7 +54,7 @@ def fold_call_names(trace: Trace, model: str | Model | None) -> Trace:
     known = {"txn", *(name for builtin in MODELS.values() for name in builtin.functions or ())}
     names = [name.lower() if name.lower() in known else name for name in f.texts.to_pylist()]
     folded = pa.array(names, pa.string()).dictionary_encode()
-    codes = np.append(folded.indices.to_numpy(), -1).astype(np.int32)[f.array]
+    codes = np.append(folded.indices.to_numpy(), np.int32(-1))[f.array]
     return replace(
         trace, columns={**trace.columns, "f": f.replace(values=codes, texts=folded.dictionary)}
     )

@@ -145,9 +145,9 @@ def judge_stored(
 def load_part(chunks: Sequence[StoredChunk], splitter: Splitter, job: Job) -> Trace:
     """Reads a part."""
     assert job.scratch is not None, "rows were shuffled into it"
-    is_only_part = not isinstance(splitter, Partitioner)
-    job = replace(job, outline=replace(job.outline, is_only_part=is_only_part))
-    return part_of(job.scratch.read(chunks, job.outline.sample), splitter, job)
+    rows = job.scratch.read(chunks, job.outline.sample)
+    outline = replace(job.outline, is_only_part=not isinstance(splitter, Partitioner))
+    return part_of(rows, splitter, replace(job, outline=outline))
 
 
 def part_of(rows: Trace, splitter: Splitter, job: Job) -> Trace:

@@ -37,7 +37,7 @@ class Counters:
     def __init__(self, txns: Transactions, steps: MicroOps) -> None:
         # Replace the codes of the values by the numbers that they stand for.
         initial = NIL if txns.declared_initial is None else txns.declared_initial
-        codes, code_index = factorize(np.append(steps.value, initial))
+        codes, code_index = factorize(np.append(steps.value, np.int64(initial)))
         amounts = np.array([_amount(txns, code) for code in codes.tolist()])[code_index]
         self.initial = int(amounts[-1])
         amounts = amounts[:-1]

@@ -274,7 +274,7 @@ class _Sweep:
         past = CausalPast(
             order,
             (causes.tail, causes.head),
-            np.append(self.session, 0),
+            np.append(self.session, np.int64(0)),
             (reads.txn, reads.key, source),
         )
         followed = np.flatnonzero(isin(writes.txn, causes.tail))

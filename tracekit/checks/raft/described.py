@@ -170,7 +170,7 @@ class DescribedLogs:
             return last_led
         leaders = leaders[order_by(self.clock[leaders.at])]
         elected = np.searchsorted(self.clock[leaders.at], self.clock[at], side="right")
-        highest = np.append(0, np.maximum.accumulate(leaders.term))
+        highest = np.append(np.int64(0), np.maximum.accumulate(leaders.term))
         latest: Int64 = np.minimum(limit, highest[elected])
         return latest
 

@@ -255,7 +255,7 @@ class _Rewriter:
         if column.texts is not None:
             pseudonyms = [self._string(name, text) for text in _strings(column)]
             new = pa.array(pseudonyms, pa.string()).dictionary_encode()
-            codes = np.append(new.indices.to_numpy(), -1).astype(np.int32)[
+            codes = np.append(new.indices.to_numpy(), np.int32(-1))[
                 np.where(present, column.array, -1)
             ]
             return Column(codes, column.mask, new.dictionary)

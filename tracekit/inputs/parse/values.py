@@ -108,7 +108,7 @@ class Values:
         if None in items:
             is_present = [item is not None for item in items]
             new_codes = np.where(is_present, np.cumsum(is_present, dtype=np.int32) - 1, -1)
-            codes = np.append(new_codes, -1).astype(np.int32)[codes]
+            codes = np.append(new_codes, np.int32(-1)).astype(np.int32)[codes]
             items = [item for item in items if item is not None]
         kinds = set(map(type, items))
         if kinds <= {str}:

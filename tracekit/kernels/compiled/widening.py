@@ -8,6 +8,7 @@ is unchanged; only its globals are replaced.
 
 from __future__ import annotations
 
+import builtins
 from collections.abc import Callable, Iterator
 from functools import cache, partial
 from types import FunctionType, SimpleNamespace
@@ -119,7 +120,8 @@ _NUMPY = SimpleNamespace(
 @cache
 def _rebind(function: FunctionType) -> FunctionType:
     """The kernel, with widened constants and rebound callees as its globals."""
-    names: dict[str, Any] = {}
+    # Python needs the builtins to issue a warning from within the kernel.
+    names: dict[str, Any] = {"__builtins__": builtins}
     for name in function.__globals__.keys() & function.__code__.co_names:
         value = function.__globals__[name]
         if value is np:

@@ -31,7 +31,7 @@ from tracekit.base.arrays import Bytes, Int64
 from tracekit.base.exact_json import Numeral
 from tracekit.inputs.parse.numbers import Notation, in_plain_notation, parse_decimal
 from tracekit.inputs.parse.regex.captures import bytes_of
-from tracekit.inputs.parse.times.rollovers import LEAP_YEAR, YEAR, period_of
+from tracekit.inputs.parse.times.rollovers import LEAP_YEAR
 from tracekit.inputs.parse.values import Values, are_int64, label
 from tracekit.trace.columns import matching, numbers_of
 
@@ -465,7 +465,8 @@ def _parse(text: str, unit: str) -> int | None:
     if unit in UNITS:
         number = parse_decimal(text)
         return None if number is None else int((number * UNITS[unit]).to_integral_value())
-    time = _in_some_year(text, unit) if period_of(unit) == YEAR else datetime.strptime(text, unit)
+    lacks_year = re.search("%[dmbBj]", unit) and not re.search("%[YyGcx]", unit)
+    time = _in_some_year(text, unit) if lacks_year else datetime.strptime(text, unit)
     if not time.tzinfo:
         time = time.replace(tzinfo=UTC)
     microseconds = (time - _EPOCH) // timedelta(microseconds=1)

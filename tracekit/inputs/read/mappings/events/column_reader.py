@@ -290,7 +290,7 @@ class ColumnReader:
             is_last = following >= np.searchsorted(sorted_owner, sorted_owner, side="right")
             # Different codes may have the same label.
             label_codes = pa.array(values.labels, pa.string()).dictionary_encode().indices
-            label = np.append(numbers_of(label_codes), -1)[codes]
+            label = np.append(numbers_of(label_codes), np.int64(-1))[codes]
             is_unchanged = label[np.minimum(following, len(codes) - 1)] == label[previous]
             is_known &= is_last | is_unchanged
         filled = np.empty_like(values.codes)
