@@ -22,7 +22,8 @@ SMALLER = {
     "--seeds 300": "--seeds 2 --operations 30",
     "reverse --seeds 1": "reverse --logs 4",
     "planted --seeds 20": "planted --seeds 1",
-    "sweep all": "sweep lai-yang",
+    "sweep all": "sweep abd",
+    "compare d7fd5bf": "compare HEAD HEAD --only tests/released/stored",
     "benchmarks /tmp/recordings": "benchmarks /tmp/recordings help",
     "matrix > docs/reference/mutants.md": "matrix lai-yang --seeds 2 --operations 100 > mutants.md",
 }
