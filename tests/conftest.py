@@ -16,9 +16,11 @@ import pytest
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
-from tests import checkout, costs, selection, unpacking
+from tests import assertions, checkout, costs, selection, unpacking
 from tests.corpora import CORPORA
 from tests.strategies import EXAMPLES
+
+assertions.install()
 
 # texts are wrapped alike in any terminal, and with or without workers
 os.environ["COLUMNS"] = "100"
@@ -54,6 +56,7 @@ logging.getLogger("tracekit.kernels").addFilter(forbid_fallback)
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    config.pluginmanager.register(assertions)
     config.pluginmanager.register(checkout)
     config.pluginmanager.register(costs)
     config.pluginmanager.register(selection)

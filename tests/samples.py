@@ -13,6 +13,10 @@ import tracekit
 
 FOLDER = Path(__file__).parents[1] / "sample_traces"
 NAMES = sorted(path.stem for path in FOLDER.glob("*.parquet"))
+MANIFEST = {
+    Path(entry["path"]).stem: entry
+    for entry in tomllib.loads((FOLDER / "MANIFEST.toml").read_text("utf-8"))["sample"]
+}
 
 
 @cache
@@ -23,6 +27,5 @@ def result_of(name: str) -> tracekit.Result:
 
 def count_holding(name: str, family: str) -> int:
     """How many of a family's checks hold on a sample, according to the manifest."""
-    entries = tomllib.loads((FOLDER / "MANIFEST.toml").read_text("utf-8"))["sample"]
-    (verdicts,) = (entry["required"] for entry in entries if entry["path"] == f"{name}.parquet")
+    verdicts = MANIFEST[name]["required"]
     return sum(verdicts[check] == "holds" for check in verdicts if check.startswith(f"{family}."))

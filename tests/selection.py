@@ -9,11 +9,16 @@ every test, but only the full run has every case and every example:
     a random search              a few examples   a third         all
 
 A random search is a Hypothesis test, or one that takes the fixture `search`.
+
+The quick run always has the same cases. The slow run draws its share of a sweep with the commit as
+the seed, so that every case gets its turn. TRACEKIT_SWEEP_SEED replaces that seed.
 """
 
 from __future__ import annotations
 
+import os
 import re
+import subprocess
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -28,6 +33,22 @@ QUICK = "not slow"
 SLOW = "slow"
 FEW_EXAMPLES = 6
 SHORTENING = {QUICK: 25, SLOW: 3}
+SEED = "TRACEKIT_SWEEP_SEED"
+
+
+def current_commit(root: Path) -> str:
+    """Returns a constant if there is no repository, as in a source archive."""
+    try:
+        command = ["git", "rev-parse", "HEAD"]
+        return subprocess.check_output(command, cwd=root, stderr=subprocess.DEVNULL, text=True)[:8]
+    except (OSError, subprocess.CalledProcessError):
+        return "0"
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Workers inherit the seed, so they agree even if somebody commits while they start."""
+    if not os.environ.get(SEED):
+        os.environ[SEED] = current_commit(config.rootpath)
 
 
 def run_of(config: pytest.Config) -> str:
@@ -77,7 +98,7 @@ def divide_sweeps(items: Sequence[pytest.Item]) -> set[pytest.Item]:
         for case in others:
             case.add_marker(pytest.mark.slow)
         # Each test has its own seed, so sweeps over the same samples take different ones.
-        Random(function).shuffle(others)
+        Random(f"{os.environ[SEED]} {function}").shuffle(others)
         left_out.update(others[sizes.get("slow", len(others)) :])
     return left_out
 
@@ -125,4 +146,8 @@ def pytest_terminal_summary(
     if run_of(config) == QUICK:
         terminalreporter.write_line(
             'These were the quick tests. Add -m slow for the others, or -m "" for every case of both.'
+        )
+    elif run_of(config) == SLOW:
+        terminalreporter.write_line(
+            f"Costly sweeps were sampled. For the same cases: {SEED}={os.environ[SEED]} pytest -m slow"
         )

@@ -6,13 +6,13 @@ from __future__ import annotations
 
 import ast
 import gc
-import graphlib
 import re
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
+import networkx as nx
 import pytest
 
 from tests.startup import HEAVY, loaded_by
@@ -112,10 +112,8 @@ def test_imports_go_down_the_layers() -> None:
 
 def test_the_children_of_a_package_import_each_other_without_cycles() -> None:
     for package, graph in sibling_imports().items():
-        try:
-            graphlib.TopologicalSorter(graph).prepare()
-        except graphlib.CycleError as error:
-            pytest.fail(f"a cycle in {package or 'the top level'}: {error.args[1]}")
+        cycle = next(nx.simple_cycles(nx.DiGraph(graph)), None)
+        assert cycle is None, f"a cycle in {package or 'the top level'}"
 
 
 def test_tracekit_never_imports_the_reference_implementations() -> None:

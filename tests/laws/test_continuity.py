@@ -237,7 +237,7 @@ FORMS = [
 ]
 
 
-@pytest.mark.sweep(slow=6)
+@pytest.mark.slow
 @pytest.mark.parametrize("sample", REGISTERS[1:3])
 @pytest.mark.parametrize("form", FORMS)
 def test_a_last_value_that_a_written_one_completes_decides_nothing(form, sample):
@@ -391,7 +391,7 @@ PATTERNS = {
 }
 
 
-@pytest.mark.sweep(quick=1, slow=10)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("sample", REGISTERS[1:3])
 @pytest.mark.parametrize("name", PATTERNS)
 def test_a_lost_line_feed_hides_no_record(name, sample):

@@ -7,7 +7,7 @@ import pytest
 
 import tracekit
 from tests.analysis.follow.compare import Script, follow
-from tests.analysis.parts.forcing import analyze as analyze_in_parts
+from tests.analysis.parts.forcing import analyze as analyze_as_json
 from tests.analysis.parts.forcing import force_parts
 from tests.inputs.read.descriptions.planted import CASES, COMMIT, LOCK, MARKERS, as_files
 from tests.inputs.read.descriptions.support import (
@@ -51,17 +51,16 @@ def with_each_line(logs, change):
 
 @pytest.mark.sweep(quick=1, slow=16)
 @pytest.mark.parametrize("name", CASES)
-def test_no_run_passes_while_a_default_check_is_violated(name):
+def test_no_run_passes_while_a_default_check_is_violated(name, capsys):
     logs, lines, _ = CASES[name]
+    options = [word for line in lines for word in ("--line", line)]
     for change in (lambda line: [], lambda line: [line, line]):
         for changed in with_each_line(as_files(logs), change):
-            try:
-                result = tracekit.analyze(write(changed), lines=list(lines), join=True)
-            except tracekit.TracekitError:
-                continue
-            violated = [find_check(check.check) for check in result.checks if check.violations]
-            defaults = [check.name for check in violated if not check.measured]
-            assert result.exit_code != HOLDS or not defaults, changed
+            code, runs, _ = analyze_as_json(capsys, *write(changed), *options)
+            for run in runs:
+                violated = [find_check(one["check"]) for one in run["checks"] if one["violations"]]
+                defaults = [check.name for check in violated if not check.measured]
+                assert code != HOLDS or not defaults, changed
 
 
 @pytest.mark.sweep(quick=2)
@@ -337,7 +336,7 @@ def test_a_doubt_survives_converting_following_and_splitting(name, monkeypatch, 
     script = Script(Path("run.log").read_bytes().splitlines(keepends=True))
     assert follow({"run.log": script}, from_=choices)[0].exit_code == UNKNOWN
     force_parts(monkeypatch, 2, 20)
-    assert analyze_in_parts(capsys, "run.log", *as_options(choices))[0] == UNKNOWN
+    assert analyze_as_json(capsys, "run.log", *as_options(choices))[0] == UNKNOWN
 
 
 # The size of a log does not matter

@@ -43,7 +43,8 @@ OPTIONAL = {
 }
 """By reason, what an event may lack: globs of the check, the event's name and kind, and the
 field."""
-MAX_EVENTS = 50
+SMALL = [name for name in samples.NAMES if samples.MANIFEST[name]["events"] <= 50]
+VIOLATING = [name for name in SMALL if samples.MANIFEST[name]["verdict"] == "violated"]
 
 
 def sample(name: str) -> Trace:
@@ -70,15 +71,11 @@ def is_optional(check: str, trace: Trace, row: int, field: str) -> bool:
     return any(fnmatchcase(case, glob) for globs in OPTIONAL.values() for glob in globs)
 
 
-@pytest.mark.sweep(quick=1, slow=31)
-@pytest.mark.parametrize("name", samples.NAMES)
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize("name", VIOLATING)
 def test_a_violation_does_not_become_a_pass_when_its_witness_loses_a_field(name: str) -> None:
     trace = sample(name)
-    violated = (
-        [check for check in analyze(trace).checks if check.violations]
-        if len(trace) <= MAX_EVENTS
-        else []
-    )
+    violated = [check for check in analyze(trace).checks if check.violations]
     for check in violated:
         for event in check.violations[0].events:
             row = trace.find(event.event)
@@ -90,10 +87,10 @@ def test_a_violation_does_not_become_a_pass_when_its_witness_loses_a_field(name:
 
 
 @pytest.mark.sweep(quick=3, slow=17)
-@pytest.mark.parametrize("name", samples.NAMES[::6])
+@pytest.mark.parametrize("name", SMALL)
 def test_an_empty_column_gives_the_verdicts_of_a_missing_one(name: str) -> None:
     trace = sample(name)
-    for field in trace.columns if len(trace) <= MAX_EVENTS else ():
+    for field in trace.columns:
         others = {other: column for other, column in trace.columns.items() if other != field}
         expected = verdicts(replace(trace, columns=others))
         assert verdicts(blank(trace, field, slice(None))) == expected, field

@@ -47,7 +47,7 @@ def has_secret(page: Path) -> bool:
     )
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("date", ["2026-03-01 ", "Mar  1 ", ""])
 def test_other_lines_are_placed_by_their_time_or_next_to_their_neighbors(
     tmp_path: Path, date: str
@@ -106,7 +106,7 @@ def test_a_log_on_another_clock_comes_last_and_other_files_are_not_listed(tmp_pa
     assert not has_secret(page)
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("reader", ["drafted", "described", "ignored", "skipped"])
 def test_a_secret_in_an_unused_line_needs_the_option(tmp_path: Path, reader: str) -> None:
     private = f"{stamp(120)} DEBUG connecting with password {SECRET}"

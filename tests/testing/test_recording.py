@@ -173,6 +173,7 @@ def test_a_model_of_ones_own_gets_the_names_of_the_methods() -> None:
 
     with Recording(model=Sum) as recorder:
         recorder.wrap(SimpleNamespace(set=lambda key, a, b: a + b)).set("x", 1, 2)
+        assert recorder.check().verdict == "holds"
 
 
 def test_transactions() -> None:

@@ -111,6 +111,7 @@ def test_responses_are_checked(
         with pytest.raises(CheckFailed, match="is violated"):
             recorder.close()
     else:
+        assert recorder.check().verdict == "holds"
         recorder.close()
 
 

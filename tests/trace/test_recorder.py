@@ -551,7 +551,7 @@ def in_child(recorder: Recorder, context: str) -> None:
 
 
 class TestChildren:
-    @pytest.mark.sweep(slow=1)
+    @pytest.mark.slow
     @pytest.mark.parametrize("method", ["fork", "spawn"])
     def test_a_child_has_its_own_name_and_file(self, tmp_path: Path, method: str) -> None:
         parent = Recorder(tmp_path / "n1.jsonl", "n1")

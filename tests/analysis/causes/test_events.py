@@ -85,7 +85,7 @@ def test_a_history_alone_has_no_cause():
     assert result.violations and not any(violation.cause for violation in result.violations)
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("protocol", "mutant"),
     [

@@ -71,13 +71,13 @@ def test_times_of_day_are_compared_only_with_other_times_of_day(tmp_path):
     assert cause(write(tmp_path, LATE, "time of day", client_style="logging")).code == "server"
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("without", [NO_VALUES, ("replica-2.key", "replica-2.value"), ("msg",)])
 def test_messages_lead_to_lines_that_do_not_name_the_write(tmp_path, without):
     assert cause(write(tmp_path, LATE, without=("req", *without))).summary == LATE_SUMMARY
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("without", [("node", "msg", *NO_VALUES), ("node", "req")])
 def test_the_server_is_found_if_the_client_does_not_name_it(tmp_path, without):
     found = cause(write(tmp_path, [*LATE, SERVED], without=without))
@@ -91,7 +91,7 @@ def test_without_a_server_there_is_no_cause(tmp_path):
     assert cause(write(tmp_path, LATE, without=("node", "req"))) is None
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("story", "ahead_ms"), [("had-write", 5000), ("late-write", -5000), ("late-write", -14)]
 )

@@ -68,7 +68,7 @@ def test_a_coarse_clock_does_not_order_the_lines_of_two_logs():
     assert result.verdict is Verdict.HOLDS and not screen.violations
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("horizon", [2, 5000])
 def test_a_write_may_come_later_by_the_skew(horizon):
     chunks = [
@@ -151,7 +151,7 @@ def test_a_call_that_is_logged_at_its_end_may_still_be_open():
     assert (result.verdict, screen.rounds) == (Verdict.VIOLATED, [2])
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("is_split", [False, True])
 def test_windows_print_each_violation_once(is_split):
     stale = [3, 20, 21, 38, 59]

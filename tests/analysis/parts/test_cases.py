@@ -8,7 +8,7 @@ from tests.analysis.parts.forcing import analyze, force_parts, verdicts
 from tests.case_manifests import CASES
 
 
-@pytest.mark.sweep(quick=1, slow=12)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("case", CASES, ids=lambda case: case["name"])
 def test_a_case_in_parts_gets_its_whole_verdicts_or_unknown(case, monkeypatch, capsys):
     monkeypatch.chdir(case["folder"])

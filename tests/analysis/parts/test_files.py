@@ -66,7 +66,7 @@ def assert_same_in_parts(monkeypatch, capsys, *arguments, rows=7000):
     return merged
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("format", ["parquet", "jsonl", "csv", "edn", "pairs", "nested"])
 def test_events_keep_their_names_and_lines(format, recordings, monkeypatch, capsys):
     path = recordings(f"register-1000-broken.{format}")
@@ -85,7 +85,7 @@ def test_a_compressed_log_gets_the_same_result_in_parts(recordings, monkeypatch,
     assert_same_in_parts(monkeypatch, capsys, "run.edn.gz")
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("format", ["edn", "pairs"])
 def test_a_rotated_log_is_read_in_chunks_without_concatenating_its_files(
     format, recordings, monkeypatch, capsys
@@ -109,7 +109,7 @@ def test_a_rotated_log_is_read_in_chunks_without_concatenating_its_files(
     assert "app.log.1:" in json.dumps(merged["checks"])
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["part-{}.parquet", "hour={}/data.parquet"])
 def test_a_table_in_many_files_gets_the_same_result_in_parts(name, recordings, monkeypatch, capsys):
     table = pq.read_table(recordings("register-1000-broken.parquet"))
@@ -121,7 +121,7 @@ def test_a_table_in_many_files_gets_the_same_result_in_parts(name, recordings, m
     assert assert_same_in_parts(monkeypatch, capsys, "run")["verdict"] == "violated"
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["register-1000-broken.parquet", "register-1.parquet"])
 def test_separate_logs_of_clients_get_the_same_verdicts_in_parts(
     name, recordings, monkeypatch, capsys
@@ -175,7 +175,7 @@ def test_a_weaker_model_follows_from_linearizability_if_it_does_not_fit(recordin
     assert not result["consistency.linearizable"].required
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "failing",
     [

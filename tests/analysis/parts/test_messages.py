@@ -289,7 +289,7 @@ def test_lost_and_duplicated_messages_do_not_pile_up(monkeypatch):
 # Snapshots
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["chandy-lamport", "lai-yang"])
 def test_windows_examine_every_snapshot_of_a_long_run(name):
     protocol = protocols()[name]
@@ -349,7 +349,7 @@ def test_a_red_message_at_the_end_of_a_window_does_not_change_the_verdict():
     assert verdicts(written(lines), "snapshot.lai-yang", 5) == "violated, violated"
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [executions.Marked, executions.Colored])
 def test_random_snapshots_get_the_whole_verdicts_or_unknown(kind):
     pairs = []

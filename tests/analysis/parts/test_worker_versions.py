@@ -135,7 +135,7 @@ def test_a_worker_with_the_same_version_but_other_sources_is_refused_until_it_re
         assert refusal(engine).startswith(f"{TOOL} (sources ")
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "found"),
     [

@@ -11,6 +11,7 @@ import pytest
 
 from tests.checks.atomic_commit.judging import results
 from tests.checks.atomic_commit.runs import Row, demonstration
+from tests.checks.contract import assert_well_formed
 from tracekit.base.pages import HEADINGS
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
@@ -153,7 +154,7 @@ class TestCommitWhenPossible:
         assert result.facts["aborted before all votes had come"] == 1
         assert result.verdict is Verdict.HOLDS
 
-    @pytest.mark.sweep(quick=2, slow=14)
+    @pytest.mark.sweep(quick=2)
     @pytest.mark.parametrize("clock", ["", "index", "true_time_ns"])
     @pytest.mark.parametrize(
         "left_out", [(), ("message",), ("peer",), ("message", "peer"), ("commit.message_vote",)]
@@ -443,7 +444,7 @@ def nonsense(draw: random.Random, numbers: bool) -> Row:
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.6}
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
@@ -455,7 +456,7 @@ def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
         for _ in range(draw.randrange(1, 40)):
             builder.add({k: v for k, v in nonsense(draw, numbers).items() if k != left_out})
         for result in results(builder.build()).values():
-            result.to_json()
+            assert_well_formed(result)
 
 
 def unheard(rows: list[Row]) -> list[Row]:

@@ -98,7 +98,7 @@ def search_fewest_losses(model: str, calls: list[Call]) -> int:
     return len(writes) - max(len(kept) for kept in subsets if explains(model, kept, calls))
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("model", UPDATES)
 def test_the_count_is_the_fewest_losses_that_explain_the_final_reads(model: str) -> None:
     rng = random.Random(model)
@@ -114,7 +114,7 @@ def test_the_count_is_the_fewest_losses_that_explain_the_final_reads(model: str)
     assert {0, 1, 2} <= counts
 
 
-@pytest.mark.sweep(quick=1, slow=3)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("model", UPDATES)
 def test_a_store_that_forgets_gets_one_violation_which_comes_first(model: str) -> None:
     result = analyze(build(model, run_store(model, 1, forgets=7)))
@@ -267,7 +267,7 @@ def test_the_parts_of_a_large_run_add_up(model: str) -> None:
     )
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("model", ["log", "register", "list-append"])
 @pytest.mark.parametrize(("forgets", "horizon"), [(0, 5000), (7, 5000), (0, 2), (7, 2)])
 def test_following_waits_for_all_final_reads(

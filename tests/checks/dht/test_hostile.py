@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests.checks.contract import assert_well_formed
 from tests.checks.dht.runs import trace
 from tracekit.execution import Execution, Options
 from tracekit.registry import checks
@@ -53,4 +54,4 @@ def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
         execution = Execution(trace(rows, indexed=draw.random() < 0.5))
         for check in checks().values():
             if check.family == "dht":
-                check.run(execution, Options()).to_json()
+                assert_well_formed(check.run(execution, Options()))

@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from tests.checks.contract import assert_well_formed
 from tests.checks.lock.events import NAMES, check
 
 EVENTS = (
@@ -53,7 +54,7 @@ def event(draw: random.Random, wrong: bool) -> dict[str, Any]:
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.6}
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(4))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
@@ -61,15 +62,17 @@ def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
     for _ in range(15):
         rows = [event(draw, seed % 4 == 3) for _ in range(draw.randrange(1, 30))]
         for name in NAMES:
-            check(rows, name).to_json()
-            check(
-                rows,
-                name,
-                bounds={"skew_ns": draw.choice(EXTREMES), "drift_ppm": draw.choice(EXTREMES)},
-            ).to_json()
+            assert_well_formed(check(rows, name))
+            assert_well_formed(
+                check(
+                    rows,
+                    name,
+                    bounds={"skew_ns": draw.choice(EXTREMES), "drift_ppm": draw.choice(EXTREMES)},
+                )
+            )
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_renaming_does_not_change_the_verdict(seed: int) -> None:
     draw = random.Random(seed)

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from tests.checks.contract import assert_well_formed
 from tests.checks.paxos.judging import results
 from tests.checks.paxos.machine import trace_of
 from tracekit.execution import Execution, Options
@@ -377,7 +378,7 @@ def event(draw: random.Random) -> Row:
     return fields | {name: value for name, value in maybe.items() if draw.random() < 0.5}
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(6))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
@@ -387,7 +388,7 @@ def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
         for _ in range(draw.randrange(1, 40)):
             builder.add(event(draw))
         for result in results(builder.build()).values():
-            result.to_json()
+            assert_well_formed(result)
 
 
 @pytest.mark.sweep(quick=5)
@@ -398,7 +399,7 @@ def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
 def test_columns_of_the_wrong_type_do_not_crash_the_checks(name: str, value: Any) -> None:
     rows = [{**r, name: value} for r in indexed(CHOSEN)]
     for result in results(trace_of(rows)).values():
-        result.to_json()
+        assert_well_formed(result)
 
 
 def test_instances_that_cannot_be_read_leave_everything_open() -> None:

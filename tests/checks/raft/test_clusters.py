@@ -116,7 +116,7 @@ def test_parts_agree_with_the_whole_run(name: str) -> None:
     )
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CASES)
 def test_a_followed_run_agrees_with_the_whole_run(name: str, tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "home"))
@@ -128,7 +128,7 @@ def test_a_followed_run_agrees_with_the_whole_run(name: str, tmp_path: Path, mon
     assert result[SAFETY].verdict in (expected, UNKNOWN)
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("second_start", "expected"), [(0, UNKNOWN), (1, VIOLATED)])
 def test_parts_notice_a_fresh_start_in_the_middle_of_a_long_run(
     second_start: int, expected: Verdict
@@ -202,7 +202,7 @@ def restarted_clusters(draw: random.Random, start: str, buggy: int) -> Trace:
     return run(";".join(events))
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(("start", "healthy"), [("wipe", HOLDS), ("is", UNKNOWN)])
 def test_random_restarts_neither_raise_an_alarm_nor_hide_a_second_leader(
     start: str, healthy: Verdict

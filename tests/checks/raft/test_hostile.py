@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from tests.checks.contract import assert_well_formed
 from tests.checks.raft.judging import results
 from tracekit.trace.builder import TraceBuilder
 
@@ -45,7 +46,7 @@ def event(draw: random.Random) -> dict[str, Any]:
     return row | {name: value for name, value in maybe.items() if draw.random() < 0.3}
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.filterwarnings("error::RuntimeWarning")
 @pytest.mark.parametrize("seed", range(8))
 def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
@@ -55,4 +56,4 @@ def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
         for _ in range(draw.randrange(1, 40)):
             builder.add(event(draw))
         for result in results(builder.build()).values():
-            result.to_json()
+            assert_well_formed(result)

@@ -92,6 +92,7 @@ def test_no_alarm_where_no_rule_is_broken(steps: list[Step], processes: int) -> 
         assert result.verdict in (Verdict.HOLDS, Verdict.NOT_APPLICABLE), (name, result.reasons)
 
 
+@pytest.mark.slow  # The few examples of the quick run have no violation.
 @examples(80)
 @given(STEPS, PROCESSES)
 def test_a_witness_is_in_causal_order(steps: list[Step], processes: int) -> None:

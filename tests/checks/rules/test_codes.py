@@ -40,7 +40,7 @@ def damaged(trace: Trace, keep_fields: bool) -> Iterator[Trace]:
         yield replace(trace.select(kept), complete=False)
 
 
-@pytest.mark.sweep(quick=3, slow=58)
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("name", WITH_EXAMPLE)
 def test_reasons_and_assumptions_have_codes(name: str) -> None:
     check = checks()[name]
@@ -50,9 +50,11 @@ def test_reasons_and_assumptions_have_codes(name: str) -> None:
         if not check.applies(execution) or any(column not in trace for column in check.columns):
             continue
         result = check.run(execution, options(events))
-        for reason in result.reasons:
-            assert isinstance(reason, Statement) and isinstance(reason.code, Why), reason
-        for assumption in (*result.rests_on, *result.broken_assumptions):
-            assert isinstance(assumption, Statement) and isinstance(assumption.code, Assumed), (
-                assumption
-            )
+        assert without_code(result.reasons, Why) == []
+        assert without_code((*result.rests_on, *result.broken_assumptions), Assumed) == []
+
+
+def without_code(sentences, codes):
+    return [
+        one for one in sentences if not (isinstance(one, Statement) and isinstance(one.code, codes))
+    ]

@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from tests.checks.contract import assert_well_formed
 from tests.checks.paxos.machine import trace_of
 from tests.checks.smr.runs import SMR, copies, results
 from tests.selection import Search
@@ -181,7 +182,7 @@ def test_arbitrary_events_do_not_crash_the_checks(seed: int) -> None:
                 }
             )
         for result in results(builder.build()).values():
-            result.to_json()
+            assert_well_formed(result)
 
 
 @pytest.mark.sweep(quick=5)
@@ -196,7 +197,7 @@ def test_columns_of_the_wrong_type_do_not_crash_the_checks(name: str, value: Any
     found = results(trace_of(rows))
     assert set(found) == set(SMR)
     for result in found.values():
-        result.to_json()
+        assert_well_formed(result)
 
 
 def test_a_state_without_an_index_gives_unknown() -> None:

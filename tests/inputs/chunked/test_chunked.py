@@ -267,7 +267,7 @@ def test_a_doubt_withdraws_a_pass() -> None:
     )
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "lines",
     [

@@ -59,7 +59,7 @@ def test_real_logs_in_any_arrangement(name):
         assert_same(text, [reader], 700)
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [(1, 2), (0, 0)])
 def test_busy_logs_in_any_arrangement(nodes):
     draw = random.Random(1)

@@ -73,7 +73,7 @@ def file_of(data: bytes) -> Path:
     return MemoryPath.of_file(Path("odd"), data)
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("read", "write"),
     [(recording.read, odd_texts.json_lines), (recording_csv.read, odd_texts.table)],
@@ -87,7 +87,7 @@ def test_bulk_reading_equals_reading_value_by_value(
         assert outcome(read, path, piece, bulk=True) == outcome(read, path, piece), seed
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("read", "write"),
     [

@@ -117,7 +117,7 @@ def verdict(options=""):
 # Losses
 
 
-@pytest.mark.sweep(quick=1, slow=8)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("style", STYLES)
 def test_dropped_messages_count_like_a_gap(style):
     journal(style, STALE)

@@ -31,7 +31,7 @@ def elections(second_term: int, template: str = "became {} in term {}") -> list[
 ETCD = "2026-03-04 11:00:00.000000 I | raft: {{node}} became {} at term {}"
 
 
-@pytest.mark.sweep(slow=4)
+@pytest.mark.slow
 @pytest.mark.parametrize("wrapper", WRAPPERS)
 @pytest.mark.parametrize("option", ["", "--from m.toml"])
 def test_each_source_is_a_process(wrapper: str, option: str) -> None:
@@ -52,7 +52,7 @@ def test_each_source_is_a_process(wrapper: str, option: str) -> None:
     )
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("wrapper", ["compose", "journald", "grep"])
 def test_a_saved_draft_reads_the_file_again(wrapper: str) -> None:
     save({"bad.log": wrapped(wrapper, elections(1))})

@@ -68,7 +68,7 @@ def test_every_reader_parses_every_spelling(spell):
         ] * 2, (file, mapping)
 
 
-@pytest.mark.sweep(slow=4)
+@pytest.mark.slow
 @pytest.mark.parametrize("spell", SPELLINGS.values(), ids=SPELLINGS)
 def test_a_draft_finds_times_in_every_spelling(spell):
     for read, expected in (("elm", 0), ("oak", 1)):
@@ -94,7 +94,7 @@ def test_an_inexact_integer_is_refused(value):
     assert parse_integer(value) is None
 
 
-@pytest.mark.sweep(quick=1, slow=5)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize("mapping", ["infer", "m.toml"])
 @pytest.mark.parametrize(
     "row",

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from pathlib import Path
 
 import pyarrow as pa
@@ -23,9 +22,12 @@ def nested(depth: int) -> str:
 
 
 def read_and_analyze(path: Path, mapping: Path | None = None) -> None:
-    """Fails on any exception but TracekitError."""
-    with suppress(TracekitError):
-        str(tracekit.analyze(tracekit.read_trace(path, mapping and str(mapping))))
+    """The outcome must be a result or a TracekitError, and about this file."""
+    try:
+        message = str(tracekit.analyze(tracekit.read_trace(path, mapping and str(mapping))))
+    except TracekitError as error:
+        message = str(error)
+    assert path.name in message
 
 
 @pytest.mark.sweep(quick=5)

@@ -173,7 +173,7 @@ def test_a_trace_cannot_point_at_other_files() -> None:
     )
 
 
-@pytest.mark.sweep(slow=1)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "text"), [(5_001, "x"), (400, "語&" * 8_000)], ids=["many", "long"]
 )

@@ -135,7 +135,7 @@ def test_chains_agree_with_the_definition(pieces: str, search: Search) -> None:
         assert decided > 40
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("pieces", PIECES)
 def test_a_late_violation_is_explained_as_by_a_search_of_the_whole_key(pieces: str) -> None:
     rng = random.Random(pieces)

@@ -85,7 +85,9 @@ def test_cores_of_objects_are_minimal(model: str, search: Search) -> None:
     rng = random.Random(7)
     seen = 0
     start, after = OBJECTS[model]
-    for _ in search.trials(150):
+    for trial in range(150):
+        if seen and trial not in search.trials(150):
+            break
         ops = object_history(model, rng, most=6)
         seen += judge_core(ops, model, lambda ops: linearizable_object(ops, start, after))
     if search.is_full:

@@ -180,7 +180,7 @@ def test_a_search_that_is_too_large_is_unknown(monkeypatch, module, limit):
     assert any("unique values" in advice for advice in result.tried)
 
 
-@pytest.mark.sweep(quick=3, slow=32)
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(("seed", "check"), list(product(range(8), AXIOMS)))
 def test_a_correct_store_passes(seed, check):
     result = judge(run_store_for(check, seed), check)

@@ -217,7 +217,7 @@ def test_folders_with_the_same_files_are_runs():
     assert verdict(logs | {"two/a.log": "won 1"}, WON) == VIOLATED
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "expected"),
     [

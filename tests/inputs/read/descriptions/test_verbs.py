@@ -29,7 +29,7 @@ def test_a_correct_log_holds_and_a_planted_bug_is_caught(name):
     )
 
 
-@pytest.mark.sweep(quick=2, slow=16)
+@pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize("name", CASES)
 def test_a_converted_log_keeps_its_verdict(name):
     logs, lines, _ = CASES[name]

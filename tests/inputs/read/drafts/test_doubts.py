@@ -62,7 +62,7 @@ MISREAD = {
 """By the question that its draft asks: a correct run (unsure) or a faulty one (unread)."""
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.slow
 @pytest.mark.parametrize("question", MISREAD)
 def test_the_question_prevents_a_wrong_verdict(question: str) -> None:
     command = f"analyze {drafted('log', MISREAD[question])}"

@@ -5,7 +5,6 @@ lead to.
 from __future__ import annotations
 
 import json
-from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -388,7 +387,7 @@ EXCLUSION = "lock.mutual-exclusion"
 DELIVERY = "channel.delivery"
 
 
-@pytest.mark.sweep(quick=1, slow=12)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("log", "kind", "check"), [
     pytest.param(TABLE, "operation", LINEARIZABLE, id="csv"),
     pytest.param(TABLE.replace(",", ";"), "operation", LINEARIZABLE, id="semicolons"),
@@ -630,11 +629,10 @@ def test_any_file_gets_a_draft_or_an_error(tmp_path: Path, data: bytes) -> None:
         assert error.code.startswith("TK2")
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.timeout(60)
 @pytest.mark.parametrize("long", ["a-b_", "1.", "abc", "a=", "[", '{"a":'])
 def test_very_long_lines_are_drafted_quickly(tmp_path: Path, long: str) -> None:
     path = tmp_path / "long.log"
     path.write_text(long * 50_000 + "\n" + (long * (4000 // len(long)) + "\n") * 100)
-    with suppress(TracekitError):
-        draft([path])
+    assert not draft([path]).checkable

@@ -52,7 +52,7 @@ def save(log):
     return mapping
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("line", LOGS)
 def test_guessed_lines_and_their_table_judge_other_runs_as_a_draft_does(log, line):
     text, right, wrong = LOGS[line]
@@ -70,7 +70,7 @@ def test_guessed_lines_and_their_table_judge_other_runs_as_a_draft_does(log, lin
             assert tracekit.analyze(log, **settings).exit_code == code
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("clean", "doubtful"),
     [
@@ -108,7 +108,7 @@ def test_lines_that_give_other_events_are_neither_shown_nor_saved(log, monkeypat
     assert not guessed(log) and b"[templates.text]" in save(log).read_bytes()
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="the quoting is that of a POSIX shell")
 @pytest.mark.parametrize("name", [r"[Node \1]", r"Node \1:", r"S\1"])
 def test_an_unknown_draft_first_suggests_a_meaning(log, name):

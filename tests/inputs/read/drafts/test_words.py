@@ -104,6 +104,10 @@ def shows(probe, word):
     ) != wanted.startswith("!")
 
 
+def test_each_list_has_a_probe():
+    assert [name for name in LISTS if not name.startswith("subjects.") and not PROBES[name]] == []
+
+
 @pytest.mark.sweep(slow=12)
 @pytest.mark.parametrize("name", [name for name in LISTS if not name.startswith("subjects.")])
 def test_each_word_has_its_effect(name):
@@ -112,7 +116,7 @@ def test_each_word_has_its_effect(name):
     assert [word for word in words if not any(shows(probe, word) for probe in probes)] == []
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("subject", WORDS["subjects"])
 def test_each_word_of_a_subject_keeps_clocks_from_carrying_a_pass(subject):
     def asks(words):

@@ -108,7 +108,7 @@ def harmless(message: str) -> str:
     return dismissal(mask(pa.array([message])).labels[0])
 
 
-@pytest.mark.sweep(quick=1, slow=17)
+@pytest.mark.sweep(quick=1)
 @pytest.mark.parametrize(("log", "message"), EVENTS, ids=[message for _, message in EVENTS])
 def test_a_possible_event_blocks_a_pass_until_it_is_dismissed(
     log: Log, message: str, tmp_path: Path

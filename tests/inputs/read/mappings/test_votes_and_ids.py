@@ -55,7 +55,7 @@ REFUSES = (
 )
 
 
-@pytest.mark.sweep(slow=5)
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("messages", "expected"),
     [

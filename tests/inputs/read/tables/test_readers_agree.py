@@ -30,6 +30,9 @@ pytestmark = pytest.mark.usefixtures("in_own_folder")
 
 CASES = [(format, name) for format, spellings in SPELLINGS.items() for name in spellings(False)]
 DAMAGED = {("csv", "short rows"), ("csv", "torn end"), ("jsonl", "two on a line")}
+# Two spellings of a number may be one value, and then the read is not stale.
+MAY_BE_ONE_VALUE = ("csv", "1.1 and 1.10")
+EXPONENT = ("csv", "1e3")
 
 
 def rows_of(trace):
@@ -51,8 +54,16 @@ def test_there_are_61_spellings():
     assert len(CASES) == 61
 
 
-@pytest.mark.sweep(quick=1, slow=13)
-@pytest.mark.parametrize(("format", "name"), CASES)
+@pytest.mark.parametrize(("stale", "expected"), [(False, [0, 0]), (True, [3, 1])])
+def test_an_exponent_makes_a_number_only_in_cells_that_hold_json(stale, expected):
+    """In anybody else's table, 1e3 may be a name or the start of a hash."""
+    save({"run": SPELLINGS["csv"](stale)["1e3"], "m.toml": MAPPINGS["csv"]})
+    results = [tracekit.analyze("run", format=reader) for reader in ("tracekit-csv", "m.toml")]
+    assert [result.exit_code for result in results] == expected
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize(("format", "name"), [case for case in CASES if case != EXPONENT])
 def test_both_readers_give_the_same_rows_and_the_right_verdict(format, name, monkeypatch):
     for stale in (False, True):
         save({"run": SPELLINGS[format](stale)[name], "m.toml": MAPPINGS[format]})
@@ -61,7 +72,8 @@ def test_both_readers_give_the_same_rows_and_the_right_verdict(format, name, mon
             tracekit.analyze("run", format=reader, check="consistency.linearizable")
             for reader in readers
         ]
-        expected = 3 if (format, name) in DAMAGED else int(stale)
+        is_unclear = (format, name) in DAMAGED or (stale and (format, name) == MAY_BE_ONE_VALUE)
+        expected = 3 if is_unclear else int(stale)
         assert [result.exit_code for result in results] == [expected] * 2
         assert rows_of(results[0].execution.trace) == rows_of(results[1].execution.trace)
 

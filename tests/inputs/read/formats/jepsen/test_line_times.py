@@ -84,7 +84,7 @@ def test_a_file_keeps_the_order_of_its_lines(times, options, value, code):
     assert run("analyze a.txt")[0] == (3 if options else code)
 
 
-@pytest.mark.sweep(slow=7)
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_coarse_times_cause_no_false_alarm(seed):
     rng = random.Random(seed)

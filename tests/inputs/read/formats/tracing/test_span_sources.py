@@ -70,7 +70,7 @@ def test_damaged_protobuf(tmp_path: Path, data: bytes) -> None:
     survives(otlp_protobuf.FORMAT, tmp_path, data)
 
 
-@pytest.mark.sweep(slow=2)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WRITERS)
 def test_values_of_wrong_types(tmp_path: Path, name: str) -> None:
     write, format = WRITERS[name]

@@ -65,7 +65,7 @@ def wins(system: str, second: int, node: int, term: int, group: int = 1) -> str:
     return lines(layout, *(f"{second} {text}" for text in messages.format(**locals()).split("|")))
 
 
-@pytest.mark.sweep(slow=3)
+@pytest.mark.slow
 @pytest.mark.parametrize("system", WINS)
 def test_one_leader_in_each_term_of_each_group(system: str, tmp_path: Path) -> None:
     first = wins(system, 9, 1, 5)

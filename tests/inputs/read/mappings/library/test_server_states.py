@@ -132,7 +132,7 @@ TABLES = {
 }
 
 
-@pytest.mark.sweep(quick=3, slow=32)
+@pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize(
     ("system", "texts"), [(system, texts) for system in TABLES for texts in TABLES[system]]
 )

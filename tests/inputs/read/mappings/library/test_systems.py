@@ -39,7 +39,7 @@ from tracekit.inputs.read.mappings.shipped import FOLDER, signatures
 HEALTHY = sorted(folder.name for folder in REAL.iterdir() if "paused" not in folder.name)
 
 
-@pytest.mark.sweep(slow=4)
+@pytest.mark.slow
 @pytest.mark.parametrize("name", HEALTHY)
 def test_a_real_failover_holds(name: str, tmp_path: Path) -> None:
     assert outcome(tmp_path, *real(name)) == 0
