@@ -505,7 +505,7 @@ FAULTS: Mapping[str, Fault] = {
         (50, 600),
     ),
     "mid-step-crash": Fault(
-        "nodes crash between two writes or sends of one step, and restart (only if you name it)",
+        "nodes crash between two writes or sends, and restart; only on request",
         ("process",),
         lambda n: [Step(name) for name in n.world.at_risk],
         _crash_mid_step,

@@ -1,12 +1,16 @@
 """A guess does not accuse, and a draft does not pass on a part of what its log says."""
 
 import shlex
+from pathlib import Path
 
 import pytest
 
 import tracekit
+from tests.analysis.follow.compare import Script, follow
+from tests.inputs.read.descriptions.support import command, write
 from tests.laws.drafted import analyze
 from tracekit.inputs.read.drafts.infer import draft
+from tracekit.inputs.recognize.choice import INFER
 
 STANDS = ["n1 became candidate in term 1", "n2 became candidate in term 1"]
 BOOTS = ["n1 is up", "n2 is up", "n1 is idle", "n2 is idle", "n1 naps", "n2 naps"]
@@ -83,6 +87,23 @@ def test_a_doubtful_violation_is_a_suspicion_that_its_command_confirms(reason, t
 @pytest.mark.parametrize("name", PLAIN)
 def test_a_plain_violation_stands(name, tmp_path):
     assert analyze(tmp_path, {"run.log": timed(PLAIN[name])}).exit_code == 1
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.usefixtures("in_own_folder")
+@pytest.mark.parametrize("name", [*DOUBTFUL, *PLAIN])
+def test_converting_a_log_neither_confirms_a_suspicion_nor_doubts_a_violation(name):
+    write(" / ".join(timed((DOUBTFUL | PLAIN)[name])))
+    assert command("convert", "run.log", "-o", "run.parquet")[0] == 0
+    assert tracekit.analyze("run.parquet").exit_code == (3 if name in DOUBTFUL else 1)
+
+
+@pytest.mark.usefixtures("in_own_folder")
+def test_a_suspicion_stays_one_while_its_log_is_followed():
+    (name,) = write(" / ".join(timed(desks(6))))
+    result, screen = follow({name: Script([Path(name).read_bytes()])}, from_=(INFER,))
+    assert result.exit_code == 3 and not screen.violations
+    assert "may have been misread" in result["lock.mutual-exclusion"].reasons[0]
 
 
 def test_a_saved_draft_accuses_only_once_it_is_confirmed(tmp_path):

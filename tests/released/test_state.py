@@ -196,3 +196,18 @@ def test_an_unusable_state_is_an_error_if_named_and_otherwise_a_fresh_start(edit
     code, result, errors = follow(capsys, case)
     assert "starting from the beginning" in errors
     assert_uninterrupted_result(case, code, result)
+
+
+@pytest.mark.slow
+def test_a_resumed_draft_still_doubts_what_it_may_have_misread(capsys):
+    case = {"logs": ["run.log"], "options": ["--from", "infer", "--state", "state"]}
+    steps = ("acquired", "released")
+    turns = [f"w{k % 2} {did} desk {k % 3}\n" for k in range(200) for did in steps]
+    other_desks = [f"w{k} {did} desk {k}\n" for did in steps for k in range(2)]
+    lines = [f"08:{k // 60:02}:{k % 60:02} {line}" for k, line in enumerate(turns + other_desks)]
+    Path("run.log").write_text("".join(lines[: len(turns)]))
+    assert follow(capsys, case)[0] == 0
+
+    Path("run.log").write_text("".join(lines))
+    code, _, errors = follow(capsys, case)
+    assert code == 3 and "resuming after 400 events" in errors

@@ -66,6 +66,7 @@ about."""
 
 MAX_EVENTS_TO_TRY = 100_000
 """A larger run is not checked a second time only to give advice."""
+MAY_BE_MISREAD = "The log may have been misread"
 DECIDED = (Verdict.HOLDS, Verdict.VIOLATED)
 
 
@@ -148,7 +149,7 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
     if plain:
         return replace(result, violations=plain, violations_total=len(plain))
     steps = steps_to_confirm(result.check, execution, is_confirmed) if result.required else ()
-    reason = Statement(Why.AMBIGUOUS, f"The log may have been misread: {evidence}.")
+    reason = Statement(Why.AMBIGUOUS, f"{MAY_BE_MISREAD}: {evidence}.")
     return _withdraw(result, Doubt(result, reason, steps))
 
 

@@ -123,10 +123,12 @@ def command(
 
     trace = read_one(sources, with_lines(from_, lines), output, order)
     if any("mapping" in facts_of(phrase) for phrase in trace.inferred):
+        from tracekit.analysis.converted_drafts import with_suspicions
         from tracekit.inputs.read.mappings.guessing import with_open_questions
 
+        trace, suspicions = with_suspicions(trace)
         trace, questions = with_open_questions(trace)
-        for question in questions:
+        for question in dict.fromkeys([*suspicions, *questions]):
             emit(clean(f"open question: {question}"), err=True)
 
     events = f"{count(len(trace), 'event')} from {count(len(trace.processes), 'process')}"

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from tracekit.base import shell
+from tracekit.base.words import listed
 from tracekit.cli.completion import offer
 from tracekit.cli.output import emit
 from tracekit.cli.text import progress, status, writable
@@ -196,7 +197,7 @@ def _page(protocol: Protocol) -> str:
     if "tcp" in protocol.transports:
         blocks.append(
             "Over TCP, a run takes a few seconds, plus one or two for every 100 operations. "
-            f"The faults {' and '.join(protocol.simulated_faults)} are only available in the "
+            f"The faults {listed(protocol.simulated_faults)} are only available in the "
             "simulator."
         )
 

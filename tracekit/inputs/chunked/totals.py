@@ -14,7 +14,7 @@ from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.inputs.read.accounts.ledger import MAX_SHAPES
 from tracekit.inputs.read.accounts.tallies import CARRIED, Tally, tally_of
 from tracekit.trace.accounts import UNMATCHED, Account, Shape, TemplateUse, joint_uses
-from tracekit.trace.guesses import ANY_FIELD, Alternative, Guess
+from tracekit.trace.guesses import ANY_FIELD, DRAFT, Alternative, Guess
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.trace import NO_EVENT, SetAside, SetAsides, Trace
 
@@ -206,6 +206,8 @@ class Totals:
             subject = guess.chosen
 
         first = self.guesses.setdefault(subject, guess)
+        if DRAFT in guess.facts and DRAFT not in first.facts:  # A saved state leaves it out.
+            first = guess.with_alternatives(first.alternatives)
         # It has proved to be a 12-hour clock.
         if guess.facts.get("period_ns", 0) < first.facts.get("period_ns", 0):
             first = guess
