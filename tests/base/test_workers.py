@@ -82,4 +82,4 @@ def test_a_library_users_process_is_not_forked() -> None:
         "import tracekit.api, tracekit.base.workers as workers; "
         "assert not workers.available_workers()"
     )
-    subprocess.run([sys.executable, "-c", program], check=True)
+    assert subprocess.call([sys.executable, "-c", program]) == 0

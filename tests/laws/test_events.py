@@ -45,6 +45,11 @@ OPTIONAL = {
 field."""
 SMALL = [name for name in samples.NAMES if samples.MANIFEST[name]["events"] <= 50]
 VIOLATING = [name for name in SMALL if samples.MANIFEST[name]["verdict"] == "violated"]
+ONLY_OPTIONAL_FIELDS = {
+    "lamport-missing-increment", "lamport-restart-reset", "raft-commit-index-decreased",
+    "raft-term-decreased", "vector-duplicate-event", "vector-restart-reset",
+}  # fmt: skip
+"""The witnesses of these samples have no field that an event must have."""
 
 
 def sample(name: str) -> Trace:
@@ -72,7 +77,7 @@ def is_optional(check: str, trace: Trace, row: int, field: str) -> bool:
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("name", VIOLATING)
+@pytest.mark.parametrize("name", sorted(set(VIOLATING) - ONLY_OPTIONAL_FIELDS))
 def test_a_violation_does_not_become_a_pass_when_its_witness_loses_a_field(name: str) -> None:
     trace = sample(name)
     violated = [check for check in analyze(trace).checks if check.violations]

@@ -350,7 +350,9 @@ def test_every_fault_is_tolerated(name: str, fault: str) -> None:
     trace = protocol.simulate(
         Simulation(4, 3, protocol.networks[0], faults=(fault,), operations=150), None
     )
-    assert f"fault.{fault}" in trace.names or (fault == "crash" and "commit.crash" in trace.names)
+    assert f"fault.{fault}" in trace.names or (
+        fault.endswith("crash") and "commit.crash" in trace.names
+    )
     result = analyze(trace)
     assert result.exit_code == 0, [(c.check, c.reasons, c.violations[:1]) for c in result.required]
     assert not result.broken_assumptions

@@ -52,7 +52,7 @@ def test_every_fault_is_tolerated(fault: str) -> None:
     assert Replay(rows).run() == set()
     assert stale_reads(rows) == []
     seen = {row["name"] for row in rows if row["kind"] in ("fault", "crash")}
-    assert f"fault.{fault}" in seen or (fault == "crash" and "raft.crash" in seen)
+    assert f"fault.{fault}" in seen or (fault.endswith("crash") and "raft.crash" in seen)
 
 
 @pytest.mark.sweep(quick=1)

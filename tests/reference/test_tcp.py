@@ -144,9 +144,10 @@ def test_mutants_are_caught_over_tcp(mutant: str, schedule: str, operations: int
     for seed in range(8):
         simulation = over_tcp(3, operations, seed=seed, mutant=mutant, faults=scripted(schedule))
         result = analyze(RAFT.simulate(simulation, None), check=["raft.*"])
-        if caught_by in {c.check for c in result.checks if c.verdict is Verdict.VIOLATED}:
-            return
-    pytest.fail(f"{caught_by} did not see {mutant}")
+        violated = {c.check for c in result.checks if c.verdict is Verdict.VIOLATED}
+        if caught_by in violated:
+            break
+    assert caught_by in violated
 
 
 @pytest.mark.sweep(slow=2)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
+from random import Random
 
 import pytest
 from hypothesis import assume, given
@@ -11,6 +12,7 @@ from hypothesis import assume, given
 from tests.checks.raft.judging import RAFT, results
 from tests.checks.raft.machine import PROCESSES, STEPS, Step, play
 from tests.oracle import raft as oracle
+from tests.selection import Search
 from tests.strategies import examples
 from tracekit.execution import Execution
 from tracekit.kernels import engine
@@ -23,6 +25,8 @@ LOGS = frozenset(
      "vote-up-to-date")
 )  # fmt: skip
 """Checks of what logs lack."""
+SHOWN_BY_LATER_EVENTS = ("snapshots-differ", "snapshot-contradicts-log", "committed-entry-missing")
+"""A witness ends with the event that breaks the rule, even if its evidence comes later."""
 
 
 def open_questions(run: oracle.Run) -> frozenset[str]:
@@ -37,13 +41,18 @@ def open_questions(run: oracle.Run) -> frozenset[str]:
 
 
 def compare(trace: Trace) -> dict[str, CheckResult]:
+    assume(not oracle.Run(trace).unclear)
+    return assert_agreement(trace)
+
+
+def assert_agreement(trace: Trace, *may_be_unknown: str) -> dict[str, CheckResult]:
     found = results(trace)
     run = oracle.Run(trace)
-    assume(not run.unclear)
     definitions = dict(oracle.COUNTED)
-    if "raft.apply_index" not in trace:
+    has_too_few_applied = "committed entries" in found["raft.state-machine-safety"].examined
+    if "raft.apply_index" not in trace or has_too_few_applied:
         definitions["raft.state-machine-safety"] = oracle.committed_differ
-    undecided = open_questions(run)
+    undecided = open_questions(run).union(may_be_unknown)
     for name, definition in definitions.items():
         broken = definition(run)
         if name in undecided and found[name].reasons:
@@ -92,16 +101,32 @@ def test_no_alarm_where_no_rule_is_broken(steps: list[Step], processes: int) -> 
         assert result.verdict in (Verdict.HOLDS, Verdict.NOT_APPLICABLE), (name, result.reasons)
 
 
-@pytest.mark.slow  # The few examples of the quick run have no violation.
-@examples(80)
-@given(STEPS, PROCESSES)
-def test_a_witness_is_in_causal_order(steps: list[Step], processes: int) -> None:
-    trace = play(steps, processes, mistakes=True, sparse=False)
+def long_run(seed: int) -> Trace:
+    """Hypothesis prefers a few steps, which seldom break a rule."""
+    draw = Random(seed)
+    steps = [tuple(draw.randrange(n) for n in (20, 4, 12, 8)) for _ in range(150)]
+    return play(steps, 3 + seed % 2, mistakes=True, sparse=False)
+
+
+def test_checks_agree_with_the_oracle_on_long_runs(search: Search) -> None:
+    for trace in map(long_run, search.trials(150)):
+        if not oracle.Run(trace).unclear:
+            assert_agreement(trace, "raft.configuration-in-use")
+
+
+def test_a_witness_is_in_causal_order(search: Search) -> None:
+    for seed in search.trials(80):
+        check_order_of_witnesses(long_run(seed))
+
+
+def check_order_of_witnesses(trace: Trace) -> None:
     execution = Execution(trace)
     for result in results(trace).values():
         for violation in result.violations:
             rows = [trace.find(event.event) for event in violation.events]
             assert all(row is not None for row in rows)
+            if violation.anomaly in SHOWN_BY_LATER_EVENTS:
+                rows.pop()
             for i, later in enumerate(rows):
                 assert not any(
                     execution.happens_before.precedes(later, earlier) for earlier in rows[:i]
@@ -125,12 +150,8 @@ def test_compiled_kernels_agree_with_python(steps: list[Step], processes: int) -
 @pytest.mark.slow
 def test_the_generated_runs_break_every_rule() -> None:
     """The comparison means nothing for a property that the drawn runs never break."""
-    import random
-
     broken: Counter[str] = Counter()
     for seed in range(200):
-        draw = random.Random(seed)
-        steps = [tuple(draw.randrange(n) for n in (20, 4, 12, 8)) for _ in range(150)]
-        found = results(play(steps, 3 + seed % 2, mistakes=True, sparse=False))  # type: ignore[arg-type]
+        found = results(long_run(seed))
         broken.update(name for name, result in found.items() if result.verdict is Verdict.VIOLATED)
     assert set(broken) == set(RAFT), set(RAFT) - set(broken)

@@ -14,7 +14,7 @@ from tracekit.base.words import listed
 from tracekit.checks.rules.answers import answer, unless
 from tracekit.checks.rules.rule import Finding, every
 from tracekit.checks.snapshot.reading import EVENTS, Snapshots
-from tracekit.checks.snapshot.traffic import UNRECORDED, Notes, Pairs
+from tracekit.checks.snapshot.traffic import UNRECORDED, Messages, Notes, Pairs
 from tracekit.results import Violation
 
 Subject = Literal["channel", "sender", "receiver", "snapshot"]
@@ -100,7 +100,7 @@ def forbid(
         chosen = s.computation[message[channel == i] if message is not None else []]
         positions = {**c[[i]].columns, "sent": chosen.at[:1], "received": chosen.received[:1]}
         events = np.concatenate([positions[column] for column in shown.split()])
-        messages = names(i) if names else s.names_of(chosen).to_pylist()
+        messages = names(i) if names else _names_or_sends(s, chosen)
         line = ""
         if absent and missing[i]:
             line = EVENTS[absent].line
@@ -119,6 +119,12 @@ def forbid(
         why,
         certain=~missing & certain,
     )
+
+
+def _names_or_sends(s: Snapshots, messages: Messages) -> list[str]:
+    """The name of each message. One that has none is named after its send, or else its receive."""
+    names = s.names_of(messages).to_pylist()
+    return [name or s.event(at) for name, at in zip(names, messages.at, strict=True)]
 
 
 def describe_violation(

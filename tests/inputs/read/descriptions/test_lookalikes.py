@@ -126,6 +126,7 @@ def test_announcements_are_found_in_the_file_of_each_process():
         "a.log": "10:00:01 Acquire L / 10:00:02 Acquired L / 10:00:04 Released L",
         "b.log": "10:00:03 Acquire L / 10:00:05 Acquired L / 10:00:06 Released L",
     }
+    logs = {name: f"{text} / {text.replace('10:00', '10:01')}" for name, text in logs.items()}
     code, output = analyze(logs, "Acquired {lock} => grant", "Released {lock} => release")
     assert code == HOLDS and "may matter" not in output
 

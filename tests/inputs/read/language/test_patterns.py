@@ -178,4 +178,4 @@ def test_the_backtracking_engine_is_imported_only_when_needed() -> None:
         "import sys, tracekit.inputs.read.language.patterns as p; p.compile_pattern('a{,8}', ''); "
         "sys.exit('regex' in sys.modules)"
     )
-    subprocess.run([sys.executable, "-c", code], check=True)
+    assert subprocess.call([sys.executable, "-c", code]) == 0

@@ -296,7 +296,7 @@ class LogEnds:
         old = known[~handover.new[known.at]].by("term")
         new = known[handover.new[known.at]]
         index = logs.index_of(new.entry)
-        reached = np.append(0, np.maximum.accumulate(logs.index_of(old.entry)))
+        reached = np.append(np.int64(0), np.maximum.accumulate(logs.index_of(old.entry)))
         is_news = index > reached[np.searchsorted(old.term, new.term, side="right")]
         unchecked = new.term < leaders_known_from(handover, leaders)
         for at, term in zip(leaders.at.tolist(), leaders.term.tolist(), strict=True):

@@ -10,7 +10,7 @@ Many programs log what they are about to do, and then that they have done it:
 
 A wording announces a template if most of the template's matches directly follow it, in their own
 process and with the same values. Another spelling of the event would take the place of a match
-instead.
+instead. A single pair is not enough, since it may be an event that happened twice.
 """
 
 from __future__ import annotations
@@ -45,7 +45,8 @@ def find_announcements(
         is_pending = following < 0
         for has_wording in _by_wording(log, near):
             announced = unique(following[has_wording & is_fulfilled])
-            if 2 * len(announced) > len(exact.rows):
+            is_regular = len(announced) > 1 and 2 * len(announced) > len(exact.rows)
+            if is_regular:
                 announcements.append(near.rows[has_wording & (is_fulfilled | is_pending)])
     return np.concatenate(announcements)
 
