@@ -1,8 +1,8 @@
 """Fails a case that ends without having reached an assertion.
 
 A law that loops over nothing, or skips every input after an error, would otherwise pass for good.
-An assertion is an `assert`, a `pytest.raises` or `pytest.warns`, Playwright's `expect`, or a call of
-`validate` or `assert_...`. It may be in a helper in this folder, but not in a fixture.
+An assertion is an `assert`, a `pytest.raises` or `pytest.warns`, Playwright's `expect` or `wait_for`,
+or a call of `validate` or `assert_...`. It may be in a helper in this folder, but not in a fixture.
 
 pytest's own hook for passed assertions formats all their values, which is slow and unpacks columns.
 So this extends pytest's rewriting of test modules, which is not public. test_suite.py notices if that
@@ -13,12 +13,13 @@ import ast
 import pkgutil
 import re
 import sys
+import zlib
 from pathlib import Path
 
 import pytest
 from _pytest.assertion import rewrite
 
-ASSERTING_CALL = re.compile(r"raises|warns|expect|validate|assert_\w+")
+ASSERTING_CALL = re.compile(r"raises|warns|expect|wait_for|validate|assert_\w+")
 MARK = f"__import__('sys').modules[{__name__!r}].was_reached = True"
 ADVICE = (
     "this case asserted nothing; assert its result, or choose parameters that the test applies to"
@@ -73,9 +74,9 @@ def install():
         rewrite_asserts(MarkAssertions().visit(module), *arguments, **keywords)
 
     rewrite.rewrite_asserts = mark_and_rewrite
-    rewrite.PYC_TAIL = (
-        f".marked{rewrite.PYC_TAIL}"  # Code that was cached without marks is useless.
-    )
+    # Code that was cached without marks, or with other ones, must not be used.
+    version = zlib.crc32(Path(__file__).read_bytes())
+    rewrite.PYC_TAIL = f".{version:x}{rewrite.PYC_TAIL}"
     helpers = pkgutil.iter_modules([str(Path(__file__).parent)], f"{__package__}.")
     pytest.register_assert_rewrite(*(one.name for one in helpers if one.name not in sys.modules))
     is_installed = True

@@ -304,6 +304,7 @@ def test_a_mark_on_the_minimap_opens_its_violation(open_page: Any) -> None:
     box = seen.page.locator(".minimap canvas").bounding_box()
     seen.page.mouse.click(box["x"] + 4 + share * (box["width"] - 8), box["y"] + 10)
     seen.drawn("raft.commit-current-term/1")
+    assert "raft.commit-current-term/1" in seen.page.url
 
 
 def test_a_notebook_shows_the_page_with_a_causal_cycle(tab: Tab, tmp_path: Path) -> None:
