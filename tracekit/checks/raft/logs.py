@@ -758,9 +758,12 @@ class Logs:
         keeps_later = raft.named("raft.store")[at]
         if keeps_later.any():
             is_covered = start[at] <= raft.running_max(snapshot)[at]
-            terms_stored = np.where(counts > 0, np.append(entries[0], -1)[begin], -1)
+            first_entry = np.where(counts > 0, begin, -1)
+            term = np.append(entries[0], -1)[first_entry]
+            command = np.append(entries[1], -1)[first_entry]
             slot = combine_codes(raft.sections.of(at), start[at])
-            is_again = _may_repeat(slot, terms_stored, is_covered)
+            is_again = _may_repeat(slot, term, is_covered)
+            is_again &= _may_repeat(combine_codes(slot, term), command, is_covered)
             keeps_later = np.where(keeps_later & is_again, IN_SNAPSHOT, keeps_later)
         changes = [
             start[at],
@@ -823,16 +826,16 @@ class Logs:
             changes[several, LAST_TERM] = ANY
 
 
-def _may_repeat(slot: Int64, term: Int64, is_covered: Bool) -> Bool:
+def _may_repeat(slot: Int64, value: Int64, is_covered: Bool) -> Bool:
     """Which of the writes that their server's snapshot covers may be of the snapshot's own entry.
 
-    slot: a code for each write's group and index.
+    slot, value: each write's index and its term, or else its entry and its command.
 
-    A write is of another entry if the logs have only had other terms at its index.
+    A write is of another entry if the logs have only had other values in its slot.
     """
-    is_original = ~is_covered & (term >= 0)
-    entry = combine_codes(slot, term)
-    is_another = (term >= 0) & isin(slot, slot[is_original]) & ~isin(entry, entry[is_original])
+    is_original = ~is_covered & (value >= 0)
+    pair = combine_codes(slot, value)
+    is_another = (value >= 0) & isin(slot, slot[is_original]) & ~isin(pair, pair[is_original])
     return is_covered & ~is_another
 
 

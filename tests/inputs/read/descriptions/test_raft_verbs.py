@@ -210,3 +210,11 @@ def test_storing_an_entry_of_a_snapshot_again_removes_nothing():
     assert again.exit_code == HOLDS
     another = judge(f"{committed} / b installs 2 / b stores 1 2", complete=True)
     assert another["raft.commit-stability"].verdict == "violated"
+
+
+@pytest.mark.parametrize(("again", "expected"), [("x", HOLDS), ("z", VIOLATED)])
+def test_an_entry_of_a_snapshot_keeps_its_command(again, expected):
+    stored = "a leads 1 / a proposes 1 / b has 1 1 x / a proposes 2 / b has 2 1 y"
+    log = f"b follows 1 / {stored} / a commits 2 / b commits 2 / b installs 2 / b has 1 1 {again}"
+    entry = "{process} has {index} {term} {command} => entry"
+    assert verdict(log, *templates(log), entry) == expected
