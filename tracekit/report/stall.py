@@ -4,12 +4,35 @@ from __future__ import annotations
 
 from itertools import groupby
 
+from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Quote, Stall, State
 from tracekit.base.words import clean, listed, shorten, wrapped
+from tracekit.report.finding import Style
+from tracekit.results import Verdict
+from tracekit.trace.run import PROGRESS
 
 LABELS = {State.STUCK: "STUCK", State.SUSPECTED: "MAYBE STUCK", State.NOTED: "PROGRESS"}
+LABEL = 14
 MAX_NAMED = 5
 MAX_QUOTED = 300
+
+
+def describe_progress(result: RunResult, style: Style, width: int, brief: bool) -> str:
+    """The block about a stall. It also stands for a violation of ``--check progress``."""
+    stall = result.stall
+    if stall is None:
+        return ""
+    is_required = PROGRESS in result
+    if brief:
+        first, *rest = wrapped(clean(f"{stall.summary} -v shows more."), width - LABEL)
+    else:
+        first, *rest = describe_stall(stall, width - LABEL, is_required)
+    label = LABELS[stall.state]
+    lines = [style(label, Verdict.UNKNOWN) + " " * (LABEL - len(label)) + first]
+    lines += [" " * LABEL + line for line in rest]
+    if is_required and result[PROGRESS].violations:
+        lines.insert(0, f"{style('VIOLATED', Verdict.VIOLATED)}      {PROGRESS}")
+    return "\n".join(lines)
 
 
 def describe_stall(stall: Stall, width: int, is_required: bool) -> list[str]:

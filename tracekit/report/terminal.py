@@ -163,23 +163,12 @@ def _finding_blocks(
 
 
 def _stall_block(result: RunResult, style: Style, width: int, brief: bool = False) -> str:
-    """Where progress stopped. It also stands for a violation of ``--check progress``."""
-    stall = result.stall
-    if stall is None:
+    """Where progress stopped, and what the logs say."""
+    if result.stall is None:
         return ""
-    from tracekit.report.stall import LABELS, describe_stall
+    from tracekit.report.stall import describe_progress
 
-    is_required = PROGRESS in result
-    if brief:
-        lines = wrapped(clean(f"{stall.summary} -v shows more."), width - LABEL)
-    else:
-        lines = describe_stall(stall, width - LABEL, is_required)
-    label = LABELS[stall.state]
-    block = _labelled_block(label, lines, width, lines)
-    block = block.replace(label, style(label, Verdict.UNKNOWN), 1)
-    if is_required and result[PROGRESS].violations:
-        return f"{_verdict_block(Verdict.VIOLATED, PROGRESS, style, width)}\n{block}"
-    return block
+    return describe_progress(result, style, width, brief)
 
 
 def _shortest_healthy(
