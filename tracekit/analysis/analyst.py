@@ -16,13 +16,14 @@ from typing import TYPE_CHECKING, Any, Self
 from tracekit.analysis import whole
 from tracekit.analysis.parts.engines import Progress
 from tracekit.analysis.parts.estimate import analysis_bytes, file_bytes, ran_out_of_memory
+from tracekit.analysis.progress.check import with_summary
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall
 from tracekit.analysis.unused_templates import declares_all, require_violation, weigh_unused
 from tracekit.base.immutable import immutable_value
 from tracekit.base.usercode import names_file
 from tracekit.base.words import size
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.execution import Execution, Options
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files
@@ -31,11 +32,14 @@ from tracekit.inputs.whole.one_file import Reader, read_file
 from tracekit.inputs.whole.runs import Inputs, read_runs
 from tracekit.inputs.whole.workers import share
 from tracekit.registry import has_plugins
+from tracekit.results import Verdict
+from tracekit.trace.accounts import has_other_lines
 from tracekit.trace.memory import BASE, MINIMUM, allowed, sharing_results
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
     from tracekit.analysis.parts.large_input import LargeInput
+    from tracekit.analysis.summary.model import LogSummary
     from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate
 
 HORIZON = 5000
@@ -96,11 +100,13 @@ class Analyst:
     ----------
     progress: is told about the work on large runs.
     for_report: give each result an execution to draw. For a large run, that is one of its parts.
+    unread_summary: what the logs say that `read` could not understand.
     """
 
     resources: Resources = field(default_factory=Resources)
     progress: Progress = lambda what, done, total: None
     for_report: bool = False
+    unread_summary: LogSummary | None = field(default=None, init=False)
     _files: Files = field(default_factory=Files)
     _unused: Sequence[UnusedTemplate] = ()
     _stack: ExitStack = field(default_factory=ExitStack)
@@ -157,10 +163,14 @@ class Analyst:
         """Adds the telling lines of some logs to an error about not understanding them."""
         if error.code not in NOT_UNDERSTOOD:
             return False
-        from tracekit.analysis.progress.unread import add_lines
+        from tracekit.analysis.summary.model import TROUBLE
+        from tracekit.analysis.summary.unread import add_lines, summarize_files
 
         files = self._files.paths
-        add_lines(error, (files[path] for path in paths if path in files), stall)
+        summary = summarize_files(files[path] for path in paths if path in files)
+        self.unread_summary = summary
+        is_unknown = error.kind is ErrorKind.UNKNOWN_FORMAT
+        add_lines(error, summary if is_unknown else summary.only(*TROUBLE), stall)
         return True
 
     def _read(self, files: Files, config: Config, read: Reader, **more: Any) -> Inputs:
@@ -360,12 +370,14 @@ class Analyst:
 
 
 def _quoted(result: RunResult, trace: Trace) -> RunResult:
-    """Adds the original lines to the violations of a run in parts.
+    """Adds the original lines to the violations of a run in parts, or the summary of its logs.
 
     No part has all that a cause needs.
     """
     from tracekit.analysis.causes import quote
 
+    if result.verdict is Verdict.UNKNOWN and has_other_lines(trace.accounts):
+        result = with_summary(result, trace)
     return replace(result, checks=quote(result.checks, trace))
 
 

@@ -7,5 +7,6 @@
     assemble    which logs are one run, on one time axis    hands on runs
 
 `whole` takes finished files through these stages, and `chunked` takes large or growing ones.
-`parse` has the parsers that all stages share. Start with `whole/runs.py`.
+`parse` has the parsers that all stages share, and `lines` offers any text log as a table of lines.
+Start with `whole/runs.py`.
 """

@@ -7,7 +7,8 @@ import jsonschema
 import pytest
 
 import tracekit
-from tracekit.analysis.progress.lines import logs, texts
+from tracekit.analysis.progress.lines import logs
+from tracekit.inputs.lines import texts
 from tracekit.trace.parquet import write_parquet
 
 LINES = [

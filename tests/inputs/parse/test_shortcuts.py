@@ -11,7 +11,7 @@ import numpy as np
 import pyarrow as pa
 import pytest
 
-from tracekit.analysis.causes.log_files import read_pieces
+from tracekit.inputs.lines.texts import read_pieces
 from tracekit.inputs.open import pieces
 from tracekit.inputs.open.wrappers.losses import LOSS, may_report_loss
 from tracekit.inputs.parse.json.columns import JsonColumn, Source

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from tracekit import read_traces
-from tracekit.analysis.progress.lines import texts
 from tracekit.cli.main import main
 from tracekit.inputs.assemble import unread_times
+from tracekit.inputs.lines import texts
 from tracekit.inputs.read.drafts import infer
 
 RUNS = 6

@@ -29,10 +29,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.causes.stored import with_stored_cause
 from tracekit.base.immutable import amend
 from tracekit.execution import Execution
+from tracekit.inputs.lines.files import LogFiles
 from tracekit.results import CheckResult, Violation, WitnessEvent
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -107,7 +107,7 @@ def with_server_events(execution: Execution, checks: Iterable[CheckResult]) -> E
 
     Do not run checks on it.
     """
-    from tracekit.analysis.causes.log_files import LogFiles
+    from tracekit.inputs.lines.files import LogFiles
 
     required_first = sorted(checks, key=lambda check: not check.required)
     violations = [one for check in required_first for one in check.violations]

@@ -12,11 +12,11 @@ import numpy as np
 
 from tracekit.analysis.causes.disturbances import Disturbances
 from tracekit.analysis.causes.drawn import DrawnRun
-from tracekit.analysis.causes.log_files import LogFiles, as_quoted
 from tracekit.analysis.causes.wordings import LEADERSHIP, read_topic
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.words import duration
 from tracekit.execution import Execution
+from tracekit.inputs.lines.files import LogFiles, as_quoted
 from tracekit.inputs.recognize.server_line import split_header
 from tracekit.results import Violation
 

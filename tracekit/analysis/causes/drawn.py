@@ -10,9 +10,9 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.analysis.causes.calls import time_at
-from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.causes.replicas import ServerEvents
 from tracekit.execution import Execution
+from tracekit.inputs.lines.files import LogFiles
 from tracekit.results import Violation
 from tracekit.trace.assemble import assemble
 from tracekit.trace.builder import TraceBuilder

@@ -18,12 +18,12 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.analysis.causes.calls import Call, Miss
-from tracekit.analysis.causes.log_files import LogFiles, as_quoted
 from tracekit.analysis.causes.sightings import Sighting
 from tracekit.base.arrays import Int64, isin
-from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
-from tracekit.inputs.parse.times.stamps import find_stamps
+from tracekit.inputs.lines.files import LogFiles, as_quoted
+from tracekit.inputs.lines.table import LineTable
+from tracekit.inputs.lines.times import read_times
 from tracekit.inputs.read.authors import name_of_file
 from tracekit.inputs.recognize import server_line
 from tracekit.inputs.recognize.mentions import (
@@ -59,16 +59,6 @@ MAX_APART_NS = 4 * QUARTER_HOUR
 """A line that seems further than this from its call has a clock or a zone of its own."""
 
 
-@immutable
-class _Found:
-    """Some lines of one file. `times` are as written, and 0 where a line has none."""
-
-    path: Path
-    numbers: Int64
-    texts: pa.Array
-    times: Int64
-
-
 class Lines:
     """The `Evidence` in a run's files about the calls of some misses.
 
@@ -81,7 +71,7 @@ class Lines:
         self.files = files
         self._servers = servers_of(self.trace)
         self.paths = files.with_other_lines()
-        self.found: list[_Found] = []
+        self.found: list[tuple[Path, LineTable]] = []
         calls = [
             call
             for miss in misses
@@ -104,12 +94,13 @@ class Lines:
     def _search(self, patterns: Sequence[str]) -> None:
         for path in self.paths if patterns else ():
             numbers, texts = self.files.search(path, "|".join(sorted(patterns)))
-            taken = [found.numbers for found in self.found if found.path == path]
+            taken = [table.numbers for file, table in self.found if file == path]
             new = np.flatnonzero(
                 ~isin(numbers, np.concatenate([self.files.lines_of_calls(path), *taken]))
             )
             texts = pc.utf8_slice_codeunits(texts.take(new), 0, MAX_LINE)
-            self.found += [_Found(path, numbers[new], texts, read_times(texts))] if len(new) else []
+            if len(new):
+                self.found.append((path, LineTable(self.files.name(path), numbers[new], texts)))
 
     def serving(self, read: Call, server: str | None) -> Sighting | None:
         """The line with the read's request id, or else the only one to serve its key meanwhile."""
@@ -214,19 +205,19 @@ class Lines:
         if call.key is None or call.start is None or call.end is None or slack is None:
             return []
         lines: list[Sighting] = []
-        for found in self.found:
-            times = found.times + offset
+        for path, table in self.found:
+            times = table.times.utc + offset
             is_during = (
-                (found.times != 0) & (times >= call.start - slack) & (times <= call.end + slack)
+                (table.times.utc != 0) & (times >= call.start - slack) & (times <= call.end + slack)
             )
             rows = np.flatnonzero(is_during)
-            has_key = containing(found.texts.take(rows), call.key)
-            lines += self._sightings(found, rows[has_key], call)
+            has_key = containing(table.texts.take(rows), call.key)
+            lines += self._sightings(path, table, rows[has_key], call)
         return [one for one in lines if names_key(one.event.text, call.key)]
 
     def _with(self, call: Call, *words: str) -> Iterator[Sighting]:
-        for found in self.found:
-            yield from self._sightings(found, containing(found.texts, *words), call)
+        for path, table in self.found:
+            yield from self._sightings(path, table, containing(table.texts, *words), call)
 
     def _places(self, call: Call) -> list[str]:
         return [
@@ -243,21 +234,23 @@ class Lines:
 
     # From a line to a sighting
 
-    def _sightings(self, found: _Found, rows: Int64, call: Call) -> Iterator[Sighting]:
+    def _sightings(
+        self, path: Path, table: LineTable, rows: Int64, call: Call
+    ) -> Iterator[Sighting]:
         """Reads some lines. The text of each event is the line's message, for now."""
         offset = self._offset(call) if len(rows) else 0
-        name = self.files.name(found.path)
+        name = table.file
         for row in rows.tolist():
-            line = found.texts[row].as_py()
-            number = int(found.numbers[row])
+            line = table.texts[row].as_py()
+            number = int(table.numbers[row])
             header, message = split_header(line)
             stage = stage_of(message, [*filter(None, (call.key, call.text)), *self._servers])
-            server = self.find_speaker(found.path, header, message, stage)
+            server = self.find_speaker(path, header, message, stage)
             if server is None:
                 continue
-            time = int(found.times[row]) + offset
+            time = int(table.times.utc[row]) + offset
             is_timed = (
-                found.times[row] != 0
+                table.times.utc[row] != 0
                 and call.end is not None
                 and abs(time - call.end) < MAX_APART_NS
             )
@@ -324,7 +317,7 @@ def name_lane(server: str, trace: Trace) -> str:
 
 def find_offset(line: str, time: int | None) -> int:
     """What to add to written times, given a line and the time of its event."""
-    written = int(read_times(pa.array([line]))[0])
+    written = int(read_times(pa.array([line])).utc[0])
     if not written or time is None:
         return 0
     return (time - written + QUARTER_HOUR // 2) // QUARTER_HOUR * QUARTER_HOUR
@@ -336,18 +329,3 @@ def _contradicts(line: Sighting, call: Call) -> bool:
     if call.key and labelled(KEY_LABELS).search(text) and not names_key(text, call.key):
         return True
     return bool(call.text and VALUE.search(text) and not re.search(token(call.text), text))
-
-
-def read_times(lines: pa.Array) -> Int64:
-    """The times of some lines as they are written, or 0.
-
-    A time of day alone gets an arbitrary date.
-    """
-    lines = pc.replace_substring_regex(
-        lines.cast(pa.string()), r"^(\[?)(\d\d:\d\d:\d\d)", r"\12001-01-01 \2"
-    )
-    lines = pc.replace_substring_regex(
-        lines, r'^\{.*?"(?:ts|time|timestamp|t|created)": ?(1\d{9,12}\b)', r"\1"
-    )
-    stamps = find_stamps(lines)
-    return np.where(stamps.present, stamps.ns, 0)

@@ -8,12 +8,12 @@ from dataclasses import replace
 from tracekit.analysis.causes.calls import Miss, miss_of
 from tracekit.analysis.causes.common import common_cause
 from tracekit.analysis.causes.events import Events
-from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.causes.responders import name_responders
 from tracekit.analysis.causes.sightings import Evidence
 from tracekit.analysis.causes.story import cause_of
 from tracekit.checks.consistency.tally import is_tally
 from tracekit.execution import Execution
+from tracekit.inputs.lines.files import LogFiles
 from tracekit.results import CheckResult
 from tracekit.vocabulary.span import SPAN_ID
 

@@ -17,12 +17,13 @@ import pyarrow.compute as pc
 
 from tracekit.analysis.causes.calls import clock_of, time_at
 from tracekit.analysis.causes.disturbances import Disturbances
-from tracekit.analysis.causes.lines import MAX_APART_NS, MAX_LINE, Lines, find_offset, read_times
-from tracekit.analysis.causes.log_files import MAX_FOUND, LogFiles
+from tracekit.analysis.causes.lines import MAX_APART_NS, MAX_LINE, Lines, find_offset
 from tracekit.analysis.causes.wordings import NETWORK, Effect, read_effect, read_topic
 from tracekit.analysis.causes.written import Written
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
 from tracekit.execution import Execution
+from tracekit.inputs.lines.files import MAX_FOUND, LogFiles
+from tracekit.inputs.lines.times import read_times
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.words import split_words, word_list
 from tracekit.inputs.read.accounts.leftovers import mask
@@ -138,7 +139,7 @@ class ServerLogs:
         if not len(rows) or clock is None or not clock.filled.any():
             return pa.table({}), False
         texts = pc.utf8_slice_codeunits(texts.take(rows), 0, MAX_LINE)
-        stamps = read_times(texts)
+        stamps = read_times(texts).utc
         times = stamps + self.offset
         run = clock.array[clock.filled]
         is_timed = (

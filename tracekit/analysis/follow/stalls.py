@@ -17,7 +17,6 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.follow.checker import Checker
 from tracekit.analysis.follow.groups import AFTERWARDS
 from tracekit.analysis.follow.inputs import Arrival
@@ -27,7 +26,6 @@ from tracekit.analysis.follow.state import Mode
 from tracekit.analysis.parts.rows import with_columns, without_columns
 from tracekit.analysis.progress.check import add_progress, without_progress
 from tracekit.analysis.progress.faults import Faults
-from tracekit.analysis.progress.lines.texts import Text, find_texts
 from tracekit.analysis.progress.search import Progress, find_work, search
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
@@ -37,6 +35,8 @@ from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.work import NO_EVENT, NO_ROWS, OPEN, Work, chronology_of
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
+from tracekit.inputs.lines.files import LogFiles, find_texts
+from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.order.chronology import Chronology
 from tracekit.order.episodes import FAULTS
@@ -220,7 +220,7 @@ class StallWatch:
         ]
         is_asked = PROGRESS in (*self.checker.settings.check, *claims)
         others = tuple(check for check in result.checks if check.check != PROGRESS)
-        result = replace(result, checks=others, stall=None)
+        result = replace(result, checks=others, stall=None, log_summary=None)
         if not any(log.events for log in self.logs):
             why = Statement(Why.EVENTS_MISSING, "no event was read")
             return without_progress(result, why, is_asked) if is_asked else result
@@ -235,7 +235,7 @@ class StallWatch:
         is_stuck = progress.stall is not None and progress.stall.is_stuck
         if is_stuck or (view.has_all_events and view.has_all_lines):
             return add_progress(result, progress, is_asked)
-        result = replace(result, stall=progress.stall)
+        result = replace(result, stall=progress.stall, log_summary=progress.summary)
         return without_progress(result, PARTLY_SEARCHED, is_asked, AFTERWARDS)
 
     # Searching
@@ -270,7 +270,7 @@ class StallWatch:
         return replace(log, chunks=[rows])
 
     def _search(self, view: _View, is_asked: bool = False, is_judged: bool = True) -> Progress:
-        texts = {name: Text(lines.read, lines.last) for name, lines in view.lines.items()}
+        texts = {name: Text(name, lines.read, lines.last) for name, lines in view.lines.items()}
         progress = search(view.execution, is_asked=is_asked, is_judged=is_judged, texts=texts)
         return replace(progress, stall=progress.stall and self._weigh(progress.stall, view))
 

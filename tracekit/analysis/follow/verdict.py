@@ -24,9 +24,9 @@ from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.windows import Windows
-from tracekit.analysis.progress.unread import add_lines
 from tracekit.analysis.request import Request
 from tracekit.analysis.result import RunResult, SplitSummary, TraceSummary
+from tracekit.analysis.summary.unread import add_lines
 from tracekit.analysis.unused_templates import declares_all, require_violation
 from tracekit.analysis.weighing import weigh
 from tracekit.analysis.whole import conclude, describe_unchecked
@@ -51,7 +51,7 @@ def final_result(checker: Checker, stalls: StallWatch, is_cut_short: bool) -> Ru
     unused = list(find_unused_templates(logs, checker.config))
     result = stalls.conclude(_judge_rest(checker, is_cut_short))
     if unused:
-        add_lines(unused[0].error, (), result.stall)
+        add_lines(unused[0].error, result.log_summary, result.stall)
     is_complete = checker.settings.complete or any(
         declares_all(log.sample) for log in logs if log.summary
     )

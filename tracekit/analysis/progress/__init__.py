@@ -9,8 +9,8 @@ rounds. Each protocol declares its work (`tracekit.checks.rules.work`).
     chart.py       each process's measure
     evidence.py    the lines that go with a wait
     story.py       tells why the most basic of these waits goes on
-    symptoms.py    panics, missed targets, leaders that do not last, and errors
+    symptoms.py    panics, missed targets, leaders that do not last, and failed tests
+    endings.py     loops of errors, and how much of the summary of its logs a run gets
     search.py      runs these steps
     check.py       the result of ``--check progress``
-    unread.py      quotes the logs that could not be read as a run
 """

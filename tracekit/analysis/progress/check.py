@@ -12,11 +12,13 @@ from tracekit.analysis.stall import Stall, State
 from tracekit.base.statements import Statement, Why
 from tracekit.checks import WORK_FOR
 from tracekit.execution import Execution
+from tracekit.inputs.find.paths import STORED
 from tracekit.order.real_time import ordering_clock
 from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
 from tracekit.trace.accounts import DRAFTED, Account, has_other_lines
 from tracekit.trace.run import AVAILABILITY, PROGRESS
 from tracekit.trace.schema import Kind
+from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
     from tracekit.analysis.progress.search import Progress
@@ -25,12 +27,45 @@ FEW_EVENTS = 5
 
 
 def with_progress(result: RunResult, execution: Execution, is_asked: bool) -> RunResult:
-    """Searches a whole run. An excerpt lacks most of its events, so it shows nothing."""
-    if not len(execution.trace):
-        from tracekit.analysis.progress.symptoms import remark_on
-        from tracekit.analysis.progress.unread import quote_ends
+    """Adds where a whole run stopped making progress, and what its logs say."""
+    trace = execution.trace
+    is_prose = result.trace.is_drafted_prose
+    try:
+        if not len(trace) or (is_prose and result.verdict is Verdict.UNKNOWN):
+            result = with_summary(result, trace)
+        searched = _search(result, execution, is_asked)
+        if is_prose and searched.stall and searched.stall.kind != "errors" and result:
+            return with_summary(searched, trace)  # The draft's own story may be wrong.
+        return _with_node_logs(searched, trace)
+    except MemoryError:
+        why = Statement(Why.MEMORY, "the search ran out of memory")
+        return without_progress(result, why, is_asked)
+    except KeyboardInterrupt:
+        return without_progress(result, Statement(Why.INTERRUPTED, "interrupted"), is_asked)
 
-        result = replace(result, stall=remark_on(quote_ends(execution.trace.files)))
+
+def with_summary(result: RunResult, trace: Trace) -> RunResult:
+    """Adds all that a run's files say, whatever was read from them."""
+    from tracekit.analysis.progress.endings import remark_on
+    from tracekit.analysis.summary.unread import summarize_files
+
+    summary = summarize_files(trace.files)
+    return replace(result, log_summary=summary, stall=result.stall or remark_on(summary))
+
+
+def _with_node_logs(result: RunResult, trace: Trace) -> RunResult:
+    if not any(path.name in STORED for path in trace.files) or not len(trace):
+        return result
+    from tracekit.analysis.summary.stores import summarize_store
+
+    needs_lead = result.verdict is Verdict.UNKNOWN or result.stall is not None
+    return replace(
+        result, log_summary=summarize_store(trace.files, needs_lead) or result.log_summary
+    )
+
+
+def _search(result: RunResult, execution: Execution, is_asked: bool) -> RunResult:
+    """An excerpt lacks most of its events, so it shows nothing."""
     if execution.excerpt is not None or not len(execution.trace):
         sentence = "this is an excerpt" if execution.excerpt else "the run has no events"
         why = Statement(Why.EVENTS_MISSING, sentence)
@@ -40,19 +75,13 @@ def with_progress(result: RunResult, execution: Execution, is_asked: bool) -> Ru
         return result
     from tracekit.analysis.progress.search import search
 
-    try:
-        progress = search(execution, is_asked=is_asked, is_judged=is_judged)
-    except MemoryError:
-        why = Statement(Why.MEMORY, "the search ran out of memory")
-        return without_progress(result, why, is_asked)
-    except KeyboardInterrupt:
-        return without_progress(result, Statement(Why.INTERRUPTED, "interrupted"), is_asked)
+    progress = search(execution, is_asked=is_asked, is_judged=is_judged, summary=result.log_summary)
     return add_progress(result, progress, is_asked)
 
 
 def add_progress(result: RunResult, progress: Progress, is_asked: bool) -> RunResult:
     """Adds the outcome of a search to a result."""
-    result = replace(result, stall=progress.stall)
+    result = replace(result, stall=progress.stall, log_summary=progress.summary)
     if not is_asked:
         return result
     check = _judge(progress)

@@ -10,29 +10,36 @@ from itertools import starmap
 
 import numpy as np
 
+from tracekit.analysis.progress.endings import (
+    is_of_real_servers,
+    remark_on,
+    summarize_error_loop,
+    summarize_last_errors,
+    summarize_unjudged,
+)
 from tracekit.analysis.progress.faults import find_shutdown
 from tracekit.analysis.progress.lines.logs import Logs
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
-from tracekit.analysis.progress.lines.texts import Text, find_texts
 from tracekit.analysis.progress.overdue import Overdue, find_overdue
 from tracekit.analysis.progress.story import Doubt, as_notes, find_doubt, tell_story
 from tracekit.analysis.progress.symptoms import (
     find_churn,
     find_death,
-    find_error_loop,
-    find_last_errors,
     find_missed_target,
     has_passed_test,
     quote_failed_test,
     quote_silent_servers,
 )
 from tracekit.analysis.stall import Note, Quote, Stall, State
+from tracekit.analysis.summary.model import LogSummary
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable
 from tracekit.checks import WORK_FOR
 from tracekit.checks.rules.work import MIN_RETRIES, OPEN, Work, chronology_of
 from tracekit.execution import Execution
-from tracekit.trace.accounts import has_other_lines, joint_uses
+from tracekit.inputs.lines.files import find_texts
+from tracekit.inputs.lines.texts import Text
+from tracekit.trace.accounts import DRAFTED, has_other_lines, joint_uses
 from tracekit.trace.trace import Trace
 
 MAY_BE_INTENDED = "The test passed. If it cut off servers, describe those lines (=> disconnect)."
@@ -50,6 +57,7 @@ class Progress:
     lacks_lines: whether the run was converted from logs whose other lines are not at hand.
     unseen: a process that owes work where its log ends, long before the others.
     untimed_candidate: a server whose log ends in an election, if nothing orders the logs.
+    summary: what the logs say, as far as the run needs that.
     """
 
     stall: Stall | None
@@ -58,6 +66,7 @@ class Progress:
     lacks_lines: bool = False
     unseen: str = ""
     untimed_candidate: str = ""
+    summary: LogSummary | None = None
 
 
 def search(
@@ -66,12 +75,14 @@ def search(
     is_asked: bool = False,
     is_judged: bool = True,
     texts: Mapping[str, Text] | None = None,
+    summary: LogSummary | None = None,
 ) -> Progress:
     """Searches a run for overdue work, a panic, a missed target and leaders that do not last.
 
     is_asked: the user wants to know about progress, even if there is little to say.
     is_judged: the checks have reached a verdict. If not, any error in the logs may help.
     texts: the lines of the run's logs, by the name in `source`. By default, those of its files.
+    summary: what the logs say, if that is known already.
     """
     whole = Logs(execution, find_texts(execution.trace) if texts is None else texts)
     failed_test = quote_failed_test(whole)
@@ -95,8 +106,11 @@ def search(
         death = find_death(logs, with_events=False)
     stall = _combine(stall, death)
     stall = _combine(stall, find_missed_target(execution))
+    waits = [(doubt, one) for doubt, one in waits if stall or one.work.kind == "election"]
+    if summary is None:
+        summary = _summarize(whole, stall, waits, is_judged, bool(failed_test))
     if stall is None or stall.state is State.NOTED:
-        stall = find_churn(logs) or _add_errors(stall, waits, logs, is_judged)
+        stall = find_churn(logs) or _add_errors(stall, remark_on(summary), waits, logs)
     if failed_test:
         stall = _add_test_failure(stall, failed_test, logs)
     elif stall and not death and has_passed_test(whole):
@@ -108,7 +122,12 @@ def search(
     unseen = _find_unseen(logs) if is_asked else ""
     candidate = _find_untimed_candidate(logs.execution) if is_asked else ""
     return replace(
-        progress, stall=stall, lacks_lines=lacks_lines, unseen=unseen, untimed_candidate=candidate
+        progress,
+        stall=stall,
+        summary=summary,
+        lacks_lines=lacks_lines,
+        unseen=unseen,
+        untimed_candidate=candidate,
     )
 
 
@@ -165,6 +184,8 @@ def _survey(logs: Logs, needs_lead: bool, is_asked: bool) -> tuple[Progress, Wai
     undescribed = []
     waits: Waits = []
     for work in find_work(logs.execution):
+        if _is_unknown_to_draft(work, logs.trace):
+            continue
         if work.may_be_abandoned and not is_asked:
             continue
         if work.undescribed and (work.closed == OPEN).any():
@@ -177,20 +198,33 @@ def _survey(logs: Logs, needs_lead: bool, is_asked: bool) -> tuple[Progress, Wai
     return Progress(None, finished, list(dict.fromkeys(undescribed))), waits
 
 
-def _add_errors(stall: Stall | None, waits: Waits, logs: Logs, is_judged: bool) -> Stall | None:
+def _is_unknown_to_draft(work: Work, trace: Trace) -> bool:
+    """A draft that has found no line for winning, say, cannot claim that nobody won."""
+    has_unread_lines = any(one.reader == DRAFTED and one.not_understood for one in trace.accounts)
+    return has_unread_lines and bool((work.closed == OPEN).all())
+
+
+def _summarize(
+    logs: Logs, stall: Stall | None, waits: Waits, is_judged: bool, has_failed: bool
+) -> LogSummary | None:
+    """What the logs say, unless the story of a stall has chosen its own lines."""
+    if not logs.texts or (stall and stall.quotes):
+        return None
+    if has_failed or not is_judged:
+        return summarize_unjudged(logs, has_failed)
+    if is_of_real_servers(logs.trace) and waits:
+        return summarize_last_errors(logs)
+    return summarize_error_loop(logs)
+
+
+def _add_errors(
+    stall: Stall | None, errors: Stall | None, waits: Waits, logs: Logs
+) -> Stall | None:
     """Falls back on the errors in the logs, unless a remark has lines of its own."""
-    if stall and stall.quotes:
+    if errors is None or (stall and stall.quotes):
         return stall
-    run = logs.trace.run
-    waits = [(doubt, one) for doubt, one in waits if stall or one.work.kind == "election"]
-    is_of_real_servers = bool(run.system) and not run.is_described and "f" not in logs.trace
-    errors = None
-    if not is_judged or (is_of_real_servers and waits):
-        errors = find_last_errors(logs, has_recovered=not waits)
-    elif is_of_real_servers:
-        errors = find_error_loop(logs)
-    if errors is None or not waits:
-        return errors or stall
+    if not waits:
+        return errors
     story = stall or tell_story(waits, logs)
     notes = (Note(story.summary), *story.notes)
     return replace(errors, event=story.event, notes=notes)

@@ -1,47 +1,29 @@
-"""The signs of trouble other than overdue work, from a panic down to errors in a log."""
+"""The signs of trouble other than overdue work, from a panic down to a failed test."""
 
 from __future__ import annotations
-
-import re
-from collections.abc import Sequence
-from dataclasses import replace
 
 import numpy as np
 
 from tracekit.analysis.progress.faults import Faults
-from tracekit.analysis.progress.lines.logs import SIGNAL, Log, Logs
+from tracekit.analysis.progress.lines.logs import Log, Logs
 from tracekit.analysis.progress.lines.panics import ANY_PANIC, find_panic
-from tracekit.analysis.progress.lines.quotes import (
-    FAILURE,
-    MAX_REPEATED,
-    NEARBY,
-    TEST_FAILED,
-    TEST_PASSED,
-    Lead,
-    Tally,
-    choose,
-    find_errors,
-    find_test_failure,
-    quote,
-    rate_words,
-)
+from tracekit.analysis.progress.lines.quotes import MAX_REPEATED, NEARBY, quote
 from tracekit.analysis.progress.overdue import TIMES_SLOW
 from tracekit.analysis.progress.story import rough_duration
 from tracekit.analysis.stall import Note, Quote, Stall, State
-from tracekit.base.arrays import isin
+from tracekit.analysis.summary.panics import MAX_DUMP, find_blocked
+from tracekit.analysis.summary.testers import find_failures
+from tracekit.analysis.summary.words import TEST_FAILED, TEST_PASSED
 from tracekit.base.words import count, with_subjects
 from tracekit.checks import WORK_FOR
 from tracekit.checks.rules.work import MIN_RETRIES, chronology_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.order.fault_periods import CONDITIONS
-from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.run import AVAILABILITY
-from tracekit.trace.schema import Kind
 
 MAX_LOGS = 20
-"""Errors are quoted from at most this many logs."""
-SHOWS_LEADER = ("raft.become_leader", "raft.learn_leader", "zab.lead", "zab.follow")
+"""Silent servers are looked for in at most this many logs."""
 TESTER_FAULT = r"(?i)\b(?:(?:dis|re)connect|crash|kill|partition|restart)"
 
 
@@ -72,7 +54,14 @@ def _find_death_in(log: Log) -> Stall | None:
     stretch = log.around(line)
     earlier = log.rows[log.numbers <= stretch.numbers[panic.at]]
     summary = f"{panic.process or 'The program'} hit a fatal error and did not come back."
+    quotes = list(panic.quotes)
     if panic.is_hang:
+        start = int(stretch.numbers[panic.at])
+        dump = log.text.between(start, start + MAX_DUMP).whole()
+        quotes += [
+            Quote("blocked", one.text, one.source, one.source, one.count)
+            for one in find_blocked(dump)
+        ]
         summary = "The program hung until its runtime stopped it."
     return Stall(
         State.STUCK if len(log.rows) else State.SUSPECTED,
@@ -80,7 +69,7 @@ def _find_death_in(log: Log) -> Stall | None:
         with_subjects(summary, trace.processes),
         trace.event(earlier[-1]) if len(earlier) else None,
         stretch.place(panic.at),
-        quotes=panic.quotes,
+        quotes=tuple(quotes),
         waits_for=(panic.process,) if panic.process else (),
     )
 
@@ -157,7 +146,9 @@ def quote_failed_test(logs: Logs) -> list[Quote]:
             and len(log.rows)
             and (line := log.text.find_last(TEST_FAILED, log.numbers[-1] - NEARBY))
         ):
-            return find_test_failure(log.around(line))
+            stretch = log.around(line)
+            failures = find_failures(stretch.table) if stretch.table else []
+            return [quote(stretch, "tester", at) for lines in failures[-1:] for at in lines]
     return []
 
 
@@ -185,55 +176,3 @@ def has_passed_test(logs: Logs) -> bool:
         and log.text.find_last(TEST_PASSED, log.numbers[-1] - MIN_RETRIES)
         for log in map(logs.named, logs.texts)
     )
-
-
-def find_last_errors(logs: Logs, has_recovered: bool) -> Stall | None:
-    """The errors at the end of a run that has nothing better to show.
-
-    has_recovered: no election is open, so errors that ended with the last one do not count.
-    """
-    shows_leader = logs.trace.named(*SHOWS_LEADER) & has_recovered
-    readers = {account.reader for account in logs.trace.accounts}
-    is_drafted = DRAFTED in readers and not logs.trace.is_kind(Kind.OK).any()
-    ends = []
-    for log in map(logs.named, list(logs.texts)[:MAX_LOGS]):
-        stretch = log.around(log.length)
-        if is_drafted:  # A draft may have taken the errors for events.
-            stretch = replace(stretch, rows=np.full(len(stretch), -1))
-        recovered = log.numbers[shows_leader[log.rows]].max(initial=0)
-        ends.append((stretch, int(np.searchsorted(stretch.numbers, recovered))))
-    return remark_on(find_errors(ends))
-
-
-def find_error_loop(logs: Logs) -> Stall | None:
-    """The errors that a server begins to repeat after its last event, up to its last lines.
-
-    The log of a real server shows its elections, but not whether it gets any work done.
-    """
-    if sum(text.length for text in logs.texts.values()) <= NEARBY:  # An excerpt has no long loop.
-        errors = find_last_errors(logs, has_recovered=True)
-        return errors if errors and any(line.count > 1 for line in errors.quotes) else None
-    leads: list[Lead] = []
-    for log in map(logs.named, list(logs.texts)[:MAX_LOGS]):
-        if len(log.rows) and log.length - log.numbers[-1] >= MIN_RETRIES and _ends_badly(log):
-            stretch, start = log.since(int(log.rows[-1]))
-            if stretch.search(SIGNAL)[start:].any() or log.is_shut_down(int(log.rows[-1])):
-                continue
-            is_current = isin(stretch.groups, stretch.groups[-MIN_RETRIES:])
-            leads += Tally(stretch, start, is_current).find_repeated(())
-    lasting = (one for one in leads if one.gravity >= FAILURE and one.quote.count >= MIN_RETRIES)
-    return remark_on([lead.quote for lead in choose(lasting, MAX_REPEATED)])
-
-
-def _ends_badly(log: Log) -> bool:
-    """Whether one of the last lines sounds like a failure. That is cheaper than finding shapes."""
-    lines = log.text.ending[1][-MIN_RETRIES:].to_pylist() if log.text else []
-    return any(rate_words(re.sub(r"[\W\d_]+", " ", line).strip()) >= FAILURE for line in lines)
-
-
-def remark_on(errors: Sequence[Quote]) -> Stall | None:
-    """Presents some errors, without claiming that they explain anything."""
-    if not errors:
-        return None
-    summary = "The log ends with errors, which may or may not matter."
-    return Stall(State.NOTED, "errors", summary, source=errors[0].source, quotes=tuple(errors))

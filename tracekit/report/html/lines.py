@@ -14,11 +14,12 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from tracekit.analysis.causes.log_files import LogFiles, read_pieces
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.arrow_functions import call_function
 from tracekit.base.words import count, listed
 from tracekit.execution import Execution
+from tracekit.inputs.lines.files import LogFiles, with_node_logs
+from tracekit.inputs.lines.texts import read_pieces
 from tracekit.inputs.parse.lines import joined_lines
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.columns import Columns
@@ -49,8 +50,9 @@ class OriginalLines:
     def __init__(self, execution: Execution, choice: str, is_guessed: Bool) -> None:
         self.execution = execution
         self.choice = choice
-        self.logs = LogFiles(execution.trace)
-        self.sources = Sources(execution.trace, is_private=is_guessed & (choice != "all"))
+        trace = with_node_logs(execution.trace) if choice == "all" else execution.trace
+        self.logs = LogFiles(trace)
+        self.sources = Sources(trace, is_private=is_guessed & (choice != "all"))
         self.files: list[FileLines] = []
         if choice != "none":
             self.files = list(list_files(self.logs, self.sources, with_others=choice == "all"))

@@ -10,16 +10,20 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import numpy as np
-import pyarrow as pa
 
-from tracekit.analysis.causes.log_files import LogFiles, read_pieces
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
+from tracekit.inputs.lines.files import LogFiles, list_endings, looks_like_log, name_apart
+from tracekit.inputs.lines.texts import Text
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, Trace
+
+if TYPE_CHECKING:
+    from tracekit.inputs.lines.table import LineTable
 
 BOOKKEEPING = frozenset({"source", "line", "index", "time_ns", "true_time_ns", MAY_BE_TORN})
 MAX_OTHER_LINES = 4_000_000
@@ -62,24 +66,23 @@ class Sources:
             path: any(note.startswith(f"skipped {path}: ") for note in trace.notes)
             for path in trace.files
         }
-        self._endings = Counter(ending for path in trace.files for ending in _list_endings(path))
+        self._names = name_apart(trace.files)
+        self._endings = Counter(ending for path in trace.files for ending in list_endings(path))
         read = [path for path in trace.files if not self.is_skipped[path]]
-        self._read_endings = Counter(ending for path in read for ending in _list_endings(path))
+        self._read_endings = Counter(ending for path in read for ending in list_endings(path))
 
     def name(self, path: Path) -> str:
         """The shortest ending of a path that no other file has."""
-        return next(
-            (ending for ending in _list_endings(path) if self._endings[ending] == 1), str(path)
-        )
+        return self._names[path]
 
     def rows_of(self, path: Path) -> Int64:
         """The events that certainly come from a line of this file."""
         rivals = self._endings if self.is_skipped[path] else self._read_endings
-        return self._find_rows([ending for ending in _list_endings(path) if rivals[ending] == 1])
+        return self._find_rows([ending for ending in list_endings(path) if rivals[ending] == 1])
 
     def is_ambiguous(self, path: Path) -> bool:
         """Whether some events may come from this file or from another of the same name."""
-        shared = [ending for ending in _list_endings(path) if self._read_endings[ending] > 1]
+        shared = [ending for ending in list_endings(path) if self._read_endings[ending] > 1]
         return len(self._find_rows(shared)) > 0
 
     def _find_rows(self, names: Sequence[str]) -> Int64:
@@ -105,10 +108,6 @@ class Sources:
         for name in trace.columns.keys() - BOOKKEEPING:
             is_understood |= trace.columns[name].filled
         return is_understood
-
-
-def _list_endings(path: Path) -> list[str]:
-    return ["/".join(path.parts[-length:]) for length in range(1, len(path.parts) + 1)]
 
 
 def list_files(files: LogFiles, sources: Sources, *, with_others: bool) -> Iterator[FileLines]:
@@ -152,17 +151,13 @@ def _is_unused_log(trace: Trace, path: Path) -> bool:
 
     A folder may also hold settings, keys and converted traces.
     """
-    from tracekit.analysis.causes.lines import read_times
     from tracekit.inputs.recognize.server_line import SKIPPED
 
     if ".log" in path.suffixes or f"skipped {path}: {SKIPPED}" in trace.notes:
         return True
     if any(account.source == path.name and account.used for account in trace.accounts):
         return False
-    for _, texts in read_pieces(path):
-        times = read_times(texts[:TIMED_SAMPLE])
-        return bool(2 * np.count_nonzero(times) > len(times))
-    return False
+    return looks_like_log(path)
 
 
 def _list_lines(sources: Sources, path: Path, room: int) -> FileLines:
@@ -177,7 +172,8 @@ def _list_lines(sources: Sources, path: Path, room: int) -> FileLines:
     kept_numbers = [np.empty(0, np.int64)]
     kept_times = [np.empty(0, np.int64)]
     total = 0
-    for numbers, texts in read_pieces(path):
+    text = Text.of_file(path, sources.name(path))
+    for numbers, texts in text.read():
         first, end = np.searchsorted(sorted_lines, [numbers[0], numbers[-1] + 1])
         has_event = isin(numbers, sorted_lines[first:end])
         is_other = ~has_event & matching(texts, r"\S")
@@ -186,7 +182,7 @@ def _list_lines(sources: Sources, path: Path, room: int) -> FileLines:
         times = np.zeros(len(numbers), np.int64)
         if room > 0:
             is_kept = has_event | is_other
-            times = _read_needed_times(texts, has_event, is_other)
+            times = _read_needed_times(text.table(numbers, texts), has_event, is_other)
             room -= int(is_other.sum())
         kept_numbers.append(numbers[is_kept])
         kept_times.append(times[is_kept])
@@ -205,12 +201,11 @@ def _list_lines(sources: Sources, path: Path, room: int) -> FileLines:
     )
 
 
-def _read_needed_times(texts: pa.Array, has_event: Bool, is_other: Bool) -> Int64:
+def _read_needed_times(table: LineTable, has_event: Bool, is_other: Bool) -> Int64:
     """Reads the times of the lines without an event, and of a sample of the rest."""
-    from tracekit.analysis.causes.lines import read_times
 
     needed = np.concatenate([np.flatnonzero(has_event)[:TIMED_SAMPLE], np.flatnonzero(is_other)])
-    times = np.zeros(len(texts), np.int64)
+    times = np.zeros(len(table), np.int64)
     if len(needed):
-        times[needed] = read_times(texts.take(needed))
+        times[needed] = table.take(needed).times.utc
     return times

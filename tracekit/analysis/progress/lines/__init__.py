@@ -1,6 +1,5 @@
-"""Reads a run's logs again, mostly for the lines that gave no events.
+"""Relates the lines of a run's logs (`tracekit.inputs.lines`) to its events and processes.
 
-texts.py       opens a file, or each container in it
 writers.py     finds the process that wrote each line
 stretch.py     some lines of one log, with their shapes, writers and times
 reading.py     builds a stretch

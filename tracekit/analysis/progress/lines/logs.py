@@ -8,14 +8,11 @@ from functools import cached_property
 import numpy as np
 
 from tracekit.analysis.progress.lines.stretch import Stretch
-from tracekit.analysis.progress.lines.texts import REACH, Text
+from tracekit.analysis.summary.words import SHUTDOWN_NS, SIGNAL
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
-
-SIGNAL = r"(?i)(?:received|caught) (?:\w+ )?sig(?:nal|term|int)|graceful\w* shut"
-SHUTDOWN_NS = 30 * 10**9
-"""A cluster that is stopped server by server may lack a majority for this long."""
+from tracekit.inputs.lines.texts import REACH, Text
 
 
 class Log:
@@ -91,7 +88,7 @@ class Log:
             # Most runs need no stretch, and do not pay for these imports.
             from tracekit.analysis.progress.lines.reading import Reader
 
-            reader = Reader(self.execution, self.name, self.rows, self.numbers)
+            reader = Reader(self.execution, self.rows, self.numbers)
             stretch = reader.read_lines(self.text, line) if self.text else reader.read_events(line)
             self._stretches[line // REACH] = stretch
         return self._stretches[line // REACH]
@@ -121,7 +118,7 @@ class Logs:
     def _separate_containers(self) -> None:
         line = self.trace.get("line")
         for name, text in self.texts.items():
-            if line is not None and text.file and text.file in self._names:
+            if line is not None and text.file != name and text.file in self._names:
                 numbers = np.concatenate([numbers for numbers, _ in text.read()])
                 is_own = (self._codes == self._names.index(text.file)) & isin(line.array, numbers)
                 self._codes[is_own] = len(self._names)

@@ -14,14 +14,14 @@ import numpy as np
 
 from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.stall import Quote
-from tracekit.base.arrays import Bool, Int64, isin, order_by
+from tracekit.analysis.summary.words import TEST_REASON
+from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable
 
 MIN_REPEATS = 3
 MORE_FREQUENT = 2
 NEARBY = 40
 """A rare line belongs to the point where progress stopped if it is within this many lines."""
-ENDING = 40
 FEW_LINES = 10
 STRAGGLER = 20
 """A line is not typical of its shape if another one is this many times as frequent."""
@@ -40,9 +40,6 @@ WORDS = {
     r"|(?-i:n t\b)|\bwarn",
 }
 """By how bad they sound, the words of a shape. They only rank lines, and decide nothing."""
-TEST_FAILED = r"^\s*--- FAIL: |\bTEST FAIL(?:ED)?\b|^FAIL: |^FAILED \S+::|^test \S+ \.\.\. FAILED"
-TEST_PASSED = r"^\s*(?:--- PASS: |\.\.\. Passed\b|PASS$)|\bTEST PASS(?:ED)?\b"
-TEST_REASON = r"^\s+\w+\.go:\d+: "
 STACK_FRAME = r"^\s+at |^\t/"
 TESTER = re.compile(r"(?:TEST )?(?:FAIL|PASS)\b|exit status|$")
 """Matches the shape of a tester's verdict, which is no evidence, and one without words."""
@@ -57,7 +54,6 @@ class Lead:
     gravity: int
     is_new: bool
     is_event: bool
-    at: int
     merit: tuple[int, ...]
 
 
@@ -122,7 +118,7 @@ class Tally:
                 )
                 is_new = not self.before[group]
                 is_event = bool(stretch.rows[example] >= 0)
-                yield group, Lead(quoted, shape, rate_words(shape), is_new, is_event, example, ())
+                yield group, Lead(quoted, shape, rate_words(shape), is_new, is_event, ())
 
     def _find_typical(self, group: int) -> int:
         """The first of a group's lines, unless that is a straggler with other numbers."""
@@ -153,42 +149,3 @@ def _merge(leads: Sequence[Lead]) -> Lead:
     last = max(ends, key=lambda place: (len(place), place), default=quotes[0].last_source)
     merged = replace(quotes[0], last_source=last, count=total, processes=tuple(processes))
     return replace(leads[0], quote=merged)
-
-
-def find_errors(ends: Iterable[tuple[Stretch, int]]) -> list[Quote]:
-    """For logs whose work is not known: the failures that go on to the end, and the last ones.
-
-    ends: the end of each log, and the position at or after which a shape must occur.
-    """
-    repeated: list[Lead] = []
-    rare: list[Lead] = []
-    for stretch, start in ends:
-        is_wanted = (stretch.rows < 0) & isin(stretch.groups, stretch.groups[start:])
-        repeated += Tally(stretch, 0, is_wanted).find_repeated(())
-        rare += Tally(stretch, max(len(stretch) - NEARBY, 0), is_wanted).find_rare(len(stretch))
-    failures = choose((lead for lead in repeated if lead.gravity >= FAILURE), MAX_REPEATED)
-
-    # Of several errors in a row, the first tends to say why.
-    loop_start = min((lead.at for lead in failures), default=np.inf)
-    shown = {lead.shape for lead in failures}
-    single = [
-        replace(lead, merit=(lead.gravity, -lead.at))
-        for lead in rare
-        if lead.is_new and lead.shape not in shown
-        if lead.gravity >= (FAILURE if lead.at < loop_start else ERROR)
-    ]
-    by_ending: dict[str, Quote] = {}  # Many layers pass on one error, each with its own prefix.
-    for lead in (*failures, *choose(single, NEARBY)):
-        by_ending.setdefault(lead.shape[-ENDING:], lead.quote)
-    return list(by_ending.values())[: MAX_REPEATED + 1]
-
-
-def find_test_failure(stretch: Stretch) -> list[Quote]:
-    """The lines in which a tester says that its last test failed, and why."""
-    verdicts = np.flatnonzero(stretch.search(TEST_FAILED))
-    if not len(verdicts):
-        return []
-    at = int(verdicts[-1])
-    reasons = np.flatnonzero(stretch.search(TEST_REASON))
-    lines = sorted([at, *reasons[np.abs(reasons - at) == 1][-1:].tolist()])
-    return [quote(stretch, "tester", line) for line in lines]

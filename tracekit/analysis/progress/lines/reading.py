@@ -1,93 +1,62 @@
-"""Finds the shapes, writers and times of some lines of a log."""
+"""Adds what the run knows to a table of lines: their events, writers and times on its clock."""
 
 from __future__ import annotations
 
-from dataclasses import replace
+import re
 from functools import partial
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.analysis.causes.lines import read_times
-from tracekit.analysis.causes.log_files import as_quoted
-from tracekit.analysis.progress.lines.stretch import STAMP, Stretch
-from tracekit.analysis.progress.lines.texts import Text, is_near
+from tracekit.analysis.progress.lines.stretch import COUNTER, STAMP, Stretch
 from tracekit.analysis.progress.lines.writers import find_writers
-from tracekit.base import exact_json
-from tracekit.base.arrays import Int64, combine_codes, factorize, isin, unique
+from tracekit.base.arrays import Int64, combine_codes, factorize, unique
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
-from tracekit.inputs.parse.json.records import parse_object
+from tracekit.inputs.lines.files import as_quoted
+from tracekit.inputs.lines.table import LineTable
+from tracekit.inputs.lines.texts import Text, is_near
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.accounts.leftovers import MAX_LINE, mask
+from tracekit.inputs.read.accounts.leftovers import MAX_LINE
 from tracekit.order.episodes import FAULTS
 from tracekit.trace.columns import Column, matching
 
-SHAPE_LENGTH = 240
 BOOKKEEPING = {"index", "time_ns", "true_time_ns", "lamport", "message", "source", "line", "op"}
 """The fields in which two events differ even if they say the same."""
-
-
-def read_stretch(name: str, numbers: Int64, texts: pa.Array) -> tuple[Stretch, pa.Array]:
-    """Returns some lines of which nothing else is known, and their messages."""
-    texts = pc.utf8_slice_codeunits(texts, 0, MAX_LINE)
-    messages = pc.replace_substring_regex(texts, STAMP, " ", max_replacements=2)
-    masked = mask(messages)
-    words = pc.utf8_trim_whitespace(pc.replace_substring_regex(masked.distinct, r"\PL+", " "))
-    nobody = Values.absent(len(numbers))
-    stretch = Stretch(
-        numbers,
-        np.full(len(numbers), -1),
-        nobody,
-        nobody,
-        Values.of_texts(pc.utf8_slice_codeunits(words, 0, SHAPE_LENGTH)).take(masked.codes),
-        Values.of_texts(messages).codes.astype(np.int64),
-        None,
-        lambda at: as_quoted(" ".join(_unwrap_json(messages[at].as_py()).split())),
-        lambda at: f"{name}:{numbers[at]}",
-        partial(matching, texts),
-    )
-    return stretch, messages
-
-
-def _unwrap_json(line: str) -> str:
-    """Puts a JSON line's level, message and error first, since a long quote loses its end."""
-    fields = parse_object(line.encode()) or {}
-    message = fields.pop("msg", None) or fields.pop("message", None)
-    if not isinstance(message, str):
-        return line
-    if level := fields.pop("level", None):
-        message = f"[{level}] {message}"
-    fields.pop("caller", None)
-    names = sorted(fields, key=lambda name: name not in ("error", "err"))
-    details = [f"{name}={exact_json.dumps(fields[name])}" for name in names]
-    return " ".join([message, *details])
 
 
 class Reader:
     """Reads stretches of a log whose events, `rows`, are at the lines `numbers`."""
 
-    def __init__(self, execution: Execution, name: str, rows: Int64, numbers: Int64) -> None:
+    def __init__(self, execution: Execution, rows: Int64, numbers: Int64) -> None:
         self.execution = execution
         self.trace = execution.trace
         self.order = execution.derive(chronology_of)
-        self.name = name
         self.rows = rows
         self.numbers = numbers
 
     def read_lines(self, text: Text, line: int) -> Stretch:
         """Reads the lines near a line number, and the last ones."""
-        numbers, texts = text.take(line)
-        stretch, messages = read_stretch(text.file or self.name, numbers, texts)
-        rows = np.full(len(numbers), -1)
-        is_first_of_line = np.diff(self.numbers, prepend=0) != 0
-        is_present = isin(self.numbers, numbers) & is_first_of_line
-        rows[np.searchsorted(numbers, self.numbers[is_present])] = self.rows[is_present]
+        table = text.select(partial(is_near, around=line))
+        starts = pc.utf8_slice_codeunits(table.texts, 0, MAX_LINE)
+        messages = pc.replace_substring_regex(starts, STAMP, " ", max_replacements=2)
+        rows = table.find_events(self.rows, self.numbers)
         writers, subjects = self._find_writers(messages, rows)
-        times = self._find_times(texts, rows)
-        return replace(stretch, rows=rows, writers=writers, subjects=subjects, times=times)
+        return Stretch(
+            numbers=table.numbers,
+            rows=rows,
+            writers=writers,
+            subjects=subjects,
+            shapes=table.shapes,
+            messages=Values.of_texts(messages).codes.astype(np.int64),
+            times=self._find_times(table, rows),
+            text=lambda at: as_quoted(re.sub(COUNTER, "", table.message(at))),
+            place=table.place,
+            search=partial(matching, starts),
+            table=table,
+        )
 
     def _find_writers(self, messages: pa.Array, rows: Int64) -> tuple[Values, Values]:
         trace = self.trace
@@ -105,13 +74,13 @@ class Reader:
             writers = subjects = Values.constant(names[0], len(rows))
         return writers, subjects
 
-    def _find_times(self, texts: pa.Array, rows: Int64) -> Int64 | None:
+    def _find_times(self, table: LineTable, rows: Int64) -> Int64 | None:
         """Each line gets the time of the event above it, plus what the timestamps have added."""
-        written = (
-            read_times(texts) if self.order.time is not None else np.zeros(len(rows), np.int64)
-        )
+        if self.order.time is None:
+            return None
+        written = table.times.comparable
         is_anchor = (rows >= 0) & (written != 0)
-        if self.order.time is None or not is_anchor.any():
+        if not is_anchor.any():
             return None
         positions = np.arange(len(rows))
         stamped = np.maximum.accumulate(np.where(written != 0, positions, np.argmax(written != 0)))

@@ -12,14 +12,16 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, or
 from tracekit.base.immutable import immutable
 
 if TYPE_CHECKING:
+    from tracekit.inputs.lines.table import LineTable
     from tracekit.inputs.parse.values import Values
 
 _CLOCK = r"\d\d?:\d\d:\d\d(?:[.,:]\d+)?(?:Z| ?[+-]\d\d:?\d\d\b| UTC)?"
 _DATE = r"\d{2,4}[-/]\d\d[-/]\d{2,4}|(?:\d\d )?[A-Z][a-z]{2} +\d{1,4}"
+COUNTER = r"^\s*\[? *(?:\d{3,}|\d+\.\d+)(?: ?[mu]?s)?\]?:? +"
 STAMP = (
     rf'"(?:ts|time|@?timestamp)": ?(?:"[^"]*"|[\d.e+]+),? ?'
     rf"|\[(?:(?:{_DATE})[T ])?{_CLOCK}\] *|(?:(?:{_DATE})[T ])?{_CLOCK} *"
-    r"|^\s*\[? *(?:\d{3,}|\d+\.\d+)(?: ?[mu]?s)?\]?:? +"
+    rf"|{COUNTER}"
 )
 """Matches a timestamp, or a counter at the start of a line."""
 SLICES = 100
@@ -42,6 +44,7 @@ class Stretch:
     times: on the clock of the run's events, or None.
     text, place: the line at a position without its timestamp, and its ``file:line``.
     search: finds the lines that match an RE2 expression.
+    table: the lines themselves, unless they were made up from events.
     """
 
     numbers: Int64
@@ -54,6 +57,7 @@ class Stretch:
     text: Callable[[int], str]
     place: Callable[[int], str]
     search: Callable[[str], Bool]
+    table: LineTable | None = None
 
     def __len__(self) -> int:
         return len(self.numbers)

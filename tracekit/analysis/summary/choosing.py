@@ -1,0 +1,265 @@
+"""Ranks the lines of some logs by how likely they are to say what went wrong.
+
+No single order finds the cause. The last error is often a consequence, and the commonest one may
+have been there all along. So several orders take turns:
+
+    09:00:01 to 09:09:58   600 × cannot write metrics       the commonest
+    09:07:10                     disk is full               the first after a long time without news
+    09:07:11 to 09:09:59    80 × cannot append              the latest
+
+Each line comes with its count and its times, which lets the reader tell these apart.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from itertools import chain
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.analysis.summary.model import Citation, LogSummary, Part
+from tracekit.analysis.summary.one_log import CountedLog
+from tracekit.analysis.summary.tally import Gravity, count_entries, find_ends
+from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.inputs.lines.texts import Text
+from tracekit.inputs.parse.values import Values
+
+MAX_CITED = 12
+MAX_COMPARED = 60
+MAX_PANICS = 3
+MAX_LOOPS = 3
+MIN_REPEATS = 5
+LAST_LINES = 3
+SAME_MOMENT_NS = 2 * 10**9
+NO_LINES = np.empty(0, np.int64)
+
+
+def summarize(texts: Mapping[str, Text], harmless: Mapping[str, Int64] | None = None) -> LogSummary:
+    """Reads some logs, and chooses their most telling lines.
+
+    harmless: for some logs, the numbers of the lines that are not errors, however they sound.
+    """
+    logs = _count(texts, harmless or {})
+    unsettled = _without_passed(logs)
+    return _assemble(texts, logs, _choose_parts(unsettled) if unsettled else {})
+
+
+def summarize_shapes(texts: Mapping[str, Text], wanted: Collection[str]) -> LogSummary:
+    """Quotes only the errors whose first lines have some shapes, the commonest first."""
+    logs = _count(texts, {})
+    if not _without_passed(logs):
+        return _assemble(texts, logs, {})
+    shapes = _Shapes(logs)
+    is_wanted = [words.partition("\n")[0] in wanted for words in shapes.words.labels]
+    ranked = _sort(np.flatnonzero(is_wanted), -shapes.near_end)
+    errors = [
+        replace(one, is_recent=True, complains=True)
+        for one in shapes.cite_distinct(ranked, set())[:MAX_LOOPS]
+    ]
+    return _assemble(texts, logs, {Part.ERRORS: errors})
+
+
+def _count(texts: Mapping[str, Text], harmless: Mapping[str, Int64]) -> list[CountedLog]:
+    logs = []
+    for name, text in texts.items():
+        ordered = text.oldest_first()
+        if tally := count_entries(ordered, harmless.get(name, NO_LINES)):
+            logs.append(CountedLog(name, ordered, tally))
+    return logs
+
+
+def _assemble(
+    texts: Mapping[str, Text], logs: Sequence[CountedLog], parts: Mapping[Part, list[Citation]]
+) -> LogSummary:
+    return LogSummary(
+        files=tuple(dict.fromkeys(text.file for text in texts.values())),
+        lines=sum(log.tally.lines for log in logs),
+        parts={part: tuple(parts[part]) for part in Part if parts.get(part)},
+    )
+
+
+def _without_passed(logs: list[CountedLog]) -> list[CountedLog]:
+    """A tester's PASS also speaks for the logs beside it, unless they may be other runs."""
+    others = [log for log in logs if not log.has_passed]
+    has_other_run = any((log.gravity >= Gravity.PANIC).any() for log in others)
+    return [] if len(others) == len(logs) - 1 and not has_other_run else others
+
+
+def _choose_parts(logs: Sequence[CountedLog]) -> dict[Part, list[Citation]]:
+    shapes = _Shapes(logs)
+    tests = _merge_equal(one for log in logs for one in log.cite_failed_tests())
+    panics, blocked = shapes.cite_panics()
+    shown = {line.source for one in (*tests, *panics) for line in (one, *one.details)}
+
+    gravity = shapes.gravity
+    is_error = (gravity >= Gravity.FAILURE) & (gravity <= Gravity.FATAL)
+    is_error |= (gravity == Gravity.COMPLAINT) & shapes.is_recent
+    return {
+        Part.TEST: tests[:MAX_CITED],
+        Part.PANIC: panics,
+        Part.BLOCKED: blocked,
+        Part.LAST: _choose_last(logs, shown),
+        Part.ERRORS: shapes.cite_trouble(is_error, shown),
+        Part.WARNINGS: shapes.cite_trouble(gravity == Gravity.WARNING, shown),
+        Part.REPEATED: shapes.cite_distinct(shapes.rank_repeated(), shown),
+    }
+
+
+class _Shapes:
+    """The shapes of all logs. Each public attribute has one value per shape."""
+
+    def __init__(self, logs: Sequence[CountedLog]) -> None:
+        end = max(int(log.find_moments()[1].max()) for log in logs)
+        moments = [log.find_moments(end) for log in logs]
+        self._logs = logs
+        self._log_of = np.repeat(np.arange(len(logs)), [len(log.counts) for log in logs])
+        self._row_of = np.concatenate([np.arange(len(log.counts)) for log in logs])
+        self._first = np.concatenate([first for first, _, _ in moments])
+        self._last = np.concatenate([last for _, last, _ in moments])
+        self.words = Values.of_texts(pa.concat_tables(log.tally.groups for log in logs)["shape"])
+        self._shape_of = self.words.codes.astype(np.int64)
+
+        self.first = self._combine(np.minimum, [self._first])
+        self.last = self._combine(np.maximum, [self._last])
+        self.gravity = self._combine(np.maximum, [log.gravity for log in logs])
+        self.counts = self._combine(np.add, [log.counts for log in logs])
+        self.near_end = self._combine(np.add, [log.count_near_end() for log in logs])
+        self.is_recent = self._combine(np.maximum, [log.is_recent for log in logs]) > 0
+        self.most_near_end = self._combine(np.maximum, [log.count_near_end() for log in logs])
+        asides = [log.is_of_shutdown | log.is_fragment for log in logs]
+        self.is_aside = self._combine(np.minimum, asides) > 0
+
+    def _combine(self, operation: np.ufunc, by_log: Sequence[Int64 | Bool]) -> Int64:
+        order = order_by(self._shape_of)
+        starts, _ = find_ends(self._shape_of[order])
+        combined: Int64 = operation.reduceat(np.concatenate(by_log).astype(np.int64)[order], starts)
+        return combined
+
+    def _rank_trouble(self, is_wanted: Bool) -> list[int]:
+        shapes = np.flatnonzero(is_wanted)
+        latest = _sort(shapes, -self.last)
+        newest = _sort(shapes, -self.first)
+        commonest = _sort(shapes, -self.near_end, -self.counts, -self.last)
+        fatal = _sort(shapes[self.gravity[shapes] == Gravity.FATAL], -self.last)
+        leaders = [*fatal[:2], *latest[:1], *newest[:1], *self._find_onset(shapes), *commonest[:1]]
+        return list(dict.fromkeys(leaders + _alternate(latest, newest)))
+
+    def _find_onset(self, shapes: Int64) -> list[int]:
+        """The shape that ends the longest time without a new one. Trouble often begins there."""
+        shapes = shapes[order_by(self.first[shapes])]
+        pauses = np.diff(self.first[shapes], prepend=self.first.min())
+        return [int(shapes[np.argmax(pauses)])] if len(shapes) else []
+
+    def rank_repeated(self) -> list[int]:
+        """Returns the shapes that are common at the end, as the commonest and the newest alternate."""
+        is_repeated = (self.most_near_end >= MIN_REPEATS) & self.is_recent
+        shapes = np.flatnonzero(is_repeated & (self.gravity < Gravity.PANIC))
+        commonest = _sort(shapes, self.is_aside, -self.near_end)
+        return _alternate(commonest, _sort(shapes, self.is_aside, -self.first))
+
+    def cite_trouble(self, is_wanted: Bool, shown: set[str]) -> list[Citation]:
+        """Quotes some errors or warnings, the most telling first."""
+        is_early_warning = (self.gravity == Gravity.WARNING) & ~self.is_recent
+        is_minor = self.is_aside | (self.gravity == Gravity.COMPLAINT) | is_early_warning
+        major = self.cite_distinct(self._rank_trouble(is_wanted & ~is_minor), shown)
+        minor = self._rank_trouble(is_wanted & is_minor & ~self.is_aside)
+        minor += self._rank_trouble(is_wanted & self.is_aside)
+        others = [replace(one, is_minor=True) for one in self.cite_distinct(minor, shown)]
+        return (major + others)[:MAX_CITED]
+
+    def cite_distinct(self, shapes: Iterable[int], shown: set[str]) -> list[Citation]:
+        """Quotes the first of some shapes. Those that resemble an earlier one come last."""
+        distinct: list[Citation] = []
+        similar = []
+        for shape in shapes:
+            log, row = self._find_latest(shape)
+            one = self._for_all_logs(log.cite(row), shape)
+            if not one.shape.strip() or one.source in shown:
+                continue
+            if any(_resembles(one, earlier) for earlier in distinct):
+                similar.append(replace(one, is_minor=True))
+            else:
+                distinct.append(one)
+            if len(distinct) == MAX_CITED:
+                break
+        return (distinct + similar)[:MAX_CITED]
+
+    def cite_panics(self) -> tuple[list[Citation], list[Citation]]:
+        """Quotes some panics, and the blocked goroutines of one dump."""
+        panics = []
+        blocked: list[Citation] = []
+        for shape in self._rank_trouble(self.gravity == Gravity.PANIC)[:MAX_PANICS]:
+            log, row = self._find_latest(shape)
+            panic, goroutines = log.cite_panic(row)
+            panics.append(self._for_all_logs(panic, shape))
+            blocked = blocked or goroutines
+        return panics, blocked
+
+    def _find_latest(self, shape: int) -> tuple[CountedLog, int]:
+        """The first log in which a shape goes on about as long as in any, and its row there."""
+        groups = np.flatnonzero(self._shape_of == shape)
+        latest = groups[np.argmax(self._last[groups] >= self.last[shape] - SAME_MOMENT_NS)]
+        return self._logs[self._log_of[latest]], int(self._row_of[latest])
+
+    def _for_all_logs(self, citation: Citation, shape: int) -> Citation:
+        groups = np.flatnonzero(self._shape_of == shape)
+        earliest = groups[np.argmin(self._first[groups])]
+        latest = groups[np.argmax(self._last[groups])]
+        names = (self._logs[log].name for log in self._log_of[groups])
+        return replace(
+            citation,
+            count=int(self.counts[shape]),
+            first_ns=int(self._logs[self._log_of[earliest]].first_ns[self._row_of[earliest]]),
+            last_ns=int(self._logs[self._log_of[latest]].last_ns[self._row_of[latest]]),
+            others=tuple(name for name in names if name != citation.log),
+            order=int(self.last[shape]),
+            is_recent=bool(self.is_recent[shape]),
+        )
+
+
+def _sort(shapes: Int64, *keys: Int64 | Bool) -> list[int]:
+    order = order_by(*(key[shapes] for key in keys))
+    return list(shapes[order[:MAX_COMPARED]].tolist())
+
+
+def _alternate(one: list[int], other: list[int]) -> list[int]:
+    return list(dict.fromkeys(chain.from_iterable(zip(one, other, strict=True))))
+
+
+def _resembles(one: Citation, other: Citation) -> bool:
+    """Whether two lines differ in one word only, which is often the name of a peer or a key."""
+    words = set(one.shape.split())
+    other_words = set(other.shape.split())
+    return len(words ^ other_words) <= 2 < len(words & other_words)
+
+
+def _choose_last(logs: Sequence[CountedLog], shown: set[str]) -> list[Citation]:
+    """Each log's last line. Those that end first and last lead. A single log gets several."""
+    if len(logs) == 1:
+        lines = logs[0].cite_last(LAST_LINES, shown)
+        return [replace(line, order=-number) for number, line in enumerate(lines)]
+    lines = _merge_equal(line for log in logs for line in log.cite_last(1, shown))
+    lines.sort(key=lambda line: line.order)
+    return lines[-1:] + lines[:-1]
+
+
+def _merge_equal(citations: Iterable[Citation]) -> list[Citation]:
+    """Quotes a line once if several logs have its words at about the same time."""
+    merged: list[Citation] = []
+    for one in citations:
+        for at, earlier in enumerate(merged):
+            has_same_words = _words_of(one) == _words_of(earlier) and one.log != earlier.log
+            if has_same_words and abs(one.order - earlier.order) <= SAME_MOMENT_NS:
+                merged[at] = replace(earlier, others=(*earlier.others, one.log))
+                break
+        else:
+            merged.append(one)
+    return merged
+
+
+def _words_of(citation: Citation) -> object:
+    return citation.shape or [
+        line.text.partition(" (")[0] for line in (citation, *citation.details)
+    ]

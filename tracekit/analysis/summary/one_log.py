@@ -1,0 +1,205 @@
+"""Quotes the lines of one log that has been counted."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import cached_property
+
+import numpy as np
+import pyarrow.compute as pc
+
+from tracekit.analysis.summary import words
+from tracekit.analysis.summary.model import Citation
+from tracekit.analysis.summary.panics import (
+    MAX_DUMP,
+    MAX_STACK,
+    find_blocked,
+    quote_frame,
+    read_stack,
+)
+from tracekit.analysis.summary.tally import Gravity, Tally, column
+from tracekit.analysis.summary.testers import MAX_FAILURES, ends_with_pass, find_failures
+from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
+from tracekit.inputs.lines.levels import Level
+from tracekit.inputs.lines.table import LineTable
+from tracekit.inputs.lines.texts import Text
+from tracekit.inputs.lines.times import in_order
+from tracekit.trace.columns import numbers_of
+
+NEAR_END = 200
+"""Shapes are compared by how many of these last entries they have."""
+RECENT = 40
+REASON_WITHIN = 5000
+"""A test's reason is looked for in this many lines before its verdict."""
+
+
+class CountedLog:
+    """A log and its tally. A *row* is one of the tally's groups.
+
+    Attributes
+    ----------
+    last_lines: the last head of each row.
+    first_ns, last_ns: the times of each row's first and last head as they are written, or 0.
+    """
+
+    def __init__(self, name: str, text: Text, tally: Tally) -> None:
+        self.name = name
+        self.text = text
+        self.tally = tally
+        self.gravity = column(tally.groups, "gravity")
+        self.counts = column(tally.groups, "count")
+        self._complains = column(tally.groups, "complains") > 0
+        self.last_lines = self._lines("")
+        self._first_lines = self._lines("first_")
+        self._causes = self._lines("cause_")
+        self._ending_rows = numbers_of(pc.index_in(tally.ending_shapes, tally.groups["shape"]))
+
+        self._timed = self._first_lines.followed_by(self.last_lines).followed_by(tally.ending)
+        self.first_ns, self.last_ns, _ = self._split(self._timed.times.local)
+
+    def _lines(self, prefix: str) -> LineTable:
+        groups = self.tally.groups
+        texts = groups[f"{prefix}text"].combine_chunks()
+        return self.text.table(column(groups, f"{prefix}number"), texts)
+
+    def _split(self, of_timed: Int64) -> list[Int64]:
+        return np.split(of_timed, [len(self.counts), 2 * len(self.counts)])
+
+    @property
+    def is_timed(self) -> bool:
+        """Whether any line has a time."""
+        return bool(self.last_ns.any())
+
+    def find_moments(self, end: int = 0) -> list[Int64]:
+        """Returns numbers that order the rows' first heads, their last heads, and the ending.
+
+        They are times, less a nanosecond for each later line. A log without times ends at `end`.
+        """
+        numbers = self._timed.numbers
+        moments = numbers - numbers.max()
+        order = order_by(numbers)
+        moments[order] += in_order(self._timed.times.local[order]) if self.is_timed else end
+        return self._split(moments)
+
+    # The end of the log
+
+    @cached_property
+    def _signal(self) -> int:
+        """The position in the ending at which a final shutdown begins, or else its length."""
+        ending = self.tally.ending
+        *_, moments = self.find_moments()
+        is_signal = ending.search(f"{words.SIGNAL}|{words.CTRL_C}")
+        is_late = moments[-1] - moments < (words.SHUTDOWN_NS if self.is_timed else RECENT)
+        return int(np.flatnonzero(is_signal & is_late).min(initial=len(ending)))
+
+    @property
+    def is_of_shutdown(self) -> Bool:
+        """Which rows first appear during a final shutdown."""
+        numbers = self.tally.ending.numbers
+        is_later: Bool = (
+            self._first_lines.numbers >= np.append(numbers, numbers[-1] + 1)[self._signal]
+        )
+        return is_later
+
+    def count_near_end(self) -> Int64:
+        """Counts each row among the last entries before a final shutdown."""
+        rows = self._ending_rows[: self._signal][-NEAR_END:]
+        return np.bincount(rows, minlength=len(self.counts))
+
+    @cached_property
+    def is_recent(self) -> Bool:
+        """Which rows occur at the very end, or just before a final shutdown."""
+        rows = self._ending_rows[max(self._signal - RECENT, 0) :]
+        return np.bincount(rows, minlength=len(self.counts)) > 0
+
+    @property
+    def has_passed(self) -> bool:
+        """Whether the log ends with a tester's PASS, and no test has failed."""
+        has_tester = bool((self.gravity == Gravity.TESTER).any())
+        return has_tester and not len(self.tally.failed_tests) and ends_with_pass(self.tally.ending)
+
+    @property
+    def is_fragment(self) -> Bool:
+        """Which rows seem to be the later lines of a message that has several.
+
+        Some loggers repeat the time and the level in each, and others leave both out.
+        """
+        order = order_by(self._first_lines.numbers)
+        has_same_time = np.diff(self.first_ns[order], prepend=0) == 0
+        has_same_level = np.diff(self.gravity[order], prepend=-1) == 0
+        repeats_header = (has_same_time & has_same_level)[inverse_permutation(order)]
+        repeats_header &= (self.first_ns % 10**9 != 0) & ~self._complains
+        lacks_header = (self.last_ns == 0) & (self.last_lines.levels == Level.NONE)
+        has_headers = ((self.last_ns != 0) & (self.last_lines.levels != Level.NONE)).any()
+        lacks_header &= has_headers & (self.gravity < Gravity.ERROR)
+        is_later_line: Bool = (repeats_header & (self.gravity >= Gravity.WARNING)) | lacks_header
+        return is_later_line
+
+    # Quoting
+
+    def cite(self, row: int) -> Citation:
+        """Quotes the last line of a row, with the root cause in its stack trace."""
+        line = _cite_line(self.last_lines, row)
+        if self._causes.texts[row].is_valid:
+            cause = _cite_line(self._causes, row)
+            is_related = self._complains[row] or self.last_lines.levels[row] >= Level.WARN
+            line = replace(line, details=(cause,)) if is_related else cause
+        return replace(
+            line,
+            count=int(self.counts[row]),
+            first_ns=int(self.first_ns[row]),
+            last_ns=int(self.last_ns[row]),
+            log=self.name,
+            shape=self.tally.groups["shape"][row].as_py(),
+            is_recent=bool(self.is_recent[row]),
+            complains=bool(
+                self._complains[row] or line.details or self.gravity[row] >= Gravity.ERROR
+            ),
+        )
+
+    def cite_last(self, most: int, shown: set[str]) -> list[Citation]:
+        """Quotes the program's last lines from the end backward, apart from those `shown` anyway."""
+        ending = self.tally.ending
+        rows = self._ending_rows
+        is_own = (self.gravity[rows] < Gravity.PANIC) & ending.search(r"[\pL\d]")
+        *_, moments = self.find_moments()
+        citations: dict[int, Citation] = {}
+        for at in np.flatnonzero(is_own)[::-1][: 2 * most].tolist():
+            if rows[at] not in citations:
+                line = self.cite(rows[at])
+                citations[rows[at]] = replace(line, count=1, first_ns=0, order=int(moments[at]))
+        return [line for line in citations.values() if line.source not in shown][:most]
+
+    def cite_failed_tests(self) -> list[Citation]:
+        """Quotes each failed test's verdict and reason, from the end backward."""
+        verdicts = self.tally.failed_tests[-MAX_FAILURES:]
+        if not len(verdicts):
+            return []
+
+        def is_near(numbers: Int64) -> Bool:
+            distances = numbers[:, None] - verdicts
+            return np.asarray(((distances > -REASON_WITHIN) & (distances < MAX_STACK)).any(axis=1))
+
+        table = self.text.select(is_near)
+        return [self._cite_lines(table, lines) for lines in reversed(find_failures(table))]
+
+    def cite_panic(self, row: int) -> tuple[Citation, list[Citation]]:
+        """Quotes a panic with its frames, or with the goroutines that its dump shows blocked."""
+        number = int(self.last_lines.numbers[row])
+        is_dump = self.last_lines.take(slice(row, row + 1)).search(words.DUMP)[0]
+        stop = number + (MAX_DUMP if is_dump else MAX_STACK)
+        stack = self.text.between(number, stop).whole()
+        if is_dump or not stack:
+            return self.cite(row), find_blocked(stack) if stack else []
+        lines = self._cite_lines(stack, read_stack(stack, 0))
+        return replace(
+            self.cite(row), text=lines.text, source=lines.source, details=lines.details
+        ), []
+
+    def _cite_lines(self, table: LineTable, positions: list[int]) -> Citation:
+        first, *others = (_cite_line(table, at) for at in positions)
+        return replace(first, details=tuple(others), log=self.name)
+
+
+def _cite_line(table: LineTable, at: int) -> Citation:
+    return Citation(quote_frame(table, at), table.place(at))

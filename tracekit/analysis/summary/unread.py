@@ -1,0 +1,38 @@
+"""Summarizes files that made no run, or none that could be checked."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+from tracekit.analysis.stall import Stall
+from tracekit.analysis.summary.choosing import summarize
+from tracekit.analysis.summary.layout import lay_out
+from tracekit.analysis.summary.model import LogSummary
+from tracekit.base.words import clean, shorten
+from tracekit.errors import TracekitError
+from tracekit.inputs.lines.files import choose_logs, open_logs
+
+WIDTH = 91
+"""An error's labels take the rest of a line."""
+MAX_SHOWN = 300
+
+
+def summarize_files(paths: Iterable[Path]) -> LogSummary:
+    """Summarizes the logs among some files."""
+    return summarize(open_logs(choose_logs(paths)))
+
+
+def add_lines(error: TracekitError, summary: LogSummary | None, stall: Stall | None = None) -> None:
+    """Gives an error the story of a stall, or else what its logs say."""
+    lines = []
+    if stall and stall.notes:
+        lines.append(f"If the templates are right: {stall.summary}")
+        lines += [f"{note.source or ''}  {note.text}".strip() for note in stall.notes]
+    if stall and stall.quotes and stall.kind != "errors":
+        for quote in stall.quotes:
+            times = f"{quote.count:,} × " if quote.count > 1 else ""
+            lines.append(f"{quote.source}  {times}{shorten(quote.text, MAX_SHOWN)}")
+    elif summary:
+        lines += ["The logs say:", *lay_out(summary, WIDTH)]
+    error.note = "\n".join(map(clean, lines)) or None

@@ -1,0 +1,65 @@
+"""How logs spell trouble, in RE2 expressions."""
+
+from __future__ import annotations
+
+import pyarrow as pa
+
+from tracekit.base.arrays import Bool
+from tracekit.trace.columns import matching
+
+FAILURE = (
+    r"(?i)(?:^|[^\w./-])(?:fail(?:s|ed|ing|ure)?|errors?|err|fatal|exception|refused|denied|cannot"
+    r"|can't|could ?n[o']t|unable to|timed out|unreachable|unavailable|corrupt\w*|deadlock\w*)"
+    r"(?:$|[^\w./-]|\.\W|\.$)|[a-z](?-i:Exception|Error): "
+)
+"""Matches a word of failure, unless it is part of a name such as ``failure_detector``."""
+NO_FAILURE = (
+    r"(?i)\b(?:no|0|without) (?:errors?|fail\w+)"
+    r"""|\b(?:err\w*|fail\w*)["']? ?(?:[=:]| is) ?"""
+    r"""(?:["'<]?(?:nil|null|none|false|ok|0)\b|""|''|\[\]|[,}])"""
+)
+"""Matches such a word where it is denied, as in ``err=<nil>``."""
+SIGNAL = r"(?i:(?:received|caught) (?:\w+ )?sig(?:nal|term|int)|graceful\w* shut)"
+CTRL_C = r"^\^C|^signal: interrupt|^KeyboardInterrupt"
+SHUTDOWN_NS = 30 * 10**9
+"""A cluster that is stopped server by server may lack a majority for this long."""
+
+# Panics
+
+ABORT = (
+    r"(?:^|\| |\]: |\dZ |std(?:err|out) F |\"(?:log|MESSAGE)\" ?: ?\")"
+    r"(?:panic: |fatal error: |terminate called |Segmentation fault|Aborted \(core)"
+    r"|Assertion [`'].*' failed"
+)
+"""Matches what a runtime prints when it ends a program."""
+UNCAUGHT = r"Exception in thread \"|thread '.*' (?:\(\d+\) )?panicked at"
+TRACEBACK = r"Traceback \(most recent call last\)"
+HANG = "test timed out after|all goroutines are asleep"
+DUMP = f"{HANG}|SIGQUIT: quit"
+"""Matches the line above the stacks of all goroutines."""
+CRASH = f"{ABORT}|{UNCAUGHT}|SIGQUIT: quit|^{TRACEBACK}|crashed by signal"
+STOPPED_BY_USER = "KeyboardInterrupt|SystemExit|CancelledError"
+
+# Test runners
+
+PACKAGE_FAILED = r"^FAIL\s+\S+\s+(?:[\d.]+s$|\[\w+ failed\])"
+TEST_FAILED = (
+    r"^\s*--- FAIL: |\bTEST FAIL(?:ED)?\b|^FAIL: |^FAILED \S+::|^test \S+ \.\.\. FAILED"
+    rf"|{PACKAGE_FAILED}"
+)
+TEST_PASSED = r"^\s*(?:--- PASS: |\.\.\. Passed\b|PASS$)|\bTEST PASS(?:ED)?\b"
+ALL_PASSED = r"^PASS$|^ok\s+\S+\s+(?:[\d.]+s|\(cached\))|^test result: ok\.|^=+ \d+ passed in "
+TEST_BEGINS = r"^=== RUN |^Test(?: \(\w+\))?: "
+TEST_REASON = r"^\s+\w+\.go:\d+: "
+TESTER = rf"{TEST_FAILED}|{TEST_PASSED}|{ALL_PASSED}|^FAIL$|^exit status \d+$"
+"""Matches any part of a verdict."""
+
+
+def find_complaints(lines: pa.Array, failure: str = FAILURE) -> Bool:
+    """Returns which lines have a word of failure that they do not deny."""
+    import pyarrow.compute as pc
+
+    complains = matching(lines, failure).copy()
+    without_denials = pc.replace_substring_regex(lines.filter(complains), NO_FAILURE, "")
+    complains[complains] = matching(without_denials, failure)
+    return complains

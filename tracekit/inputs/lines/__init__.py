@@ -1,0 +1,12 @@
+"""The lines of any text log as a table, whether or not they gave events. It needs no format.
+
+    files.py      a run's files, and the lines that its events come from
+    texts.py      opens a file, or each container in it, and hands out its lines in pieces
+    table.py      the columns of some lines, each computed when it is first used
+    times.py      the time of each line
+    levels.py     its level
+    records.py    its keys, if it is JSON or logfmt
+    stacks.py     the line that a stack trace belongs to
+
+Start with `table.py`.
+"""

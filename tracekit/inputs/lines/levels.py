@@ -1,0 +1,69 @@
+"""Reads the level of each line, in the places where logging libraries put it."""
+
+from __future__ import annotations
+
+from enum import IntEnum
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Int64
+from tracekit.inputs.parse.regex.captures import extract_groups
+from tracekit.inputs.parse.values import Values
+from tracekit.trace.columns import matching
+
+
+class Level(IntEnum):
+    """How serious a line says that it is."""
+
+    NONE = 0
+    DEBUG = 1
+    INFO = 2
+    WARN = 3
+    ERROR = 4
+    FATAL = 5
+
+
+SPELLINGS = {
+    Level.DEBUG: "d . - 10 20 debug debu dbg dbug trace trac trc fine finer finest verbose",
+    Level.INFO: "i n * 30 info inf information notice note noti",
+    Level.WARN: "w # 40 warning warn wrn",
+    Level.ERROR: "e 50 error erro eror err severe",
+    Level.FATAL: "f c 60 fatal fata ftl panic pani critical crit emerg",
+}
+LEVEL_KEYS = ("level", "lvl", "severity", "levelname", "log.level", "@level", "@l", "s")
+HEADER = 120
+
+_BY_SPELLING = {word: level for level, words in SPELLINGS.items() for word in words.split()}
+_WORD = "|".join(word for word in _BY_SPELLING if len(word) > 2)
+_AS_KEY = (
+    rf'(?i)(?:"(?:{"|".join(LEVEL_KEYS)})": ?|(?:^| )(?:level|lvl)=)"?'
+    rf"(?P<level>{_WORD}|[diwef]|[1-6]0)\b"
+)
+_IN_HEADER = (
+    r"(?:^|\| )(?P<glog>[DIWEF])(?:\d{4,8} \d\d:|(?:, )?\[20\d\d-)"
+    r"|\d:\d\d:\d\d\S* +(?P<letter>[DINWEFC]) +(?:\||[A-Z_-]+ +\[)"  # etcd and MongoDB
+    r"|^(?:\d+:[A-Z]|\[\d+\]) .{6,12} \d\d:\d\d:\S+ (?P<redis>[.*#-]) "
+    rf"|(?:^|[\s\[(<|:,-])(?P<capitals>{_WORD.upper()})(?:$|[\s\[\])>|:,])"
+    rf"|(?i:[\[<\t|] *(?P<delimited>{_WORD}) *[\]>\t|])"
+    rf"|(?i:(?:^|\d:\d\d:\d\d\S* +)(?P<first>{_WORD})(?::|  |\[))"
+)
+
+
+def read_levels(lines: pa.Array) -> Int64:
+    """Returns the `Level` of each line. The first one counts, since a message may quote others."""
+    levels = np.zeros(len(lines), np.int64)
+    is_record = matching(lines, r'^\s*\{|^\w+=|^[^"]{0,40} level=')
+    levels[is_record] = _extract(lines.filter(is_record), _AS_KEY)
+    is_open = levels == Level.NONE
+    headers = pc.utf8_slice_codeunits(lines.filter(is_open), 0, HEADER)
+    levels[is_open] = _extract(headers, _IN_HEADER)
+    return levels
+
+
+def _extract(lines: pa.Array, expression: str) -> Int64:
+    groups = extract_groups(lines.cast(pa.string()), expression).flatten()
+    words = Values.of_texts(pc.binary_join_element_wise(*groups, ""))
+    by_code = [_BY_SPELLING.get(word.lower(), Level.NONE) for word in words.labels]
+    return np.array([*by_code, Level.NONE], np.int64)[words.codes]

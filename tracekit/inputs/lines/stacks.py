@@ -1,0 +1,71 @@
+"""Finds the lines that continue the line above: stack traces, and indented details."""
+
+from __future__ import annotations
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.inputs.lines.levels import Level, read_levels
+from tracekit.inputs.lines.times import STAMPED
+from tracekit.trace.columns import matching
+
+_EXCEPTION = r"^(?:[\w$]+\.)*(?:[\w$]*Exception|[\w$]+(?:Error|Interrupt|Exit))[\w$]*(?::|$)"
+_TRACEBACK = r"^Traceback \(most recent"
+_GO_FRAME = r"^\s+\S+\.(?:go|s):\d+(?: \+0x|$)"
+_IN_STACK = (
+    rf'{_GO_FRAME}|^\s*(?:$|Caused by:)|^\s+(?:at \S|File "|\.\.\. \d+ )|^goroutine \d+ [^\[]*\['
+    r"|^(?:During handling of|The above exception|\[signal |stack backtrace:|note: run with `RUST)"
+)
+_TESTERS_LINE = r"^\s+(?:\w+\.go:\d+: |--- |\.\.\. Passed)"
+
+
+def find_heads(lines: pa.Array) -> Int64:
+    """Returns, for each line, the position of the line that it belongs to. That may be its own."""
+    positions = np.arange(len(lines))
+    if not matching(lines, rf"^(?:\s|{_IN_STACK}|{_EXCEPTION}|{_TRACEBACK})").any():
+        return positions
+    is_exception = matching(lines, _EXCEPTION)
+    is_traceback = matching(lines, _TRACEBACK)
+    continues = matching(lines, _IN_STACK) | (is_exception & ~_of_line_above(is_exception))
+    continues[:-1] |= matching(lines, _GO_FRAME)[1:]  # Go prints the function above its frame.
+    continues[_find_logged(lines, is_traceback)] = True
+
+    # Indentation counts only below a timestamp or in a stack trace, since some logs indent all lines.
+    is_indented = matching(lines, r"^\s")
+    margin = np.maximum.accumulate(np.where(is_indented, 0, positions))
+    ends_traceback = _of_line_above(is_indented & is_traceback[margin])
+    unclear = np.flatnonzero((is_indented | ends_traceback) & ~continues & ~is_traceback)
+    above = margin[unclear]
+    may_continue = (continues | is_traceback | ends_traceback)[above]
+    may_continue |= matching(lines.take(above), STAMPED)
+    continues[unclear] = may_continue & ~matching(lines.take(unclear), f"{STAMPED}|{_TESTERS_LINE}")
+    heads: Int64 = np.maximum.accumulate(np.where(continues, 0, positions))
+    return heads
+
+
+def _of_line_above(flags: Bool) -> Bool:
+    return np.append(False, flags[:-1])
+
+
+def _find_logged(lines: pa.Array, is_traceback: Bool) -> Int64:
+    """Python prints an uncaught exception by itself, so the line above may be about anything."""
+    starts = np.flatnonzero(is_traceback[1:]) + 1
+    if not len(starts):
+        return starts
+    above = lines.take(starts - 1)
+    is_chained = matching(above, r"another exception occurred:$|following exception:$")
+    return starts[is_chained | (read_levels(above) >= Level.WARN)]
+
+
+def find_causes(lines: pa.Array, heads: Int64) -> Int64:
+    """Returns, at each head, the position of the last exception in its stack trace; else -1."""
+    below = np.flatnonzero(heads != np.arange(len(heads)))
+    stacks = lines.take(below)
+    is_cause = matching(
+        stacks, rf"{_EXCEPTION}|^(?:\w+\.)*[A-Z]\w+: |^\s*Caused by: \S|^\s+\d: \pL+ "
+    )
+    is_cause = is_cause | matching(lines.take(below - 1), "^Caused by:$")  # as Rust prints it
+    causes = np.full(len(heads), -1)
+    causes[heads[below[is_cause]]] = below[is_cause]
+    return causes

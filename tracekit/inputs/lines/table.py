@@ -1,0 +1,132 @@
+"""Some lines of one log, as columns.
+
+    line  text                                       level  shape                         head
+    7     09:00:01 WARN peer n2 is 40 entries behind  warn   WARN peer is entries behind   7
+    8     09:00:02 ERROR cannot reach n3              error  ERROR cannot reach            8
+    9     java.net.ConnectException: refused                 java net ConnectException...  8
+
+Lines of one *shape* have the same words, so they most likely come from one statement in the
+program. A line and the stack trace below it are one *entry*, whose first line is its *head*.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from dataclasses import replace
+from functools import cached_property
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.immutable import immutable
+from tracekit.inputs.lines.levels import read_levels
+from tracekit.inputs.lines.records import message_first, read_records
+from tracekit.inputs.lines.stacks import find_heads
+from tracekit.inputs.lines.times import LineTimes, read_times, without_time
+from tracekit.inputs.parse.times.stamps import MONTHS
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.leftovers import mask
+from tracekit.trace.columns import matching
+
+SHAPE_LENGTH = 240
+MAX_MESSAGE = 100_000
+"""Of a longer line, only the start and the end are quoted."""
+_WORDS_OF_DATES = (
+    rf"\b(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun),? (?:# )?)?(?:{'|'.join(MONTHS)})[ /-]#"
+    r"|# (?:UTC|[AP]M)\b|^\[? ?# [mu]?s\b|#µs"
+)
+"""Matches what is left of a time once its numbers are masked."""
+
+
+@immutable
+class LineTable:
+    """Lines of one file, in order. There may be gaps. A *position* is an index into the columns.
+
+    Attributes
+    ----------
+    numbers: each line's number in its file.
+    wrapper_times: given line numbers, returns the times that Docker or syslog put around them.
+    """
+
+    file: str
+    numbers: Int64
+    texts: pa.Array
+    wrapper_times: Callable[[Int64], pa.Array] | None = None
+
+    def __len__(self) -> int:
+        return len(self.numbers)
+
+    @cached_property
+    def shapes(self) -> Values:
+        """The words of each line, without punctuation and without any word that has a digit."""
+        masked = mask(self.texts)
+        words = pc.replace_substring_regex(masked.distinct, _WORDS_OF_DATES, " ")
+        words = pc.utf8_trim_whitespace(pc.replace_substring_regex(words, r"\PL+", " "))
+        return Values.of_texts(pc.utf8_slice_codeunits(words, 0, SHAPE_LENGTH)).take(masked.codes)
+
+    @cached_property
+    def times(self) -> LineTimes:
+        """The time of each line."""
+        return read_times(self.wrapper_times(self.numbers) if self.wrapper_times else self.texts)
+
+    @cached_property
+    def levels(self) -> Int64:
+        """The `Level` of each line."""
+        return read_levels(self.texts)
+
+    @cached_property
+    def records(self) -> pa.Array:
+        """The keys and values of each line as a JSON object, or null if it has none."""
+        return read_records(self.texts)
+
+    @cached_property
+    def heads(self) -> Int64:
+        """For each line, the position of the first line of its entry."""
+        return find_heads(self.texts)
+
+    @property
+    def is_head(self) -> Bool:
+        """Which lines begin an entry."""
+        is_first: Bool = self.heads == np.arange(len(self))
+        return is_first
+
+    def find_events(self, rows: Int64, numbers: Int64) -> Int64:
+        """Returns the first event of each line, or -1.
+
+        rows, numbers: the events of this file, and their line numbers in ascending order.
+        """
+        at = np.searchsorted(numbers, self.numbers)
+        has_event = np.searchsorted(numbers, self.numbers, "right") > at
+        events = np.full(len(self), -1)
+        events[has_event] = rows[at[has_event]]
+        return events
+
+    def search(self, pattern: str) -> Bool:
+        """Returns which lines match an RE2 expression."""
+        return matching(self.texts, pattern)
+
+    def take(self, positions: Int64 | slice) -> LineTable:
+        """Returns some of the lines."""
+        texts = (
+            self.texts[positions] if isinstance(positions, slice) else self.texts.take(positions)
+        )
+        return replace(self, numbers=self.numbers[positions], texts=texts)
+
+    def followed_by(self, later: LineTable) -> LineTable:
+        """Returns these lines and then others."""
+        numbers = np.concatenate([self.numbers, later.numbers])
+        return replace(self, numbers=numbers, texts=pa.concat_arrays([self.texts, later.texts]))
+
+    def message(self, at: int) -> str:
+        """Returns a line as it is quoted: without its timestamp, and with single spaces."""
+        line = self.texts[at].as_py()
+        if len(line) > MAX_MESSAGE:
+            line = f"{line[: MAX_MESSAGE // 2]} … {line[-MAX_MESSAGE // 2 :]}"
+        return re.sub(r"\s+", " ", message_first(line) or without_time(line)).strip()
+
+    def place(self, at: int) -> str:
+        """Returns the ``file:line`` of a position. See `Text.oldest_first` for the sign."""
+        return f"{self.file}:{abs(self.numbers[at])}"
