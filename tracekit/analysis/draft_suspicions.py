@@ -12,7 +12,7 @@ from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.drafts.witnesses.lines import WitnessLine, reread
 from tracekit.inputs.read.drafts.witnesses.misreadings import Witness, misreadings
-from tracekit.inputs.read.language.mapping import MappingFile
+from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.guesses import DRAFT, guesses_among
 from tracekit.trace.trace import Trace
@@ -23,12 +23,26 @@ MAX_WITNESSES = 8
 """Only the last events of a longer violation are read again."""
 MAX_PREFIX = 6
 """A wrapper such as syslog's puts up to this many words before a line."""
+MESSAGE = "text"
+"""The group of a drafted pattern that takes a line's free text."""
 
 
 def drafts_of(trace: Trace) -> list[MappingFile]:
     """Returns the unconfirmed mappings that a run was read with."""
     drafts = (guess.facts.get(DRAFT) for guess in guesses_among(trace.inferred))
     return list({id(draft): draft for draft in drafts if draft}.values())
+
+
+def guesses_from_prose(draft: MappingFile) -> bool:
+    """Whether a draft reads free text, and not the fields of a table or of records.
+
+    A draft that the user has saved and passed with ``--from`` does not count.
+    """
+    layout = draft.layout
+    if draft.path != UNSAVED or layout.pattern is None:
+        return False
+    last_group = list(layout.pattern.groups)[-1:]
+    return MESSAGE in layout.templates or MESSAGE in last_group
 
 
 def sift_violations(

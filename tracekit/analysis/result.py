@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, field, replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from tracekit.analysis.stall import Stall
 from tracekit.analysis.strength import OperationCount, RuleCount, count_rules
@@ -19,6 +19,9 @@ from tracekit.results import CheckResult, Verdict, Violation, codes_json
 from tracekit.trace.accounts import Account
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.skip_codes import count_by_code, skip_code
+
+if TYPE_CHECKING:
+    from tracekit.analysis.summary.model import LogSummary
 
 EXIT_CODES: Mapping[Verdict, int] = {
     Verdict.HOLDS: 0,
@@ -41,6 +44,8 @@ class TraceSummary:
     set_aside_first: tuple[Mapping[str, Any], ...]
     title: str
     accounts: tuple[Account, ...] = ()
+    is_drafted_prose: bool = field(default=False, kw_only=True, compare=False)
+    """Whether all events were guessed from the sentences of text logs in an unknown format."""
 
     @property
     def set_aside_codes(self) -> dict[str, int]:
@@ -117,6 +122,10 @@ class RunResult:
     was split into parts."""
     stall: Stall | None = field(default=None, kw_only=True)
     """Where the run stopped making progress, or seems to. None if nothing suggests that."""
+    log_summary: LogSummary | None = field(default=None, kw_only=True, compare=False)
+    """What the logs say, if the run could not be judged or ended badly."""
+    asked: frozenset[str] = field(default=frozenset(), kw_only=True, compare=False)
+    """The required checks that the user chose, rather than the input."""
 
     @property
     def rule_counts(self) -> tuple[RuleCount, ...]:

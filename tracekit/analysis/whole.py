@@ -13,7 +13,7 @@ from tracekit.analysis.progress.check import with_progress
 from tracekit.analysis.request import Request, note_unclaimed, note_waived, require_examined
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.strength import count_operations
-from tracekit.analysis.weighing import guesses_of_run, require_shown, weigh
+from tracekit.analysis.weighing import OPEN_FAMILIES, guesses_of_run, require_shown, weigh
 from tracekit.base import shell
 from tracekit.base.arrays import unique
 from tracekit.base.immutable import amend
@@ -131,7 +131,21 @@ def conclude(
         again=execution.trace.run.command and shell.requoted(execution.trace.run.command),
         notes=execution.trace.notes,
         operation_count=count_operations(execution, results),
+        asked=_find_asked(request, execution, results),
     )
+
+
+def _find_asked(
+    request: Request, execution: Execution, results: Sequence[CheckResult]
+) -> frozenset[str]:
+    """The required checks that an option names or implies."""
+    required = frozenset(result.check for result in results if result.required)
+    if request.patterns:
+        return required
+    families = set(OPEN_FAMILIES)
+    if request.expect or execution.options.model:
+        families.update(ladder.FAMILIES)
+    return frozenset(name for name in required if name.partition(".")[0] in families)
 
 
 def _judge(
@@ -314,7 +328,18 @@ def _summarize(trace: Trace, digest: str) -> TraceSummary:
         set_aside_first=first,
         title=title(trace),
         accounts=trace.accounts,
+        is_drafted_prose=_is_drafted_prose(trace),
     )
+
+
+def _is_drafted_prose(trace: Trace) -> bool:
+    readers = {account.reader for account in trace.accounts if account.used}
+    if readers != {DRAFTED}:
+        return False
+    from tracekit.analysis.draft_suspicions import drafts_of, guesses_from_prose
+
+    drafts = drafts_of(trace)
+    return bool(drafts) and all(map(guesses_from_prose, drafts))
 
 
 def title(trace: Trace) -> str:

@@ -19,13 +19,18 @@ MIN_LIKENESS = 0.3
 
 
 def describe_accounts(
-    accounts: Sequence[Account], verbose: bool = False, most: int = SHOWN_INPUTS
+    accounts: Sequence[Account],
+    verbose: bool = False,
+    most: int = SHOWN_INPUTS,
+    advice: Sequence[str] = (),
 ) -> list[str]:
     """The lines of the READ block. Unless `verbose`, only the shapes that may matter are listed.
 
     most: more inputs than this are added up if they were read in the same way.
+    advice: the steps that the output has already suggested.
     """
     lines = []
+    dismissals = []
     for account in accounts if verbose else _summarize(accounts, most):
         lines.append(_totals(account))
         shapes = [shape for shape in account.shapes if shape.fields]
@@ -43,8 +48,10 @@ def describe_accounts(
             )
         if len(harmless) > SHOWN_HARMLESS:
             lines.append(f"and {count(len(harmless) - SHOWN_HARMLESS, 'other harmless shape')}")
-        if dismissals := [shape.dismiss for shape in shown if shape.dismiss]:
-            lines += ["if these lines do not matter, add this to the mapping:", *dismissals]
+        dismissals += [shape.dismiss for shape in shown if shape.dismiss]
+    unsaid = [one for one in dict.fromkeys(dismissals) if not any(one in step for step in advice)]
+    if unsaid:
+        lines += ["if these lines do not matter, add this to the mapping:", *unsaid]
     return [
         *lines,
         *_describe_templates(accounts),
@@ -95,9 +102,9 @@ def _summarize(accounts: Sequence[Account], most: int) -> list[Account]:
     groups: dict[object, list[Account]] = {}
     for number, account in enumerate(accounts):
         harmless = not any(shape.fields for shape in account.shapes)
-        groups.setdefault((account.reader, account.unit) if harmless else number, []).append(
-            account
-        )
+        # A file that gave no event may have been misread, so the others must not hide it.
+        reading = (account.reader, account.unit, account.used > 0)
+        groups.setdefault(reading if harmless else number, []).append(account)
     return [
         one for group in groups.values() for one in (group if len(group) <= most else [_sum(group)])
     ]

@@ -5,12 +5,13 @@ For a pass it names what holds, because nothing else was shown to.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Mapping, Sequence
 from itertools import groupby
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import State
-from tracekit.analysis.strength import OperationCount, RuleCount
+from tracekit.analysis.strength import OperationCount
 from tracekit.base.statements import facts_of
 from tracekit.base.words import count
 from tracekit.checks.consistency.ladder import FAMILIES, implied
@@ -71,22 +72,37 @@ def warn_of_stall(result: RunResult) -> str:
 def name_held(result: RunResult, *, with_sizes: bool) -> str:
     """Names the required checks that hold, whatever the verdict is."""
     held = [check for check in result.required if check.verdict is Verdict.HOLDS]
-    return what_holds(held, result.rule_counts, with_sizes=with_sizes)
+    return what_holds(held, _count_unchecked(result), with_sizes=with_sizes)
 
 
 def caveats(result: RunResult) -> str:
-    """Only what limits a pass: ``3 of 17 Raft rules; 25 of 643 operations succeeded``.
+    """Only what limits a pass: ``14 Raft rules not checked; 25 of 643 operations succeeded``.
 
     It may be empty.
     """
-    partial = [_rules(rules) for rules in result.rule_counts if 0 < rules.held < rules.total]
+    unchecked = _count_unchecked(result)
+    partial = [f"{_rules(number, family)} not checked" for family, number in unchecked.items()]
     phrases = [about_stall(result), *partial, *about_operations(result.operation_count)]
     return "; ".join(filter(None, phrases))
 
 
-def _rules(rules: RuleCount) -> str:
-    number = f"{rules.held} of {rules.total}" if rules.held < rules.total else rules.total
-    return f"{number} {FAMILY_NAMES.get(rules.family, rules.family)} rules"
+def _count_unchecked(result: RunResult) -> dict[str, int]:
+    """For each protocol that holds in part, how many of its rules have no verdict to show."""
+    judged = Counter(
+        _family(check.check)
+        for check in result.checks
+        if check.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
+        or (check.required and check.verdict is Verdict.UNKNOWN)
+    )
+    return {
+        rules.family: rules.total - judged[rules.family]
+        for rules in result.rule_counts
+        if rules.held and rules.total > judged[rules.family]
+    }
+
+
+def _rules(number: int, family: str) -> str:
+    return count(number, f"{FAMILY_NAMES.get(family, family)} rule")
 
 
 def about_operations(operations: OperationCount | None) -> list[str]:
@@ -133,13 +149,16 @@ def tally(required: Sequence[CheckResult]) -> str:
 
 
 def what_holds(
-    held: Sequence[CheckResult], rule_counts: Sequence[RuleCount] = (), *, with_sizes: bool = False
+    held: Sequence[CheckResult],
+    unchecked: Mapping[str, int] | None = None,
+    *,
+    with_sizes: bool = False,
 ) -> str:
     """Names the checks briefly.
 
     The strongest consistency models come first, then each protocol's rules, and then clocks.
 
-    rule_counts: to say how many rules the protocols have: ``3 of 17 Raft rules``.
+    unchecked: by family, the number in ``3 Raft rules (14 other rules not checked)``.
     with_sizes: add how much was examined: ``17 Raft rules (7 elections, 1,747 commits)``.
     """
     checks = {check.check: check for check in held}
@@ -151,10 +170,7 @@ def what_holds(
     phrases: list[str] = []
     for family, group in groupby(sorted(strongest, key=rank), key=_family):
         members = list(group)
-        rules = next((rules for rules in rule_counts if rules.family == family), None)
-        if rules is not None:
-            own = [members[0] if len(members) == 1 else _rules(rules)]
-        elif family in FAMILIES:
+        if family in FAMILIES:
             own = [_name_model(checks[name]) for name in members]
         elif (
             len(members) == 1
@@ -163,10 +179,11 @@ def what_holds(
         ):
             own = [CHECK_NAMES.get(name, name) for name in members]
         else:
-            own = [f"{len(members)} {FAMILY_NAMES.get(family, family)} rules"]
+            own = [_rules(len(members), family)]
         size = _size([checks[name] for name in members]) if with_sizes else ""
-        if rules is not None and len(members) == 1:
-            size = ", ".join(filter(None, [_rules(rules), size]))
+        if unchecked and family in unchecked:
+            others = f"{count(unchecked[family], 'other rule')} not checked"
+            size = "; ".join(filter(None, [size, others]))
         if size and not (phrases and family in BACKGROUND):
             own[-1] += f" ({size})"
         phrases += own

@@ -5,42 +5,38 @@ from __future__ import annotations
 import os
 import re
 import textwrap
-from collections import defaultdict
-from collections.abc import Container, Iterable, Sequence
-from itertools import groupby
+from collections.abc import Container, Sequence
+from dataclasses import replace
 
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.result import RunResult
-from tracekit.base.statements import Assumed, code_of, facts_of
-from tracekit.base.words import as_sentence, clean, count, listed, wrapped
-from tracekit.report.accounts import SHOWN_INPUTS, describe_accounts
+from tracekit.base.words import clean, count, listed, wrapped
+from tracekit.report.assumptions import assumptions_block
+from tracekit.report.blocks import LABEL, labelled_block, verdict_block
+from tracekit.report.drafts import is_asked, narrow_to_decided
 from tracekit.report.finding import Style, finding, plain, sentences
-from tracekit.report.headline import about_operations, name_held, verdict_line
+from tracekit.report.headline import about_operations, name_held, verdict_line, what_holds
 from tracekit.report.measurements import (
-    NOTHING_EXAMINED,
     extent,
     faults,
     measured,
     notable,
-    undecided,
 )
+from tracekit.report.undecided import optional_block, unknown_blocks
 from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Verdict, Violation
-from tracekit.trace.guesses import Guess, guesses_among
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import SetAside, SkipKind, skip_kind
 
 WIDTH = 100
 MAX_LINES = 35
 """If the output would be longer, only the first violation is shown in full."""
-LABEL = 14
 FAMILY = 13
 SHOWN_VIOLATIONS = 3
 HEALTHY_LINES = 8
 """What a healthy run may take, before the blank line and the closing line of the command."""
 NOTABLE_LINES = 3
-RECORDED = (Assumed.MODEL, Assumed.REAL_TIME, Assumed.ORDER, Assumed.SESSIONS)
-"""The subjects of the assumptions that a healthy run lists only if they are guesses or caveats."""
+NO_VERDICT = "The format is unknown, and a guessed reading gave no verdict; -v shows it."
 
 
 def render(
@@ -54,14 +50,35 @@ def render(
     verbose: show every check with its method and time, and every listed violation.
     width: the terminal's width in characters.
     """
+    if not verbose:
+        result = narrow_to_decided(result)
     text = _text(result, style, width, verbose, brief=False)
     if verbose or result.verdict is not Verdict.VIOLATED or text.count("\n") < MAX_LINES:
         return text
     return _text(result, style, width, verbose, brief=True)
 
 
+def render_fruitless_draft(result: RunResult, style: Style, width: int) -> str:
+    """Renders a run whose draft of prose gave no verdict, without anything that was guessed."""
+    size = count(sum(account.total for account in result.trace.accounts), "line")
+    head = _title_lines(result, "", size, width, verbose=False)
+    head.append(verdict_block(Verdict.UNKNOWN, NO_VERDICT, style, width))
+
+    asked = [check for check in result.required if is_asked(check, result)]
+    if held := [check for check in asked if check.verdict is Verdict.HOLDS]:
+        head.append(labelled_block("HOLDS", [what_holds(held, with_sizes=True)], width))
+    unknown = [check for check in asked if check.verdict is Verdict.UNKNOWN]
+    blocks = [
+        "\n".join(head),
+        *unknown_blocks(unknown, style, width),
+        _stall_block(result, style, width),
+    ]
+    return "\n\n".join(filter(None, blocks))
+
+
 def outline(result: RunResult) -> str:
     """The result in at most five lines: the verdict, and the first checks that do not hold."""
+    result = narrow_to_decided(result)
     failed = _failed_checks(result)
     first = (
         f"Result {result.verdict.upper()}: {verdict_line(result)}, "
@@ -78,7 +95,10 @@ def outline(result: RunResult) -> str:
 
 def headline(result: RunResult) -> str:
     """The result in one line."""
-    failures = (clean(f"{c.check} is {c.verdict}: {gist(c)}") for c in _failed_checks(result))
+    failures = (
+        clean(f"{c.check} is {c.verdict}: {gist(c)}")
+        for c in _failed_checks(narrow_to_decided(result))
+    )
     return next(failures, verdict_line(result))
 
 
@@ -107,8 +127,8 @@ def explain(check: CheckResult, result: RunResult) -> str:
     elif violated:
         text = _violated_block(check, plain, WIDTH, 1)
     else:
-        text = _unknown_block(check, plain, WIDTH)
-    return f"{text}\n\n{_assumptions_block(result, False, WIDTH)}"
+        (text,) = unknown_blocks([check], plain, WIDTH)
+    return f"{text}\n\n{assumptions_block(result, False, WIDTH)}".rstrip()
 
 
 def render_violation(violation: Violation, style: Style, width: int) -> str:
@@ -119,22 +139,22 @@ def render_violation(violation: Violation, style: Style, width: int) -> str:
 
 
 def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: bool) -> str:
-    blocks = [_head(result, width), *_finding_blocks(result, style, width, verbose, brief)]
+    blocks = [_head(result, width, verbose), *_finding_blocks(result, style, width, verbose, brief)]
     requests = waterfalls(result, width, style)
-    assumptions = _assumptions_block(result, verbose, width)
+    assumptions = assumptions_block(result, verbose, width)
 
     if verbose:
         every_check = "\n".join(_line(check, style, width) for check in result.checks)
         blocks += [every_check, *requests, _measurements_block(result, width), assumptions]
         return "\n\n".join(filter(None, blocks))
 
-    closing = ["" if brief else _undecided_line(result, width), assumptions]
+    closing = ["" if brief else optional_block(result, width), assumptions]
     if result.verdict is Verdict.HOLDS and not requests:
         return _shortest_healthy(result, blocks, closing, style, width)
 
     passed = ""
     if not result and any(check.verdict is Verdict.HOLDS for check in result.required):
-        passed = _labelled_block("HOLDS", [name_held(result, with_sizes=True)], width)
+        passed = labelled_block("HOLDS", [name_held(result, with_sizes=True)], width)
     notable = _notable_block(result, width, _count_notable_lines(result, brief))
     blocks += [*requests, "\n".join(filter(None, [passed, notable, *closing]))]
     return "\n\n".join(filter(None, blocks))
@@ -151,21 +171,15 @@ def _finding_blocks(
     blocks = []
     if len(violated) + len(unknown) != 1:  # A single check's own heading says as much.
         line = verdict_line(result, with_sizes=True)
-        blocks.append(_verdict_block(result.verdict, line, style, width))
+        blocks.append(verdict_block(result.verdict, line, style, width))
     unsafe = [check for check in violated if check.check != PROGRESS]
     blocks += _violated_blocks(unsafe, style, width, verbose, brief)
-    for family, checks in _by_family(unknown):
-        if len(checks) == 1:
-            blocks.append(_unknown_block(checks[0], style, width))
-        else:
-            blocks.append(_unknown_family_block(family, checks, style, width))
+    blocks += unknown_blocks(unknown, style, width)
     return [*blocks, _stall_block(result, style, width, brief and bool(unsafe))]
 
 
 def _stall_block(result: RunResult, style: Style, width: int, brief: bool = False) -> str:
     """Where progress stopped, and what the logs say."""
-    if result.stall is None:
-        return ""
     from tracekit.report.stall import describe_progress
 
     return describe_progress(result, style, width, brief)
@@ -179,7 +193,7 @@ def _shortest_healthy(
     if len(full.splitlines()) <= HEALTHY_LINES or not about_operations(result.operation_count):
         return full
     # What became of the operations says more than the sizes do.
-    without_sizes = _verdict_block(result.verdict, verdict_line(result), style, width)
+    without_sizes = verdict_block(result.verdict, verdict_line(result), style, width)
     short = _healthy(result, [blocks[0], without_sizes, *blocks[2:]], closing, width)
     return short if len(short.splitlines()) <= HEALTHY_LINES else full
 
@@ -197,24 +211,23 @@ def _healthy(result: RunResult, opening: Sequence[str], closing: Sequence[str], 
     return "\n".join(filter(None, [*opening, _notable_block(result, width, room), *closing]))
 
 
-def _verdict_block(verdict: Verdict, words: str, style: Style, width: int) -> str:
-    label = str(verdict).upper()
-    return _labelled_block(label, [words], width).replace(label, style(label, verdict), 1)
-
-
 def _violated_blocks(
     violated: Sequence[CheckResult], style: Style, width: int, verbose: bool, brief: bool
 ) -> list[str]:
     """The causes in full, as far as there is room, and each consequence in one sentence."""
     if verbose:
-        return [_violated_block(check, style, width, len(check.violations)) for check in violated]
+        return [
+            _violated_block(check, style, width, len(check.violations))
+            for check in _drop_repeated_advice(violated)
+        ]
     names = {check.check for check in violated}
     causes = [
         check for check in violated if check.consequence_of not in names or check is violated[0]
     ]
     in_full = causes[:1] if brief else causes
     blocks = [
-        _violated_block(check, style, width, 1 if brief else SHOWN_VIOLATIONS) for check in in_full
+        _violated_block(check, style, width, 1 if brief else SHOWN_VIOLATIONS)
+        for check in _drop_repeated_advice(in_full)
     ]
     others = (check for check in violated if check not in in_full)
     above = [violation for check in in_full for violation in check.violations[:1]]
@@ -224,32 +237,39 @@ def _violated_blocks(
     ]
 
 
-def _labelled_block(
-    label: str, texts: Iterable[str], width: int, to_paste: Container[str] = ()
-) -> str:
-    lines = [
-        line
-        for text in texts
-        for line in ([text] if text in to_paste else wrapped(clean(text), width - LABEL))
-    ]
-    return "\n".join(
-        f"{label if i == 0 else '':<{LABEL}}{line}".rstrip() for i, line in enumerate(lines)
-    )
+def _drop_repeated_advice(violated: Sequence[CheckResult]) -> list[CheckResult]:
+    """Only the first check that needs a sort of line asks the user to describe it."""
+    advised: set[str] = set()
+    checks = []
+    for check in violated:
+        new_lines = tuple(line for line in check.next_lines if line not in advised)
+        advised.update(new_lines)
+        checks.append(replace(check, next_lines=new_lines))
+    return checks
 
 
-def _head(result: RunResult, width: int) -> str:
+def _title_lines(
+    result: RunResult, subject: str, size: str, width: int, verbose: bool
+) -> list[str]:
+    """The files and their subject, with the size on the right. Too many files are only counted."""
+    names = result.trace.path.replace(os.sep, "/").rpartition("/")[2] or "trace"
+    first, *others = names.split(", ")
+    if len(others) > 1 and not verbose and len(f"{names}   {subject}   {size}") > width:
+        names = f"{first} and {count(len(others), 'more file')}"
+    title = clean(f"{names}   {subject}").rstrip()
+    if len(f"{title}   {size}") > width:
+        return wrapped(f"{title}   {size}", width)
+    return [title + size.rjust(width - len(title))]
+
+
+def _head(result: RunResult, width: int, verbose: bool) -> str:
     trace = result.trace
-    events = count(trace.events, "event")
-    name = trace.path.replace(os.sep, "/").rpartition("/")[2] or "trace"
-    title = clean(f"{name}   {trace.title}")
-    fits = len(title) + len(events) + 3 <= width
-    lines = (
-        [f"{title}{events:>{width - len(title)}}"]
-        if fits
-        else wrapped(f"{title}   {events}", width)
-    )
+    lines = _title_lines(result, trace.title, count(trace.events, "event"), width, verbose)
+    counted_in_accounts = {SkipKind.OTHER_OUTPUT}
+    if not verbose and any(account.ignored for account in trace.accounts):
+        counted_in_accounts.add(SkipKind.IGNORED)
     for reason, number in trace.set_aside_counts.items():
-        if trace.accounts and skip_kind(reason) is SkipKind.OTHER_OUTPUT:  # READ has these lines
+        if trace.accounts and skip_kind(reason) in counted_in_accounts:
             continue
         entries = (
             SetAside(s["place"], reason, s["text"])
@@ -266,13 +286,6 @@ def _head(result: RunResult, width: int) -> str:
     return "\n".join(lines)
 
 
-def _by_family(checks: Iterable[CheckResult]) -> list[tuple[str, list[CheckResult]]]:
-    return [
-        (family, list(members))
-        for family, members in groupby(checks, key=lambda c: c.check.partition(".")[0])
-    ]
-
-
 def _notable_block(result: RunResult, width: int, room: int) -> str:
     """The faults and the remarkable facts, as far as they fit in some lines.
 
@@ -286,49 +299,10 @@ def _notable_block(result: RunResult, width: int, room: int) -> str:
     least = len(clauses) - sum(fact.count("; ") + 1 for fact in facts) + bool(facts)
     for number in range(len(clauses), 0, -1):
         text = "; ".join(clauses[:number]) + ("" if number == len(clauses) else "; -v shows more")
-        block = _labelled_block("NOTABLE" if facts else "FAULTS", [text], width)
+        block = labelled_block("NOTABLE" if facts else "FAULTS", [text], width)
         if number <= least or block.count("\n") < room:
             return block
     return ""
-
-
-def _undecided_line(result: RunResult, width: int) -> str:
-    """One line for all the checks that are not required and that this recording cannot decide.
-
-    Whoever describes a few lines expects most checks to be undecided, and wants to know which were
-    not.
-    """
-    if any(account.is_described for account in result.trace.accounts):
-        checked = [
-            check.check for check in result.required if check.verdict is not Verdict.NOT_APPLICABLE
-        ]
-        if not checked:
-            return _labelled_block(
-                "NOT CHECKED", [one for one in result.not_checked if "(describe " in one], width
-            )
-        blocks = (
-            [_labelled_block("CHECKED", [", ".join(checked)], width)] if len(checked) > 1 else []
-        )
-        return "\n".join([*blocks, *_undescribed_blocks(result, width)])
-    names = undecided(result)
-    families = ", ".join(dict.fromkeys(name.partition(".")[0] for name in names))
-    number = count(len(names), "optional check")
-    wordings = (f"{', '.join(names)} (not required)", f"{number} ({families})", number)
-    fitting = (text for words in wordings if len(text := f"{words}; -v says why") <= width - LABEL)
-    return _labelled_block("UNDECIDED", [next(fitting, number)], width) if names else ""
-
-
-def _undescribed_blocks(result: RunResult, width: int) -> list[str]:
-    """Names the rules that the templates are not enough for, and says why."""
-    rules = defaultdict(list)
-    for check in result.checks:
-        for reason in check.reasons:
-            if not check.required and facts_of(reason).get("undescribed"):
-                rules[reason].append(check.check)
-    return [
-        _labelled_block("UNDECIDED", [f"{', '.join(names)}, because {reason}"], width)
-        for reason, names in rules.items()
-    ]
 
 
 def _measurements_block(result: RunResult, width: int) -> str:
@@ -343,108 +317,6 @@ def _measurements_block(result: RunResult, width: int) -> str:
         lines += [" " * (FAMILY + 4) + line for line in rest]
         before = family
     return "\n".join(lines)
-
-
-def _assumptions_block(result: RunResult, verbose: bool, width: int) -> str:
-    """The assumptions behind the verdicts, and the command that the trace says produced it."""
-    blocks = []
-    is_quiet = bool(result) and not verbose
-    if result.trace.accounts:
-        dismissals = {
-            shape.dismiss for account in result.trace.accounts for shape in account.shapes
-        }
-        lines = describe_accounts(result.trace.accounts, verbose, 2 if is_quiet else SHOWN_INPUTS)
-        templates = {
-            clean(line) for line in lines if line.partition(" × ")[0].replace(",", "").isdecimal()
-        }
-        blocks.append(_labelled_block("READ", lines, width, dismissals | templates))
-    if result.cuts:
-        blocks.append(_labelled_block("PARTS", describe_cuts(result), width))
-    unsearched = [one for one in result.not_checked if one.startswith(f"{PROGRESS} (")]
-    if unsearched and not verbose:
-        blocks.append(_labelled_block("NOT CHECKED", unsearched, width))
-    skipped = [what for one in result.not_checked if (what := facts_of(one).get("skipped"))]
-    if skipped and not verbose:
-        blocks.append(_labelled_block("SKIPPED", [f"{'; '.join(skipped)}; use --all"], width))
-    already_shown = {violation.broken_assumption for violation in result.violations}
-    broken = [
-        one
-        for one in result.broken_assumptions
-        if verbose or not any(one in sentence for sentence in already_shown)
-    ]
-    if broken:
-        blocks.append(_labelled_block("BROKEN", [" ".join(map(as_sentence, broken))], width))
-    assumptions = "; ".join(_assumptions(result, verbose, is_quiet))
-    blocks.append(
-        _labelled_block(
-            "ASSUMES", [assumptions or "nothing beyond what is recorded or declared"], width
-        )
-    )
-    if verbose and result.not_checked:
-        blocks.append(_labelled_block("NOT CHECKED", ["; ".join(result.not_checked)], width))
-    if result.again and not is_quiet:
-        blocks.append(f"{'RECORDED BY':<{LABEL}}{clean(result.again)}   (says the trace)")
-    return "\n".join(blocks)
-
-
-def describe_cuts(result: RunResult) -> list[str]:
-    """How a large run was cut, with one line for each cut."""
-    lines = []
-    for cut in result.cuts:
-        families = [
-            (family, list(names))
-            for family, names in groupby(cut.checks, lambda c: c.partition(".")[0])
-        ]
-        names = [
-            name
-            for family, some in families
-            for name in (some if len(some) < 3 else [f"{family} ({len(some)} checks)"])
-        ]
-        size = f"{cut.parts:,} parts of up to " if cut.parts > 1 else ""
-        horizon = "" if cut.horizon is None else f", horizon {cut.horizon:,}"
-        lines.append(f"{', '.join(names)}: {cut.cut}, {size}{count(cut.largest, 'event')}{horizon}")
-    return lines
-
-
-def _assumptions(result: RunResult, verbose: bool, is_quiet: bool) -> list[str]:
-    """What the verdicts assume, with the choices of a draft in one phrase.
-
-    Unless `verbose`, it leaves out what only measurements assume. is_quiet: also leave out what the
-    recording states.
-    """
-    optional = {one for c in result.checks if not c.required for one in c.rests_on}
-    optional -= {
-        one
-        for c in result.checks
-        if c.required or c.verdict is Verdict.VIOLATED
-        for one in c.rests_on
-    }
-    phrases = [
-        one for one in result.rests_on if verbose or one not in optional or not result.required
-    ]
-    phrases = [one for one in phrases if not (is_quiet and _is_recorded(one))]
-    drafted = {guess: guess.chosen for guess in guesses_among(phrases) if "drafted" in guess.facts}
-    others = [phrase for phrase in phrases if phrase not in drafted]
-    if not drafted:
-        return others
-    return [f"in the drafted mapping, {', '.join(drafted.values())}", *others]
-
-
-def _is_recorded(assumption: str) -> bool:
-    """Whether an assumption only names its source.
-
-    Examples are ``order: message ids`` and ``model: kv (declared)``.
-    """
-    is_plain = (
-        re.fullmatch(r"[^(\d]*(?: \((?:declared|one recorder|replica\.server)\))?", assumption)
-        is not None
-    )
-    is_declared = assumption.endswith("(declared)")
-    return (
-        is_plain
-        and (is_declared or code_of(assumption) in RECORDED)
-        and not isinstance(assumption, Guess)
-    )
 
 
 def _violated_block(check: CheckResult, style: Style, width: int, shown: int) -> str:
@@ -536,42 +408,6 @@ def _reference(check: CheckResult) -> str:
 
     known = find_check(check.check)
     return known.reference if known else ""
-
-
-def _unknown_block(check: CheckResult, style: Style, width: int) -> str:
-    name = f"{style(clean(check.check), 'name')}   {extent([check])}".rstrip()
-    lines = [f"{style('UNKNOWN', Verdict.UNKNOWN)}{' ' * (LABEL - 7)}{name}"]
-    for reason in check.reasons or (NOTHING_EXAMINED,):
-        first, *rest = wrapped(clean(reason), width - 7)
-        lines += [f"  why: {first}", *(f"       {line}" for line in rest)]
-    lines += [f"  try: {clean(what)}" for what in check.tried]
-    return "\n".join(lines)
-
-
-def _unknown_family_block(
-    family: str, checks: Sequence[CheckResult], style: Style, width: int
-) -> str:
-    """Several unknown checks of one family, grouped by reason."""
-    why: dict[str, list[str]] = {}
-    for check in checks:
-        reason = "; ".join(check.reasons) or NOTHING_EXAMINED
-        why.setdefault(reason, []).append(check.check.partition(".")[2])
-    lines = [
-        (
-            f"{style('UNKNOWN', Verdict.UNKNOWN)}{' ' * (LABEL - 7)}{style(clean(family), 'name')}   "
-            f"{len(checks)} rules"
-        )
-    ]
-    for reason, names in why.items():
-        lines += ["", *(f"  {line}" for line in wrapped(", ".join(names), width - 2))]
-        first, *rest = wrapped(clean(reason), width - 9)
-        lines += [f"    why: {first}", *(f"         {line}" for line in rest)]
-
-    lines += [
-        f"  try: {clean(what)}"
-        for what in dict.fromkeys(what for check in checks for what in check.tried)
-    ]
-    return "\n".join(lines)
 
 
 def _line(check: CheckResult, style: Style, width: int) -> str:

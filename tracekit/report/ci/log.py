@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base import shell
 from tracekit.base.words import clean, count, wrapped
 from tracekit.report.accounts import describe_accounts
-from tracekit.report.ci.outcome import CheckedRun, Outcome, Status
+from tracekit.report.blocks import LABEL
+from tracekit.report.ci.outcome import Case, CheckedRun, Outcome, Status
+from tracekit.report.drafts import is_asked, is_fruitless_draft, narrow_to_decided
 from tracekit.report.finding import Style
 from tracekit.report.headline import caveats, warn_of_stall
-from tracekit.report.terminal import LABEL, render
+from tracekit.report.terminal import NO_VERDICT, render, render_fruitless_draft
+from tracekit.results import CheckResult
 from tracekit.trace.run import PROGRESS
 
 FEW_RUNS = 3
@@ -40,7 +44,9 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
         blocks = [run.name]
     else:
         blocks = []
-    if not known:
+    if is_fruitless_draft(run.result) and not verbose:
+        blocks.append(render_fruitless_draft(run.result, style, width))
+    elif not known:
         blocks.append(render(run.result if verbose else run.remaining, style, verbose, width))
     notes = [
         ("accepted", f"{name} is violated: {why or 'listed in the baseline'}")
@@ -82,14 +88,11 @@ def summarize(
     """
     several = outcome.statuses.total() > 1
     listed = set(Status) - {Status.ACCEPTED} if several else {Status.GONE}
-    cases = [case for case in outcome.findings if case.status in listed]
-    cases = [case for case in cases if case.check != NOT_CHECKED]
+    cases = [case for case in _list_findings(outcome, verbose) if case.status in listed]
     lines = ["", "== Summary", ""] if several else [""]
     if outcome.statuses.total() > FEW_RUNS and not verbose:
         lines += _describe_reading(outcome.runs)
-    for case in cases[:SUMMARY_CASES]:
-        lines.append(_labelled(case.status, f"{case.place}   {case.check}", style))
-        lines += [" " * LABEL + line for line in wrapped(case.summary, width - LABEL)]
+    lines += _describe_findings(cases[:SUMMARY_CASES], style, width)
 
     if len(cases) > SUMMARY_CASES:
         lines.append(f"and {count(len(cases) - SUMMARY_CASES, 'more finding')}")
@@ -103,22 +106,65 @@ def summarize(
     return "\n".join([*lines, outcome.tally] if several or outcome.skipped else lines)
 
 
+def _shown_checks(run: CheckedRun, verbose: bool) -> Sequence[CheckResult]:
+    """The required checks that the run's own text speaks of."""
+    result = run.remaining
+    if verbose:
+        return result.required
+    if is_fruitless_draft(run.result):
+        return [check for check in result.required if is_asked(check, result)]
+    return narrow_to_decided(result).required
+
+
+def _list_findings(outcome: Outcome, verbose: bool) -> list[Case]:
+    """The cases of the summary, worst first. One case stands for a run's undecided checks."""
+    cases = [case for case in outcome.findings if case.status is not Status.UNKNOWN]
+    for run in outcome.runs:
+        if is_fruitless_draft(run.result) and not verbose:
+            cases.append(Case(run.name, "", Status.UNKNOWN, run.locate(None), NO_VERDICT))
+        elif undecided := _list_undecided(run, verbose):
+            first, *others = undecided
+            more = f" (and {count(len(others), 'more check')})" if others else ""
+            cases.append(replace(first, check=first.check + more))
+    return sorted(cases, key=lambda case: list(Status).index(case.status))
+
+
+def _list_undecided(run: CheckedRun, verbose: bool) -> list[Case]:
+    shown = {check.check for check in _shown_checks(run, verbose)}
+    hidden = {NOT_CHECKED} | (set(run.result) - shown)
+    return [
+        case for case in run.cases() if case.status is Status.UNKNOWN and case.check not in hidden
+    ]
+
+
+def _describe_findings(cases: Sequence[Case], style: Style, width: int) -> list[str]:
+    """A line for each case. Those with the same summary come together, above that summary."""
+    alike: dict[tuple[Status, str], list[Case]] = {}
+    for case in cases:
+        alike.setdefault((case.status, case.summary), []).append(case)
+    lines = []
+    for (status, summary), group in alike.items():
+        lines += [_labelled(status, f"{one.place}   {one.check}".rstrip(), style) for one in group]
+        lines += [" " * LABEL + line for line in wrapped(summary, width - LABEL)]
+    return lines
+
+
 def _next_steps(outcome: Outcome, verbose: bool, report: str | None) -> list[str]:
     parts = []
     required = causes_first(
         check
         for run in outcome.runs
-        for check in run.remaining.required
+        for check in _shown_checks(run, verbose)
         if check.check != NOT_CHECKED
     )
     wrong = next(
         (c for verdict in ("violated", "unknown") for c in required if c.verdict == verdict), None
     )
+    # The templates that are suggested for the other runs name their own guide.
+    readable = [run for run in outcome.runs if not is_fruitless_draft(run.result)]
     if wrong is not None:
         parts.append(f"explain: {shell.command('explain', wrong.check)}")
-    elif any(
-        run.status is Status.UNKNOWN and NOT_CHECKED not in run.result for run in outcome.runs
-    ):
+    elif any(run.status is Status.UNKNOWN and NOT_CHECKED not in run.result for run in readable):
         parts.append("fields that checks need: tracekit explain mapping")
     elif any(run.warning for run in outcome.runs):
         parts.append(f"explain: {shell.command('explain', PROGRESS)}")
