@@ -50,7 +50,7 @@ def test_lines_that_differ_only_in_ids_form_one_group(monkeypatch: pytest.Monkey
 def test_shorter_values_change_no_token(seed: int) -> None:
     for line in random_lines(seed):
         expected = line_shapes._tokenize(line.translate(line_shapes._ZEROS))
-        assert line_shapes._tokenize(line_shapes._shorten_values(line)) == expected, line
+        assert line_shapes._tokenize(line_shapes.shorten_values(line)) == expected, line
 
 
 @pytest.mark.parametrize("seed", range(3))

@@ -12,6 +12,7 @@ import pyarrow as pa
 import pytest
 from click.testing import CliRunner
 
+import tracekit
 from tracekit.cli.main import tracekit_command
 from tracekit.inputs.read.descriptions.templates import compile_line
 from tracekit.inputs.read.drafts.line_shapes import find_shapes
@@ -91,6 +92,13 @@ def test_long_lines_get_valid_templates():
             ["{} locks", "{} unlocks"],
         ),
         (["=====", ""], []),
+        (["cache is {'a': 'b'}", "cache is {'a': 'b', 'c': [1]}"], ["cache is {}"]),
+        (['said "no way" (too late)', "said 'ok' (a, b)"], ["said {} {}"]),
+        (["[Boss] it's Ann's turn (clock: 3)"], ["[Boss] it's Ann's turn (clock: {})"]),
+        (['at=3 msg="door opened"'], ['at={} msg="door opened"']),
+        (["Phase1b for 7", "Phase2b for 7"], ["Phase1b for {}", "Phase2b for {}"]),
+        (["step1 of 7", "undo of 7", "redo of 7"], ["{} of {}", "undo of {}", "redo of {}"]),
+        (["STEP1 of 7", "UNDO of 7"], ["{} of {}", "UNDO of {}"]),
     ],
 )
 def test_values_become_placeholders(lines, expected):
@@ -114,7 +122,7 @@ def test_a_suggested_option_needs_only_names_and_a_verb(tmp_path, options, code)
     (tmp_path / "a.log").write_text(LOG)
     result = run("analyze", tmp_path / "a.log", *options)
     assert result.return_value == code and "tracekit explain lines" in result.output
-    option, line = shlex.split(re.search("2 × (.*)", result.output)[1])
+    option, line = shlex.split(re.search("(--line .*Runde.*)", result.output)[1])
     edited = line.format("{process}", "{term}").replace("VERB", "leader")
     assert "k1 and k2 both led term 4" in run("analyze", tmp_path / "a.log", option, edited).output
 
@@ -163,3 +171,59 @@ def test_only_a_json_log_is_sent_to_the_json_guide(tmp_path, log, is_json):
     (tmp_path / "a.log").write_text(log)
     advice = LogShapes([tmp_path / "a.log"]).as_options()
     assert ("tracekit explain json-logs" in advice) == is_json
+
+
+def suggest(folder, lines):
+    """Returns the suggested options for a log."""
+    (folder / "a.log").write_text("\n".join([*lines, ""]))
+    advice = LogShapes([folder / "a.log"]).as_options().splitlines()
+    assert len(advice) <= 8 and max(map(len, advice)) <= 100
+    return [shlex.split(line)[1] for line in advice[1:-1]]
+
+
+def elections(stands="starts an election in term {term}", wins="m{n} is now leader of term {term}"):
+    lines = []
+    for term in range(1, 5):
+        n = term % 3
+        lines.append(f"m{n} " + stands.format(term=term, old=term - 1))
+        lines.append(f"m{(n + 1) % 3} casts its vote for m{n} in term {term}")
+        lines.append(f"m{(n + 2) % 3} refuses its vote for m{n} in term {term}")
+        lines += wins.format(n=n, term=term).splitlines()
+        lines.append(f"m{n} wrote x {term}")
+    return lines
+
+
+@pytest.mark.parametrize(("more", "code"), [([], 0), (["m2 is now leader of term 4"], 1)])
+def test_guessed_raft_options_work_as_they_are(tmp_path, more, code):
+    options = suggest(tmp_path, elections() + more)
+    assert [option.split()[-1] for option in options] == ["leader", "vote", "candidate"]
+    assert tracekit.analyze(tmp_path / "a.log", lines=options).exit_code == code
+
+
+@pytest.mark.parametrize(
+    ("lines", "verbs"),
+    [
+        (elections(stands="starts an election in term {old}"), {"leader", "vote"}),
+        (elections(wins="m{n} rules"), {"VERB"}),
+        (elections(wins="m7 is now leader of term {term}"), {"VERB"}),
+        (elections(wins="m0 won election, term {term}\nm1 won election, term {term}"), {"VERB"}),
+        (elections() * 2, {"VERB"}),
+        (["=== RUN   TestA", *elections()] * 2, {"new-run", "leader", "vote", "candidate"}),
+        (["c1 wrote x 1", "c2 read x 1"], {"VERB"}),
+    ],
+)
+def test_a_verb_is_filled_in_only_if_the_log_supports_it(tmp_path, lines, verbs):
+    assert {option.split()[-1] for option in suggest(tmp_path, lines)} == verbs
+
+
+@pytest.mark.parametrize("time", ["", "10:00:00 "])
+def test_stack_frames_and_compiler_output_are_not_suggested(tmp_path, time):
+    build = ["warning: 2 unused imports", "  --> src/oven.rs:3:5", "Welcome to the bakery"]
+    dump = ["main.bake(0xc01)", "\t/src/oven.go:12 +0x1d"] * 4
+    events = [f"{time}oven {n} is hot" for n in range(3)]
+    assert suggest(tmp_path, build + events + dump) == ["oven {} is hot => VERB"]
+
+
+def test_a_json_record_is_suggested_by_its_message(tmp_path):
+    record = '{"ts":1,"level":"info","msg":"oven lit","heat":{"top":200}}'
+    assert suggest(tmp_path, [record]) == ['"msg":"oven lit" => VERB']

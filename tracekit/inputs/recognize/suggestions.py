@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+import re
+from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
-from textwrap import indent
 
 from tracekit.base import shell
 from tracekit.base.words import clean, count, listed, shorten
@@ -14,23 +14,35 @@ from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import HEAD, is_binary, read_start
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
+from tracekit.inputs.parse.times.finding import TIMESTAMP
+from tracekit.inputs.read.drafts.guesses import is_named, looks_like_raft
 from tracekit.inputs.read.drafts.line_shapes import VALUE, LineShape, find_shapes, is_sentence
 from tracekit.inputs.read.drafts.log_columns import inline
+from tracekit.inputs.read.drafts.raft_lines import ELECTION, guess_raft_lines
 from tracekit.inputs.read.language.verbs import describe_verbs
+from tracekit.inputs.read.mappings.rows.runner_headers import strip_headers
 from tracekit.trace.parquet import MAGIC
 
 MAX_BYTES = 2 << 20
 MAX_LINES = 30_000
 MAX_FILES = 64
-COMMONEST = 8
-RAREST = 6
-MAX_TEMPLATE = 160
-"""On the screen, a longer template is cut."""
+MAX_OPTIONS = 6
+MAX_TEMPLATE = 72
+"""A longer template is cut, so that its option fits 100 columns in an error's help."""
+MAX_EXAMPLE = 160
 SHOWN_NAMES = 3
 EXAMPLE = "Node {process} leads term {term}"
 ASK_FOR_DRAFT = "to let tracekit guess, name each log explicitly, or add --from infer"
 MANUAL = "tracekit explain lines has each verb's fields, with examples"
-JSON_HINT = "a JSON line needs only a telling word and its keys; see tracekit explain json-logs"
+HINTS = {
+    "lines": "Name the values, as in {process} for {}. VERB says what happened, such as send or write.",
+    "raft-lab": "Name the values, as in {term} for {}. VERB says what happened, such as leader or vote.",
+    "json-logs": "VERB says what happened. Fields take the record's keys, as in: => write key={item.id}",
+}
+"""By guide, how to complete an option."""
+GUESSED = "These are guesses. Compare them with your log, then add them all to the command."
+_STAMP = re.compile(rf"\d{{5}}|.{{0,40}}?(?:{TIMESTAMP})")
+_JSON_TEXT = re.compile(r'"(?P<key>[^"]+)": ?"(?P<text>[^"]*[^\W\d]{2}[^"]*)"')
 
 
 class LogShapes:
@@ -39,6 +51,7 @@ class LogShapes:
     def __init__(self, logs: Sequence[Path]) -> None:
         self.logs = logs
         self.lines: list[str] = []
+        self._by_file: dict[str, list[str]] = {}
         self.is_whole = len(logs) <= MAX_FILES
         for log in logs[:MAX_FILES]:
             try:
@@ -64,7 +77,9 @@ class LogShapes:
         lines = data.splitlines()
         kept = lines[: MAX_LINES // files]
         self.is_whole &= len(kept) == len(lines)
-        self.lines += [line.decode("utf-8", "replace") for line in kept]
+        texts = [line.decode("utf-8", "replace") for line in kept]
+        self.lines += texts
+        self._by_file[str(log) if log.stem in self._by_file else log.stem] = texts
 
     @property
     def summary(self) -> str:
@@ -88,45 +103,58 @@ class LogShapes:
         return 2 * sum(line.startswith('{"') for line in self.lines) > len(self.lines)
 
     def as_options(self) -> str:
-        """Returns one screen of advice.
-
-        What matters is often rare, such as an election, so both ends are shown.
-        """
-        shapes = self.shapes
-        if len(shapes) <= COMMONEST + RAREST + 1:
-            options = list(map(self._option, shapes))
+        """Returns a few ``--line`` options to start from, and the guide that explains them."""
+        guesses = []
+        if self.is_json:
+            guide = "json-logs"
+        elif looks_like_raft("\n".join(self.lines)):
+            guide = "raft-lab"
+            guesses = guess_raft_lines(self._by_file)[:MAX_OPTIONS]
         else:
-            hidden = len(shapes) - COMMONEST - RAREST
-            # A rare line with hardly any values is more likely a banner than an event.
-            rest = sorted(shapes[COMMONEST:], key=lambda shape: min(shape.template.count(VALUE), 2))
-            rare = sorted(rest[-RAREST:], key=lambda shape: -len(shape.lines))
-            options = [
-                *map(self._option, shapes[:COMMONEST]),
-                f"({hidden:,} more shapes; tracekit convert FILES --infer lists all of them)",
-                *map(self._option, rare),
-            ]
-        hints = [JSON_HINT] if self.is_json else []
+            guide = "lines"
+        options = guesses or [f"{template} => VERB" for template in self._choose_templates(guide)]
         return "\n".join(
             [
-                "say what the lines that matter mean.",
-                "Copy their options, name the values, and choose a verb, as in",
-                f"  {shell.quoted('--line', f'{EXAMPLE} => leader')}",
-                *options,
-                "VERB is one of these:",
-                indent(describe_verbs(), "  "),
-                MANUAL,
-                *hints,
+                f"To check this run, say what its lines mean (tracekit explain {guide}):",
+                *(f"  {shell.quoted('--line', option)}" for option in options),
+                GUESSED if guesses else HINTS[guide],
             ]
         )
 
-    def _option(self, shape: LineShape) -> str:
-        template = shape.template
-        if len(template) > MAX_TEMPLATE:
-            last_gap = max(template.rfind(mark, 0, MAX_TEMPLATE) for mark in " ,")
-            template = template[:last_gap] if last_gap > 0 else template
-        width = len(f"{len(self.shapes[0].lines):,}")
-        option = shell.quoted("--line", f"{template} => VERB")
-        return f"{len(shape.lines):>{width},} × {option}{_describe_words(shape)}"
+    def _choose_templates(self, guide: str) -> list[str]:
+        """Returns the templates of a few shapes that look like events of the run."""
+        shapes = _prefer(self.shapes, lambda shape: re.search(r"[^\W\d]{2}", shape.template))
+        shapes = _prefer(shapes, self._is_logged)
+        shapes = _prefer(shapes, lambda shape: VALUE in shape.template or len(shape.lines) > 1)
+        if guide == "raft-lab":
+            shapes = _prefer(shapes, lambda shape: re.search(ELECTION, _cut(shape.template)))
+        templates = list(dict.fromkeys(_cut(shape.template) for shape in shapes))
+        if len(templates) <= MAX_OPTIONS:
+            return templates
+
+        # What matters is often rare, such as an election, so both ends are shown. But a long line
+        # that occurs once is more likely a banner than an event.
+        half = MAX_OPTIONS // 2
+        whole = {shape.template for shape in shapes}
+        rare = sorted(templates[half:], key=lambda template: template in whole)
+        return [*templates[:half], *rare[-half:]]
+
+    @cached_property
+    def _has_stamps(self) -> bool:
+        """Whether the program begins its lines with a time. A dump may well outnumber them."""
+        sample = self.lines[:: len(self.lines) // 1000 + 1]
+        return 10 * sum(bool(_STAMP.match(line)) for line in sample) > len(sample)
+
+    def _is_logged(self, shape: LineShape) -> bool:
+        """Whether a shape is the program's own, and not a stack frame or a tool's output."""
+        position = min(shape.lines)
+        line = self.lines[position]
+        if self._has_stamps:
+            return bool(_STAMP.match(line)) and not line.startswith("\t")
+        # Stack traces and compilers' messages are indented, or go on in a line that is.
+        is_in_block = any(text[:1].isspace() for text in self.lines[position : position + 2])
+        _, headers = strip_headers(line.encode())
+        return not is_in_block and not headers
 
     def as_table(self) -> str:
         """Returns a mapping that lists every shape without a meaning."""
@@ -142,11 +170,34 @@ class LogShapes:
         return "\n".join([*lines, *as_entries(self.shapes, self.lines), ""])
 
 
+def _prefer(shapes: list[LineShape], is_better: Callable[[LineShape], object]) -> list[LineShape]:
+    """Returns the shapes that pass a test, or all of them if none does."""
+    return list(filter(is_better, shapes)) or shapes
+
+
+def _cut(template: str) -> str:
+    """Returns a short part of a template. It matches the same lines, and maybe others."""
+    template = re.sub(r"^(?:\{\} )+", "{} ", template)
+    if template.startswith('{"'):
+        members = _JSON_TEXT.finditer(template)
+        telling = [one for one in members if is_named(one["key"], "name", "f", "message")]
+        template = " ... ".join(member[0] for member in telling) or template
+    if len(template) > MAX_TEMPLATE:
+        # A logger's prefix would leave no room for the message.
+        phrase = re.search(r"(?<!\S)[^\W\d]*[a-z]:? [^\W\d]{2}", template)
+        if phrase and phrase.start() > MAX_TEMPLATE // 3:
+            template = template[phrase.start() :]
+    if len(template) <= MAX_TEMPLATE:
+        return template
+    last_gap = max(template.rfind(mark, 0, MAX_TEMPLATE) for mark in " ,")
+    return template[:last_gap] if last_gap > 0 else template
+
+
 def as_entries(shapes: Sequence[LineShape], lines: Sequence[str]) -> list[str]:
     """Writes shapes as entries of a ``[lines]`` table, each below its count and its first line."""
     entries: dict[str, str] = {}
     for shape in shapes:
-        example = clean(shorten(" ".join(lines[min(shape.lines)].split()), MAX_TEMPLATE))
+        example = clean(shorten(" ".join(lines[min(shape.lines)].split()), MAX_EXAMPLE))
         entry = (
             f"# {len(shape.lines):,} × {example}\n{inline(shape.template)} = "
             f'""{_describe_words(shape)}'

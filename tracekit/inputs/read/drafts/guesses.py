@@ -25,6 +25,7 @@ from tracekit.inputs.parse.outcomes import is_negated_error
 from tracekit.inputs.parse.times.dates import NO_TIME, without_exponent
 from tracekit.inputs.parse.times.spellings import TIMES, unit_of_times
 from tracekit.inputs.parse.words import WORDS, split_words
+from tracekit.trace.columns import matching
 
 
 @cache
@@ -112,6 +113,14 @@ def printed_structures(text: str, *, json: bool = False) -> list[range]:
                 break
         structures.append(range(opening.end(), end))
     return structures
+
+
+def looks_like_raft(text: str) -> bool:
+    """Whether a log has a line with both a numbered term and a word about elections."""
+    election = f"(?i:{any_of('leads leader candidate @vote @election').pattern})"
+    term = r"(?:(?i:term)\W{0,3}|\bT\(?)\d"
+    expression = f"{election}.*{term}|{term}.*{election}|RequestVote|AppendEntries"
+    return bool(matching(pa.array([text]), expression)[0])
 
 
 MAX_PARTS = 3

@@ -1,7 +1,7 @@
 """Groups the lines of any log into shapes, and writes each shape as a template for ``--line``.
 
-Nothing here depends on what a word means. A value is recognized by its digits, or by how it varies
-between lines.
+Nothing here depends on what a word means. A value is recognized by its digits, by the quotes or
+brackets around it, or by how it varies between lines.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 
 from tracekit.inputs.parse.times.spellings import TIMES
 from tracekit.inputs.parse.words import word_list
+from tracekit.inputs.read.descriptions.templates import BRACKETED, QUOTED
 from tracekit.inputs.read.language.line import MAX_PLACEHOLDERS, PART
 
 VALUE = "{}"
@@ -33,11 +34,19 @@ _PREFIX = re.compile(
 _ENTRY = r"""(?:["']?[\w.-]*\d["']?[:=] ?|["']?\w["']?[:=] ?)\d+"""
 _NUMBERS = r" ?\d+(?:(?:, ?| +)\d+)* ?"
 _TOKEN = re.compile(
-    rf"(?P<vector>\[(?=[^\]]*[, ]){_NUMBERS}\]|\{{{_ENTRY}(?:,? ?{_ENTRY})*\}})"
+    rf"(?P<enclosed>\[(?=[^\]]*[, ]){_NUMBERS}\]|\{{{_ENTRY}(?:,? ?{_ENTRY})*\}})"
     r"|(?P<syntax>\.{3,}|=>|\\n\w*)"
     r"|(?P<word>(?:(?<![\w-])-(?=\d))?\w+(?:(?:[-./@+]|(?<=\d):(?=\d))\w+)*)"
     r"|\S"
 )
+_ENCLOSED = re.compile(rf"(?P<enclosed>(?!<)(?:{BRACKETED})|(?<!\w)(?:{QUOTED})(?!\w))")
+_TAG = re.compile(r"[\[(] *[^\W\d]+(?:[:=] ?\d+)? *[\])]")
+"""Matches brackets whose contents matter, as in ``[LEADER]`` and ``(clock: 3)``."""
+_BEFORE_MESSAGE = re.compile(r"(?:msg|message|event)=$|\] \[?$")
+_WORD_WITH_DIGIT = re.compile(
+    r"\b(?:(?![A-Fa-f-]+\d)[A-Za-z_-]{4,}\d[A-Za-z]+|\d[A-Z]+[-_][A-Z]{2,})\b"
+)
+"""Matches a word whose digit is not a value, as in ``Phase2b`` and ``3PC-ABORT``."""
 _ZEROS = str.maketrans("123456789", "0" * 9)
 # These begin with a character instead of \b, which lets the engine skip ahead to it.
 _NUMBER = re.compile(r"0(?<!\w0)0+\b")
@@ -77,12 +86,13 @@ def find_shapes(lines: Iterable[str]) -> list[LineShape]:
     O(characters).
     """
     shapes: dict[Tokens, LineShape] = {}
-    known: dict[str, Tokens] = {}
+    known: dict[tuple[str, ...], Tokens] = {}
     for position, line in enumerate(lines):
-        message = _shorten_values(_message_of(line))
-        if message not in known:
-            known[message] = _tokenize(message)
-        tokens = known[message]
+        message = message_of(line)
+        key = (shorten_values(message), *_WORD_WITH_DIGIT.findall(message))
+        if key not in known:
+            known[key] = _tokenize(message)
+        tokens = known[key]
         if tokens not in shapes:
             shapes[tokens] = LineShape(tokens)
         shapes[tokens].lines.append(position)
@@ -95,7 +105,7 @@ def template_of(line: str) -> str:
     """Returns a template for one line. If the line was shortened, its last word is incomplete."""
     if line.endswith("…"):
         line = line.rpartition(" ")[0]
-    return _as_template(_tokenize(_message_of(line)))
+    return _as_template(_tokenize(message_of(line)))
 
 
 def is_sentence(line: str) -> bool:
@@ -108,7 +118,7 @@ def _rank(shapes: Iterable[LineShape]) -> list[LineShape]:
     return sorted(shapes, key=lambda shape: (-len(shape.lines), min(shape.lines)))
 
 
-def _message_of(line: str) -> str:
+def message_of(line: str) -> str:
     """Removes the time and level from a line's start, and cuts a long line between two words."""
     line = line.rstrip().lstrip(" \t")
     if len(line) > MAX_LINE:
@@ -117,7 +127,7 @@ def _message_of(line: str) -> str:
     return _PREFIX.sub("", line, count=1)
 
 
-def _shorten_values(message: str) -> str:
+def shorten_values(message: str) -> str:
     """Returns a message with the same tokens, which is equal for most lines of a shape."""
     with_short_numbers = _NUMBER.sub("0", message.translate(_ZEROS))
     return _HEX_ID.sub(_shorten_id, with_short_numbers)
@@ -133,11 +143,15 @@ def _shorten_id(match: re.Match[str]) -> str:
 
 
 def _tokenize(message: str) -> Tokens:
+    """Returns the parts of a message's template."""
+    # What happened is inside the quotes or brackets if no word is outside, as in JSON.
+    outside = _ENCLOSED.sub(" ", message)
+    has_word_outside = re.search(r"\b[^\W\d]{2,}\b", outside) and not message.startswith('{"')
     tokens: list[str] = []
     end = 0
-    for match in _TOKEN.finditer(message):
-        if len(tokens) >= MAX_TOKENS:
-            break
+    while len(tokens) < MAX_TOKENS and (match := _TOKEN.search(message, end)):
+        if has_word_outside:
+            match = _enclosed_value(message, match.start()) or match
         gap = message[end : match.start()]
         if gap.strip(" \t\xa0"):  # A template's blank does not match the blanks of other scripts.
             tokens.append(ANY_TEXT)
@@ -146,18 +160,28 @@ def _tokenize(message: str) -> Tokens:
     return tuple(tokens)
 
 
+def _enclosed_value(message: str, start: int) -> re.Match[str] | None:
+    """Matches the text in quotes or brackets at a position, unless it may say what happened."""
+    enclosed = _ENCLOSED.match(message, start)
+    if enclosed is None or _TAG.fullmatch(enclosed[0]):
+        return None
+    is_quoted = enclosed[0].startswith(('"', '["'))
+    return None if is_quoted and _BEFORE_MESSAGE.search(message, 0, start) else enclosed
+
+
 def _generalize(token: re.Match[str]) -> str:
     """Returns what stands for a token in a template."""
     text = token[0]
     if token.lastgroup == "syntax" or not text.isprintable():
         return ANY_TEXT
-    if token.lastgroup == "vector" and _touches_skipped_text(token):
-        return ANY_TEXT  # A placeholder would begin inside a word.
+    if token.lastgroup == "enclosed":
+        # A placeholder must not begin inside a word.
+        return ANY_TEXT if _touches_skipped_text(token) else VALUE
     if text == "{" and next(PART.finditer(token.string, token.start()))["slot"] is not None:
         return ANY_TEXT  # It would begin a placeholder.
     if re.fullmatch(r"[A-Z]\d{1,4}", text):
         return text[0] + VALUE  # In T3, only the number is the term.
-    return VALUE if re.search(r"\d", text) else text
+    return VALUE if re.search(r"\d", text) and not _WORD_WITH_DIGIT.fullmatch(text) else text
 
 
 def _touches_skipped_text(token: re.Match[str]) -> bool:
@@ -205,13 +229,14 @@ def _merge_names(shapes: list[LineShape]) -> list[LineShape]:
 def _contexts(tokens: Tokens) -> Iterator[tuple[Context, str]]:
     """Yields each word or value that may vary, with its context.
 
-    A shape keeps its labels and its only word.
+    A shape keeps its labels, its only word, and words in capitals, which often say what happened.
     """
     words = [position for position, token in enumerate(tokens) if token[-1].isalpha()]
     for position, token in enumerate(tokens):
         after = tokens[position + 1 :]
         is_label = after[:1] == ("=",) or after[:2] == ('"', ":")
-        if token.endswith(VALUE) or (position in words and len(words) > 1 and not is_label):
+        is_fixed = is_label or len(words) == 1 or (token.isupper() and len(token.strip()) > 2)
+        if token.endswith(VALUE) or (position in words and not is_fixed):
             gap = " " if token.startswith(" ") else ""
             yield ((*tokens[:position], gap), after), token.lstrip()
 
@@ -219,13 +244,13 @@ def _contexts(tokens: Tokens) -> Iterator[tuple[Context, str]]:
 def _are_values(members: dict[str, LineShape]) -> bool:
     """Whether a position holds values rather than fixed text.
 
-    It does if it holds numbers in a good part of its lines, single letters, or many different
-    words.
+    It does if it holds single letters, many different words, or numbers in a good part of its lines
+    and one word such as ``nil`` in the rest.
     """
     if len(members) >= MANY_WORDS or all(len(word) == 1 for word in members):
         return True
     total = sum(len(shape.lines) for shape in members.values())
-    return VALUE in members and len(members[VALUE].lines) * 5 >= total
+    return VALUE in members and len(members) == 2 and len(members[VALUE].lines) * 5 >= total
 
 
 def _recurring_names(varying: dict[Context, frozenset[str]]) -> list[Context]:
