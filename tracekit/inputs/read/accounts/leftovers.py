@@ -12,7 +12,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from difflib import get_close_matches
-from functools import cache
+from functools import cache, lru_cache
 from os.path import commonprefix
 
 import numpy as np
@@ -129,6 +129,12 @@ def _fits(shape: str, parts: list[str]) -> bool:
             return False
         position = start + len(part)
     return shape.startswith(parts[0]) and shape[position:].endswith(parts[-1])
+
+
+@lru_cache(maxsize=1024)
+def _has_close_match(message: str, models: tuple[str, ...]) -> bool:
+    """Whether a message has most letters of a model. Each reading of a log asks this again."""
+    return bool(get_close_matches(message, models, 1, SHARED_LETTERS))
 
 
 class Judge:
@@ -249,9 +255,7 @@ class Judge:
         self.close_looks += 1
         if self.close_looks > MAX_CLOSE_LOOKS or not message:
             return False
-        return bool(
-            get_close_matches(message[:200], [m[:200] for m in self.messages], 1, SHARED_LETTERS)
-        )
+        return _has_close_match(message[:200], tuple(model[:200] for model in self.messages))
 
     def _by_words(self, shape: str) -> tuple[str, ...]:
         text = re.sub(

@@ -143,6 +143,9 @@ def _next_part(rests: Sequence[str], has_time: bool) -> tuple[str, str, str] | N
     for look, name, short in PARTS:
         if name == "time" and has_time:
             continue
+        # If all lines must match, the first few rule out most parts.
+        if has_time and _share(look, rests[:20]) < 1:
+            continue
         if _share(look, rests) >= min_share:
             return look, name, short
     return None

@@ -44,7 +44,7 @@ _TAG = re.compile(r"[\[(] *[^\W\d]+(?:[:=] ?\d+)? *[\])]")
 """Matches brackets whose contents matter, as in ``[LEADER]`` and ``(clock: 3)``."""
 _BEFORE_MESSAGE = re.compile(r"(?:msg|message|event)=$|\] \[?$")
 _WORD_WITH_DIGIT = re.compile(
-    r"\b(?:(?![A-Fa-f-]+\d)[A-Za-z_-]{4,}\d[A-Za-z]+|\d[A-Z]+[-_][A-Z]{2,})\b"
+    r"\b(?:(?![A-Fa-f]+[-_\d])[A-Za-z]{4,}[-_]?\d[A-Za-z]+|\d[A-Z]+[-_][A-Z]{2,})\b"
 )
 """Matches a word whose digit is not a value, as in ``Phase2b`` and ``3PC-ABORT``."""
 _ZEROS = str.maketrans("123456789", "0" * 9)

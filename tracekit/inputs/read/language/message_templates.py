@@ -6,8 +6,8 @@ Their meanings and slots become columns.
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
-from functools import partial
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache, partial
 
 import numpy as np
 import pyarrow as pa
@@ -16,9 +16,10 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable_value
 from tracekit.base.threads import parallel_map
+from tracekit.errors import TracekitError
 from tracekit.inputs.open.escape_codes import SEQUENCE
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
-from tracekit.inputs.parse.regex.expressions import compile_expression
+from tracekit.inputs.parse.regex.expressions import Expression, compile_expression
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.language.patterns import Pattern
 
@@ -40,15 +41,68 @@ _PART = re.compile(
     r"\{(?P<slot>[A-Za-z_]\w*|)(?P<many>,?\.\.\.)?\}|(?P<any>\s*\.\.\.\s*)|(?P<space>\s+)|.",
     re.DOTALL,
 )
+_ASCII_WORD = PHRASE.replace("→", "")
+
+# Arrow compiles an expression anew on each call, which takes longer than matching a small log. A
+# draft may have hundreds of templates and reads its log many times, so their matches are kept.
+FEW_MESSAGES = 8192
+MANY_TEMPLATES = 8
+MAX_REMEMBERED = 50_000
+Captures = tuple[str | None, ...]
+Parts = dict[str, list[tuple[Int64, pa.Array]]]
+"""By column, some strings and the numbers of the messages that they belong to."""
+_remembered: dict[tuple[str, str], Captures | None] = {}
+"""By expression and message, the values of the slots, or None if it does not match."""
 
 
 @immutable_value
 class Template:
-    """The meaning of messages of one shape. An empty meaning says that they do not matter."""
+    """The meaning of messages of one shape. An empty meaning says that they do not matter.
+
+    keywords: strings that each of the messages contains, longest first.
+    """
 
     text: str
     meaning: str
     expression: Pattern
+    keywords: tuple[str, ...] = ()
+
+    def match(self, messages: Mapping[int, str]) -> dict[int, Captures]:
+        """Returns, by number, the captures of those among a few messages that match."""
+        for keyword in self.keywords:
+            messages = {number: text for number, text in messages.items() if keyword in text}
+        assert isinstance(self.expression, Expression), "patterns that backtrack go by columns"
+        captures = _capture(self.expression, messages.values())
+        return {k: values for k, text in messages.items() if (values := captures[text]) is not None}
+
+
+def _capture(expression: Expression, texts: Iterable[str]) -> dict[str, Captures | None]:
+    """Returns each string's captures, or None. It matches only the strings that are new."""
+    captures = {}
+    new = []
+    for text in texts:
+        try:
+            captures[text] = _remembered[expression.text, text]
+        except KeyError:
+            new.append(text)
+    if len(_remembered) > MAX_REMEMBERED:
+        _remembered.clear()
+    if new:
+        for text, values in zip(new, _capture_anew(expression, new), strict=True):
+            captures[text] = _remembered[expression.text, text] = values
+    return captures
+
+
+def _capture_anew(expression: Expression, texts: Sequence[str]) -> Iterator[Captures | None]:
+    """Yields each string's captures without their quotes, or None."""
+    pattern = expression.text
+    if all(map(str.isascii, texts)):  # This compiles twice as fast.
+        pattern = pattern.replace(f"{WORD}|{PHRASE}", _ASCII_WORD)
+    for groups in pc.extract_regex(pa.array(texts, pa.string()), pattern).to_pylist():
+        if groups is None:
+            yield None
+        else:
+            yield tuple(value.strip("\"'") if value else None for value in groups.values())
 
 
 def compile_template(text: str, meaning: str, at: str = "") -> Template:
@@ -62,6 +116,16 @@ def compile_template(text: str, meaning: str, at: str = "") -> Template:
     TracekitError: TK203 if two slots have the same name or the template is too long.
     """
     text = re.sub(SEQUENCE, "", text)  # The log loses them too.
+    try:
+        return Template(text, meaning, *_compile(text))
+    except TracekitError as error:
+        error.at = at
+        raise
+
+
+@lru_cache(maxsize=2048)
+def _compile(text: str) -> tuple[Expression, tuple[str, ...]]:
+    """Returns a template's expression and keywords."""
 
     def translate(part: re.Match[str]) -> str:
         if part["slot"] is not None:
@@ -75,9 +139,10 @@ def compile_template(text: str, meaning: str, at: str = "") -> Template:
             return r"(?:.*?\W)?"
         return r"\s+" if part["space"] else re.escape(part[0])
 
-    return Template(
-        text, meaning, compile_expression(rf"\A\s*{_PART.sub(translate, text)}\s*$", (), at)
-    )
+    expression = compile_expression(rf"\A\s*{_PART.sub(translate, text)}\s*$", (), "")
+    fixed_text = _PART.sub(lambda part: " " if part.lastgroup else part[0], text)
+    keywords = sorted(fixed_text.split(), key=len, reverse=True)
+    return expression, tuple(keywords)
 
 
 def _extract(expression: Pattern, texts: pa.Array, work: int) -> list[pa.Array]:
@@ -105,10 +170,45 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
     O(templates × distinct messages).
     """
     texts = messages.distinct if messages.is_text else pa.array(messages.labels, pa.string())
+    are_linear = all(isinstance(template.expression, Expression) for template in templates)
+    are_few = len(texts) <= FEW_MESSAGES and not texts.null_count
+    if are_linear and are_few and len(templates) >= MANY_TEMPLATES:
+        parts, unfitted_codes = _match_few(templates, texts)
+    else:
+        parts, unfitted_codes = _match_column(templates, texts)
+
+    map_parts = parallel_map if len(texts) > SLICE else map
+    columns = map_parts(partial(_spread, messages), list(parts.values()))
+    is_unfitted = isin(messages.codes, unfitted_codes)
+    rest = Values(np.where(is_unfitted, messages.codes, -1), texts, messages.unique)
+    return {**dict(zip(parts, columns, strict=True)), UNFITTED: rest.without_unused()}
+
+
+def _match_few(templates: Sequence[Template], texts: pa.Array) -> tuple[Parts, Int64]:
+    """Does what `_match_column` does, with the matches that are remembered."""
+    unfitted = dict(enumerate(texts.to_pylist()))
+    columns: dict[str, dict[int, str | None]] = {MEANING: {}}
+    for template in templates:
+        slots = [columns.setdefault(name, {}) for name in template.expression.groups]
+        for code, captures in template.match(unfitted).items():
+            del unfitted[code]
+            if template.meaning:
+                columns[MEANING][code] = template.meaning
+            for slot, value in zip(slots, captures, strict=True):
+                slot[code] = value
+    parts = {
+        name: [(np.fromiter(cells, np.int64), pa.array(cells.values(), pa.string()))]
+        for name, cells in columns.items()
+    }
+    return parts, np.fromiter(unfitted, np.int64)
+
+
+def _match_column(templates: Sequence[Template], texts: pa.Array) -> tuple[Parts, Int64]:
+    """Returns what the templates take from some messages, and the numbers of the other messages."""
     # Each template sees only the messages that no earlier one has matched.
     unfitted = texts
     unfitted_codes = np.arange(len(texts))
-    parts: dict[str, list[tuple[Int64, pa.Array]]] = {MEANING: []}
+    parts: Parts = {MEANING: []}
     for template in templates:
         fits = template.expression.found_in(unfitted) if len(unfitted) else np.zeros(0, np.bool_)
         fitted = _select(unfitted, fits)
@@ -122,12 +222,7 @@ def apply_templates(templates: Sequence[Template], messages: Values) -> dict[str
         if len(fitted):
             unfitted_codes = unfitted_codes[~fits]
             unfitted = unfitted.filter(pa.array(~fits))
-
-    map_parts = parallel_map if len(texts) > SLICE else map
-    columns = map_parts(partial(_spread, messages), list(parts.values()))
-    is_unfitted = isin(messages.codes, unfitted_codes)
-    rest = Values(np.where(is_unfitted, messages.codes, -1), texts, messages.unique)
-    return {**dict(zip(parts, columns, strict=True)), UNFITTED: rest.without_unused()}
+    return parts, unfitted_codes
 
 
 def _select(texts: pa.Array, chosen: Bool) -> pa.Array:

@@ -11,10 +11,9 @@ import re
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import field, replace
-from itertools import compress
+from functools import cached_property, lru_cache
 
 import numpy as np
-import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.immutable import immutable_value
@@ -51,6 +50,11 @@ def first(*positions: int | None) -> int | None:
     return next((position for position in positions if position is not None), None)
 
 
+@lru_cache(maxsize=1 << 16)
+def _says(words: tuple[str, ...], spec: str) -> bool:
+    return any(map(any_of(spec).fullmatch, words))
+
+
 @immutable_value
 class Token:
     """A word, a value or a punctuation mark.
@@ -74,7 +78,10 @@ class Token:
 
     def says(self, spec: str) -> bool:
         """Whether one of its words is among some, given as for `listed`."""
-        return any(map(any_of(spec).fullmatch, self.words))
+        return _says(self.words, spec)
+
+
+NO_TOKEN = Token("")
 
 
 @immutable_value
@@ -110,11 +117,16 @@ class Sentence:
 
     def at(self, position: int) -> Token:
         """Returns a token, or an empty one if the position is out of range."""
-        return self.tokens[position] if 0 <= position < len(self.tokens) else Token("")
+        return self.tokens[position] if 0 <= position < len(self.tokens) else NO_TOKEN
 
     def positions(self, spec: str) -> list[int]:
         """Returns the positions of the tokens that say one of some words."""
-        return [position for position, token in enumerate(self.tokens) if token.says(spec)]
+        return [position for position, words in self._words if _says(words, spec)]
+
+    @cached_property
+    def _words(self) -> list[tuple[int, tuple[str, ...]]]:
+        """The position and the words of each token that has any."""
+        return [(k, token.words) for k, token in enumerate(self.tokens) if token.words]
 
     def stated(self, spec: str) -> list[int]:
         """Does what `positions` does for the words outside of printed structures."""
@@ -187,10 +199,8 @@ class Sentence:
         Failing that, it finds a value that starts with a label, such as ``job-17``.
         """
         for label in listed(spec):
-            for position, token in enumerate(self.tokens):
-                value = (
-                    self.value_after(position, loose=loose) if label in token.words[-1:] else None
-                )
+            for position in [k for k, words in self._words if words[-1] == label]:
+                value = self.value_after(position, loose=loose)
                 if value is not None and not re.fullmatch(DURATION, self.at(value).text):
                     return value
         return self.like(rf"(?i)(?:{any_of(spec).pattern})[-_]?\d[\w-]*")
@@ -219,14 +229,9 @@ class Sentence:
 
     def like(self, pattern: str, start: int = 0) -> int | None:
         """Finds the first token from `start` on that matches as a whole."""
-        return next(
-            (
-                k
-                for k in range(start, len(self.tokens))
-                if re.fullmatch(pattern, self.tokens[k].text)
-            ),
-            None,
-        )
+        matches = re.compile(pattern).fullmatch
+        positions = range(start, len(self.tokens))
+        return next((k for k in positions if matches(self.tokens[k].text)), None)
 
     def is_placeholder(self, position: int) -> bool:
         """Whether a token is the name of a column, in braces."""
@@ -299,8 +304,10 @@ class Sentence:
 
     def _end_of_slot(self, position: int, name: str) -> int:
         """Returns the position after the tokens that a slot takes. Without a name, it takes one."""
+        if not name:
+            return position + 1
         opening = self.at(position).text
-        if name and opening in ("[", "{"):  # the slot takes all that the brackets enclose
+        if opening in ("[", "{"):  # the slot takes all that the brackets enclose
             closing = self.like(r"\]" if opening == "[" else r"\}", position)
             return (closing or MAX_TOKENS) + 1
         if re.fullmatch(r"\w+\.\.\.", name):  # the rest of the message
@@ -368,7 +375,13 @@ def sentences_of(messages: Values, context: Collection[str]) -> list[Sentence]:
     texts = [
         text.strip().partition("\n")[0][:1000] for text in messages.distinct.take(first).to_pylist()
     ]
-    return [Sentence(text, tuple(tokenize(text)), context) for text in texts]
+    return [Sentence(text, _tokens_of(text), context) for text in texts]
+
+
+@lru_cache(maxsize=MAX_SHAPES)
+def _tokens_of(text: str) -> tuple[Token, ...]:
+    """Returns a message's tokens. They are needed again for each subject and each group of logs."""
+    return tuple(tokenize(text))
 
 
 def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
@@ -379,7 +392,7 @@ def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
     of it.
     """
     readings = [_with_subject(sentence, read(sentence)) for sentence in sentences]
-    texts = pa.array([sentence.text for sentence in sentences], pa.string())
+    texts = dict(enumerate(sentence.text for sentence in sentences))
     templates: list[Template] = []
     fitted: dict[int, Template] = {}
 
@@ -404,26 +417,21 @@ def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
         ):  # values that touch are garbled
             with suppress(TracekitError):  # too long for a regular expression
                 template = compile_template(text, meaning)
-                taken = dict.fromkeys(
-                    np.flatnonzero(template.expression.found_in(texts)).tolist(), template
-                )
+                taken = dict.fromkeys(template.match(texts), template)
                 templates.insert(0 if fit else len(templates), template)
                 fitted = fitted | taken if fit else taken | fitted
     return templates
 
 
-def unread(sentences: Sequence[Sentence], templates: Sequence[Template]) -> list[str]:
-    """Returns templates for the sentences that none of the given ones matches."""
-    texts = pa.array([sentence.text for sentence in sentences], pa.string())
-    fits = np.any(
-        [np.zeros(len(texts)), *(template.expression.found_in(texts) for template in templates)],
-        axis=0,
-    )
-    return list(
-        dict.fromkeys(
-            sentence.template(None, whole=True) for sentence in compress(sentences, ~fits)
-        )
-    )
+def unread(sentences: Sequence[Sentence], templates: Sequence[Template]) -> Iterator[str]:
+    """Yields distinct templates for the sentences that none of the given ones matches."""
+    texts = dict(enumerate(sentence.text for sentence in sentences))
+    fitted = {position for template in templates for position in template.match(texts)}
+    seen = set()
+    for position, sentence in enumerate(sentences):
+        if position not in fitted and (text := sentence.template(None, whole=True)) not in seen:
+            seen.add(text)
+            yield text
 
 
 def _with_subject(sentence: Sentence, reading: Reading | None) -> Reading | None:

@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import islice
 
 import numpy as np
 
@@ -123,10 +124,10 @@ class Subjects:
 def _templates(column: str, sentences: list[Sentence], log: LogColumns) -> list[str]:
     """Writes the table of templates, with the first messages that have none as comments."""
     lines = [f"{inline(template.text)} = {inline(template.meaning)}" for template in log.templates]
-    if others := unread(sentences, log.templates):
+    if others := list(islice(unread(sentences, log.templates), UNREAD)):
         left = count(int((log.present(column) & ~log.meant(*log.words(MEANING))).sum()), "line")
         lines.append(f"# No meaning was found for {left}. Assign one to each message that matters:")
-        lines += [f'# {clean(inline(text))} = ""' for text in others[:UNREAD]]
+        lines += [f'# {clean(inline(text))} = ""' for text in others]
     return [f"[templates.{as_key(column)}]", *lines, ""]
 
 
