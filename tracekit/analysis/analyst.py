@@ -168,8 +168,9 @@ class Analyst:
 
         files = self._files.paths
         summary = summarize_files(files[path] for path in paths if path in files)
-        self.unread_summary = summary
         is_unknown = error.kind is ErrorKind.UNKNOWN_FORMAT
+        if is_unknown:
+            self.unread_summary = summary
         add_lines(error, summary if is_unknown else summary.only(*TROUBLE), stall)
         return True
 

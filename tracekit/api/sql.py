@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Unpack
 
@@ -9,8 +10,10 @@ from duckdb import DuckDBPyRelation
 
 from tracekit.api import Settings, execution_of, result_of
 from tracekit.api.result import Result
+from tracekit.errors import TracekitError
 from tracekit.execution import Execution
-from tracekit.explain.queries import run_query
+from tracekit.explain.queries import can_query_lines, query_lines, run_query
+from tracekit.inputs.find.paths import find_files
 from tracekit.inputs.whole.python_values import Source
 
 if TYPE_CHECKING:
@@ -20,9 +23,9 @@ if TYPE_CHECKING:
 def sql(
     source: Result | Source | Execution, query: str, **settings: Unpack[Settings]
 ) -> pd.DataFrame:
-    """Runs a query on the views events, messages, operations, transactions and violations.
+    """Runs a query on the views events, messages, operations, transactions, violations and lines.
 
-    Returns a pandas table.
+    Returns a pandas table. A query of the lines alone works on any text log.
 
     Parameters
     ----------
@@ -47,5 +50,12 @@ def query_source(
     if isinstance(source, Result):
         result = result_of(source, settings)
         return run_query(result.require_execution(), query, lambda: result)
-    execution = execution_of(source, settings)
+    try:
+        execution = execution_of(source, settings)
+    except TracekitError as error:
+        sources = source if isinstance(source, list | tuple) else [source]
+        paths = [os.fspath(one) for one in sources if isinstance(one, str | os.PathLike)]
+        if paths and can_query_lines(error, query):
+            return query_lines(find_files(paths), query)
+        raise
     return run_query(execution, query, lambda: result_of(execution, settings))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -21,6 +21,7 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.recognize.choice import as_options
 from tracekit.inputs.whole.runs import Inputs, unjoined_logs
 from tracekit.report.ci.outcome import CheckedRun, Outcome
+from tracekit.report.drafts import is_fruitless_draft
 from tracekit.results import Verdict
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.memory import limited_to
@@ -50,9 +51,11 @@ def check_files(
     inputs = analyst.read(sources, config, read_with_progress)
     advance("", 0, 0)
     unused_settings = config.unused(list(sources.paths))
-    _warn_about_inputs(inputs, config, unused_settings)
+    unknown = _select_unknown_logs(inputs, sources)
+    _warn_about_inputs(inputs, config, unused_settings, unknown)
 
     checked: list[CheckedRun] = []
+    fruitless: list[CheckedRun] = []
     pages: list[tuple[RunResult, Execution]] = []
     page_arguments = []
     among = len(inputs.runs) + len(inputs.errors)
@@ -75,34 +78,76 @@ def check_files(
 
         run = delivery.apply_baseline(CheckedRun(result, tuple(paths)))
         checked.append(run)
-        if NOT_CHECKED not in result:
+        if is_fruitless_draft(result) and not (
+            delivery.verbose or result.asked or PROGRESS in result
+        ):
+            fruitless.append(run)
+        elif NOT_CHECKED not in result:
             delivery.show_run(run, among)
 
-    _suggest_lines(checked, sources.paths)
+    unchecked = None
+    if unknown or fruitless:
+        from tracekit.cli.unchecked import UncheckedLogs
+
+        unchecked = UncheckedLogs(sources.paths, fruitless, unknown, analyst.unread_summary)
+        unchecked.show(delivery)
+    else:
+        _suggest_lines(checked, sources.paths)
     if left_out := sum(NOT_CHECKED in run.result for run in checked):
         warn(f"interrupted: {count(left_out, 'run')} not checked")
     outcome = delivery.write(Outcome(checked, inputs.errors, len(inputs.skipped)))
 
     written_report = None
     unwritten = list(outcome.unwritten)
-    if report and pages:
+    if report and (pages or unchecked):
         with collect_error(unwritten), status("writing the report"):
-            from tracekit.report.html import write_report
-
-            write_report(
-                pages,
-                report.path,
-                size=report.size,
-                assets=report.assets,
-                arguments=page_arguments,
-                lines=report.lines,
-            )
+            if unchecked and not any(
+                _has_held_check(run) or run not in fruitless for run in checked
+            ):
+                unchecked.write_page(report)
+            else:
+                _write_report(pages, page_arguments, report)
             written_report = report.path
     outcome = replace(outcome, unwritten=unwritten)
 
-    if checked:
+    if len(checked) > len(fruitless):
         delivery.show_summary(outcome, written_report)
+    elif unchecked:
+        unchecked.close(delivery, outcome.exit_code, written_report)
     return outcome.exit_code
+
+
+def _has_held_check(run: CheckedRun) -> bool:
+    return any(check.verdict is Verdict.HOLDS for check in run.result.required)
+
+
+def _write_report(
+    pages: Sequence[tuple[RunResult, Execution]], arguments: Sequence[Sequence[str]], report: Report
+) -> None:
+    from tracekit.report.html import write_report
+
+    write_report(
+        pages,
+        report.path,
+        size=report.size,
+        assets=report.assets,
+        arguments=arguments,
+        lines=report.lines,
+    )
+
+
+def _select_unknown_logs(inputs: Inputs, sources: Files) -> dict[str, TracekitError]:
+    """The errors about logs in an unknown format. A table's error says more than its lines do."""
+    errors = {
+        path: error
+        for path, error in inputs.errors.items()
+        if error.kind is ErrorKind.UNKNOWN_FORMAT and path in sources.paths
+    }
+    if not errors:
+        return {}
+    from tracekit.cli.unchecked import are_logs
+
+    return errors if are_logs([sources.paths[path] for path in errors]) else {}
 
 
 def check_followed(
@@ -126,7 +171,9 @@ def check_followed(
     return outcome.exit_code
 
 
-def _warn_about_inputs(inputs: Inputs, config: Config, unused_settings: Sequence[str]) -> None:
+def _warn_about_inputs(
+    inputs: Inputs, config: Config, unused_settings: Sequence[str], shown_later: Container[str]
+) -> None:
     for note in inputs.notes:
         warn(clean(note))
     for note in unused_settings:
@@ -136,7 +183,7 @@ def _warn_about_inputs(inputs: Inputs, config: Config, unused_settings: Sequence
             f"note: {len(alone)} single-process logs are checked separately. "
             "If they are one run, add --join"
         )
-    for error in inputs.errors.values():
+    for error in (error for path, error in inputs.errors.items() if path not in shown_later):
         # Of the files in unknown formats, the one whose error has a hint speaks for all.
         if error.help or error.kind is not ErrorKind.UNKNOWN_FORMAT:
             warn(str(error))
@@ -165,4 +212,4 @@ def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> Non
             logs += own
 
     if logs and (log_shapes := LogShapes(logs)).shapes:
-        warn(f"\nThe draft gives no verdict. Instead, {log_shapes.as_options()}")
+        warn(f"\n{log_shapes.as_options()}")

@@ -89,12 +89,12 @@ class Delivery(NamedTuple):
         """Prints the findings of one run, which is one of `among`."""
         from tracekit.report.ci.log import describe_run
 
-        self._log(describe_run(run, among, style, self.verbose, width()))
+        self.log(describe_run(run, among, style, self.verbose, width()))
 
     def show_summary(self, outcome: Outcome, report: str | None) -> None:
         from tracekit.report.ci.log import summarize
 
-        self._log(summarize(outcome, style, self.verbose, width(), report, self.elapsed()))
+        self.log(summarize(outcome, style, self.verbose, width(), report, self.elapsed()))
 
     def write(self, outcome: Outcome) -> Outcome:
         """Writes the baseline and all formats but text.
@@ -117,7 +117,7 @@ class Delivery(NamedTuple):
                 _write(outcome, name, file)
         return replace(outcome, unwritten=unwritten)
 
-    def _log(self, text: str) -> None:
+    def log(self, text: str) -> None:
         """Prints text for people. It goes to standard error if a CI host reads standard output."""
         if self.shown not in ("json", "jsonl"):
             emit(text, err=self.shown not in LOGS)

@@ -6,6 +6,7 @@ import json
 import re
 import sys
 from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any, cast
 
 import click
@@ -23,6 +24,10 @@ if TYPE_CHECKING:
     import pyarrow as pa
     from duckdb import DuckDBPyRelation
 
+    from tracekit.api import Settings
+    from tracekit.inputs.find.paths import Files
+    from tracekit.inputs.whole.runs import Inputs
+
 # The most rows shown in a table, and the number of rows written at a time.
 SHOWN = 100
 BATCH = 10_000
@@ -36,6 +41,7 @@ Examples:
   tracekit sql run.parquet "describe messages"
   tracekit sql run.parquet "select sender, count(*) from messages where receive is null group by 1"
   tracekit sql run.parquet "select event, name from events where concurrent(event, 'n1:40')"
+  tracekit sql n1.log "select line, text from lines where level = 'error'"
   tracekit sql history.edn "from violations" --expect serializable --format json"""
 )
 @click.argument("traces", nargs=-1, metavar="TRACE...", shell_complete=offer(files=True))
@@ -100,21 +106,20 @@ def command(
     """Query a run with SQL.
 
     QUERY uses DuckDB's dialect. It can read the views events, messages, operations, transactions
-    and violations. The functions precedes(a, b) and concurrent(a, b) compare two events by
-    happens-before. Several files, or the files in a folder, are joined as the logs of one run.
+    and violations, and for any text log the view lines. The functions precedes(a, b) and
+    concurrent(a, b) compare two events by happens-before. Several files, or the files in a folder,
+    are joined as the logs of one run.
     """
     if not traces or not query.strip():
         raise click.UsageError('Give a trace and a query: tracekit sql run.parquet "show tables"')
-    from tracekit.api import KEYWORDS, Settings
-    from tracekit.api.sql import query_source
+    from tracekit.api import KEYWORDS
 
     if output != "table":
         write_for_programs()
     is_terminal = sys.stdout.isatty()
     format = "text" if output == "table" or (output == "csv" and is_terminal) else output
     try:
-        trace = read_one(traces, with_lines(from_, lines))
-        with query_source(trace, query, cast(Settings, settings)) as answer:
+        with _query(traces, with_lines(from_, lines), query, cast("Settings", settings)) as answer:
             for text in {"table": _table, "csv": _csv, "json": _json}[output](answer):
                 emit(clean(text, lines=True) if is_terminal else text, format=format, end="")
     except TracekitError as error:
@@ -122,6 +127,28 @@ def command(
             (option for option, keyword in KEYWORDS.items() if keyword == error.at), error.at
         )
         raise
+
+
+def _query(
+    sources: Sequence[str], choices: Sequence[Choice], query: str, settings: Settings
+) -> AbstractContextManager[DuckDBPyRelation]:
+    from tracekit.api.sql import query_source
+    from tracekit.explain.queries import can_query_lines, query_lines
+    from tracekit.inputs.whole.runs import read_runs
+
+    given: list[Files] = []  # A pipe can be read only once.
+
+    def gather(files: Files, *more: Any, **keywords: Any) -> Inputs:
+        given.append(files)
+        return read_runs(files, *more, **keywords)
+
+    try:
+        trace = read_one(sources, choices, gather=gather)
+    except TracekitError as error:
+        if given and can_query_lines(error, query):
+            return query_lines(given[0], query)
+        raise
+    return query_source(trace, query, settings)
 
 
 def _table(answer: DuckDBPyRelation) -> Iterator[str]:

@@ -26,6 +26,7 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import Choice
 
 if TYPE_CHECKING:
+    from tracekit.inputs.whole.runs import Inputs
     from tracekit.trace.trace import Trace
 
 COLOURS = {
@@ -360,15 +361,16 @@ def read_one(
     choices: Sequence[Choice] = (),
     output: str | None = None,
     order: str | None = None,
+    gather: Callable[..., Inputs] | None = None,
 ) -> Trace:
     """The one run in some files, with progress and notes on standard error.
 
-    Raises as `read_run`.
+    See `read_run` for `gather`, and for the errors.
     """
     from tracekit.inputs.find.paths import stored_history
     from tracekit.inputs.recognize.drafting import how_to_save
     from tracekit.inputs.settings import Settings
-    from tracekit.inputs.whole.runs import read_run
+    from tracekit.inputs.whole.runs import read_run, read_runs
     from tracekit.trace.accounts import DRAFTED
 
     def note(line: str) -> None:
@@ -377,7 +379,7 @@ def read_one(
     avoid_pandas_import()
     settings = Settings(from_=tuple(choices), order=order)
     try:
-        trace = read_run(sources, settings, note, read_with_progress, output)
+        trace = read_run(sources, settings, note, read_with_progress, output, gather or read_runs)
     except TracekitError as error:
         history = stored_history(Path(sources[0]))
         if error.code != "TK206" or history is None:

@@ -2,24 +2,26 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from itertools import groupby
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Quote, Stall, State
 from tracekit.base.words import clean, listed, shorten, wrapped
+from tracekit.report.blocks import LABEL
 from tracekit.report.finding import Style
 from tracekit.results import Verdict
 from tracekit.trace.run import PROGRESS
 
 LABELS = {State.STUCK: "STUCK", State.SUSPECTED: "MAYBE STUCK", State.NOTED: "PROGRESS"}
-LABEL = 14
+MIN_ROWS = 14
 MAX_NAMED = 5
 MAX_QUOTED = 300
 
 
 def describe_progress(result: RunResult, style: Style, width: int, brief: bool) -> str:
     """The block about a stall. It also stands for a violation of ``--check progress``."""
-    stall = result.stall
+    stall = _without_summary(result)
     if stall is None:
         return ""
     is_required = PROGRESS in result
@@ -92,3 +94,30 @@ def _with_place(text: str, place: str, width: int) -> list[str]:
     if place and len(last) + 2 + len(place) > width:
         return [*lines, last, place.rjust(width)]
     return [*lines, (last + place.rjust(width - len(last))).rstrip()]
+
+
+def describe_logs(result: RunResult, width: int, rows: int | None) -> str:
+    """What the logs say, apart from the lines that a stall quotes.
+
+    rows: how many lines the rest of the output has, or None to show everything.
+    """
+    if not result.log_summary:
+        return ""
+    from tracekit.analysis.summary.layout import SCREEN, lay_out
+
+    stall = _without_summary(result)
+    quoted = {quote.source for quote in stall.quotes} if stall else set()
+    summary = result.log_summary.where(lambda one: one.source not in quoted)
+    return "\n".join(
+        lay_out(summary, width, None if rows is None else max(SCREEN - rows, MIN_ROWS))
+    )
+
+
+def _without_summary(result: RunResult) -> Stall | None:
+    """The stall, without what it only repeats from the summary of the logs."""
+    stall = result.stall
+    if stall is None or stall.kind != "errors" or not result.log_summary:
+        return stall
+    if not stall.notes:
+        return None
+    return replace(stall, summary=stall.notes[0].text, notes=stall.notes[1:], quotes=())

@@ -101,14 +101,17 @@ def search(
             return True
         return not is_judged and doubt is Doubt.SHORT and overdue.rounds >= MIN_REPEATS
 
+    seems_stuck = any(starmap(is_told, waits))
+    waits = [(doubt, one) for doubt, one in waits if not _is_unknown_to_draft(one.work, logs.trace)]
     stall = tell_story(waits, logs) if any(starmap(is_told, waits)) else None
+    has_failed = bool(failed_test) or (seems_stuck and stall is None)
     if death is None and (stall or needs_lead):
         death = find_death(logs, with_events=False)
     stall = _combine(stall, death)
     stall = _combine(stall, find_missed_target(execution))
     waits = [(doubt, one) for doubt, one in waits if stall or one.work.kind == "election"]
     if summary is None:
-        summary = _summarize(whole, stall, waits, is_judged, bool(failed_test))
+        summary = _summarize(whole, stall, waits, is_judged, has_failed)
     if stall is None or stall.state is State.NOTED:
         stall = find_churn(logs) or _add_errors(stall, remark_on(summary), waits, logs)
     if failed_test:
@@ -184,8 +187,6 @@ def _survey(logs: Logs, needs_lead: bool, is_asked: bool) -> tuple[Progress, Wai
     undescribed = []
     waits: Waits = []
     for work in find_work(logs.execution):
-        if _is_unknown_to_draft(work, logs.trace):
-            continue
         if work.may_be_abandoned and not is_asked:
             continue
         if work.undescribed and (work.closed == OPEN).any():
@@ -208,7 +209,7 @@ def _summarize(
     logs: Logs, stall: Stall | None, waits: Waits, is_judged: bool, has_failed: bool
 ) -> LogSummary | None:
     """What the logs say, unless the story of a stall has chosen its own lines."""
-    if not logs.texts or (stall and stall.quotes):
+    if not logs.texts or (stall and stall.quotes and stall.state is not State.NOTED):
         return None
     if has_failed or not is_judged:
         return summarize_unjudged(logs, has_failed)

@@ -18,7 +18,9 @@ from tracekit.base.words import clean, count
 from tracekit.inputs.lines.times import NO_DATE
 from tracekit.inputs.parse.times.rollovers import DAY
 
-ROWS = 27
+SCREEN = 40
+"""A command that shows a summary prints no more lines than this, if it can help it."""
+ROWS = 25
 LABEL = 14
 MIN_WIDTH = 50
 SHORT, LONG, WHOLE = 2, 4, 20

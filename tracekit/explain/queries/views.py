@@ -38,7 +38,7 @@ def events(execution: Execution) -> pa.Table:
     trace = execution.trace
     taken = {"event"}
     table = to_table(trace)
-    columns = {"event": _names(trace, np.arange(len(trace)))}
+    columns = {"event": event_names(trace, np.arange(len(trace)))}
     for name, column in zip(table.column_names, table.columns, strict=True):
         if name == ROW_NUMBER:
             continue
@@ -64,8 +64,8 @@ def messages(execution: Execution) -> pa.Table:
         "name": _take(_texts(trace.get("name"), len(trace)), first),
         "sender": pc.coalesce(_processes(trace, send), _take(peers, receive)),
         "receiver": pc.coalesce(_processes(trace, receive), _take(peers, send)),
-        "send": _names(trace, send),
-        "receive": _names(trace, receive),
+        "send": event_names(trace, send),
+        "receive": event_names(trace, receive),
         "send_ns": _times(trace, send),
         "receive_ns": _times(trace, receive),
     }
@@ -86,8 +86,8 @@ def operations(execution: Execution) -> pa.Table:
         "argument": pc.if_else(pc.equal(argument, "null"), None, argument),
         "answer": pc.if_else(pc.equal(answer, "null"), None, answer),
         "outcome": pa.array([outcome.name.lower() for outcome in Outcome]).take(recorded.outcome),
-        "invoke": _names(trace, recorded.invoke),
-        "completion": _names(trace, recorded.completion),
+        "invoke": event_names(trace, recorded.invoke),
+        "completion": event_names(trace, recorded.completion),
         "start_ns": _times(trace, recorded.invoke),
         "end_ns": _times(trace, recorded.completion),
     }
@@ -151,7 +151,8 @@ def _processes(trace: Trace, rows: Int64) -> pa.Array:
     return pa.array(trace.processes, TEXT).take(_take(pa.array(trace.process), rows))
 
 
-def _names(trace: Trace, rows: Int64) -> pa.Array:
+def event_names(trace: Trace, rows: Int64) -> pa.Array:
+    """The name of each event, or NULL for -1."""
     return pc.binary_join_element_wise(
         _processes(trace, rows), _take(pa.array(trace.seq), rows).cast(TEXT), ":"
     )

@@ -15,7 +15,7 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.arrays import Int64, isin, order_by, unique
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.history.operations import client_rows
@@ -81,6 +81,17 @@ class LogFiles:
             return np.empty(0, np.int64)
         lines: Int64 = line.array[rows[source.array[rows] == code]]
         return lines
+
+    def events_of(self, path: Path) -> tuple[Int64, Int64] | None:
+        """The events of a file and their lines, sorted by line. None if they are not known."""
+        source = self.trace.get("source")
+        line = self.trace.get("line")
+        if source is None or source.texts is None or line is None or not self.has_lines(path):
+            return None
+        codes = [source.code(name) for name in (self.name(path), str(path))]
+        rows = np.flatnonzero(isin(source.array, codes) & source.filled & line.filled)
+        rows = rows[order_by(line.array[rows])]
+        return rows, line.array[rows]
 
     def has_changed(self, path: Path) -> bool:
         """Whether a file has lost the lines that it had when the run was read."""

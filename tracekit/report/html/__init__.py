@@ -14,7 +14,8 @@ diagram:
 - ``arrows.py`` gives each message a type, which ``static/messages.js`` draws and ``legend.js``
   filters.
 - ``snapshots.py`` lists the snapshots with their ledgers.
-- ``stall.py`` says where progress stopped.
+- ``stall.py`` says where progress stopped, and ``log_summary.py`` what the logs say.
+  ``logs_page.py`` is the report of logs that made no run.
 - ``states.py`` packs the changes of state (`tracekit.report.state`), which
   ``static/state_panel.js`` shows.
 - ``lines.py`` packs the original lines for ``static/lines.js``. ``static/dock.js`` holds both

@@ -41,6 +41,7 @@ from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.lines import OriginalLines
 from tracekit.report.html.lines_privacy import (
     find_guessed_events,
+    may_quote_logs,
     withhold_examples,
     withhold_quotes,
 )
@@ -59,6 +60,7 @@ from tracekit.trace.schema import Kind
 if TYPE_CHECKING:
     from tracekit.analysis.causes.around import Nearby
     from tracekit.report.divergence import Divergence
+    from tracekit.report.html.log_summary import Section
 
 SIZE = 12_000_000
 """The approximate maximum size of a page, in characters."""
@@ -143,6 +145,16 @@ class Report:
             return None
         stall = withhold_quotes(self.result.stall, self.execution.trace, self.which_lines)
         return StallArticle(f"{self.prefix}stall", stall)
+
+    @cached_property
+    def log_sections(self) -> list[Section]:
+        """What the logs say, without the lines that the page may not have."""
+        if not self.result.log_summary:
+            return []
+        from tracekit.report.html.log_summary import list_sections
+
+        shows_text = may_quote_logs(self.result, self.execution.trace, self.which_lines)
+        return list_sections(self.result.log_summary, shows_text)
 
     @property
     def warning(self) -> str:

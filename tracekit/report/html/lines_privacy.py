@@ -3,7 +3,8 @@
 People share reports, and such lines may hold secrets.
 
 The exception is input that may have hidden an event. It is the reason for a verdict, so the page
-quotes examples. It also quotes the few lines that show why a run is stuck.
+quotes examples. It also quotes the few lines that show why a run is stuck, and the summary of
+logs that could not be judged.
 """
 
 from __future__ import annotations
@@ -11,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 
-from tracekit.analysis.result import TraceSummary
+from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.stall import Stall, State
 from tracekit.base.arrays import Bool
 from tracekit.errors import TracekitError
@@ -19,6 +20,7 @@ from tracekit.execution import Execution
 from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.registry import formats
 from tracekit.report.html.axis import Numbering
+from tracekit.results import Verdict
 from tracekit.trace.accounts import DRAFTED, TemplateUse
 from tracekit.trace.trace import SkipKind, Trace, having, skip_kind
 
@@ -65,6 +67,13 @@ def withhold_quotes(stall: Stall, trace: Trace, choice: str) -> Stall:
         is_shown = choice == "used" and (shows_unused or trace.find(quote.source) is not None)
         quotes.append(quote if is_shown else replace(quote, text=WITHHELD))
     return replace(stall, quotes=tuple(quotes))
+
+
+def may_quote_logs(result: RunResult, trace: Trace, choice: str) -> bool:
+    """Whether the summary of the logs has its text. By default, only a run without a verdict does."""
+    if choice != "used":
+        return choice == "all"
+    return result.verdict is Verdict.UNKNOWN and not _user_ignores_lines(trace)
 
 
 def _user_ignores_lines(trace: Trace) -> bool:

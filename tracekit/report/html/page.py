@@ -11,7 +11,7 @@ import json
 import math
 import os
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache
 from operator import methodcaller
 from pathlib import Path
@@ -89,19 +89,21 @@ def write_report(
         report.which_lines = validate_choice(lines)
     text = page(reports, size, assets_url).encode()
     if assets is not None:
-        try:
-            Path(assets).mkdir(parents=True, exist_ok=True)
-        except OSError as error:
-            raise unwritable("the report's assets", assets, error) from None
-        for name, content in (
-            (STYLE, page_style()),
-            (SCRIPT, page_script()),
-            (PLOTLY, static(f"vendor/{PLOTLY}")),
-        ):
-            write_whole(
-                Path(assets, name), methodcaller("write", content.encode()), "the report's assets"
-            )
+        plotly = static(f"vendor/{PLOTLY}")
+        write_assets(assets, {STYLE: page_style(), SCRIPT: page_script(), PLOTLY: plotly})
     write_whole(target, lambda file: file.write(text), "the report")
+
+
+def write_assets(folder: PathLike, files: Mapping[str, str]) -> None:
+    """Writes the files that a page refers to. Raises like `write_report`."""
+    try:
+        Path(folder).mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise unwritable("the report's assets", folder, error) from None
+    for name, content in files.items():
+        write_whole(
+            Path(folder, name), methodcaller("write", content.encode()), "the report's assets"
+        )
 
 
 def render_report(result: RunResult, execution: Execution) -> str:
@@ -140,7 +142,7 @@ def page(
         allowed = "script-src 'self'; style-src 'self'"
 
     allowed += "; connect-src 'self'" if window else ""
-    frame = _template().render(
+    frame = load_template("page.html").render(
         reports=reports,
         policy=Markup(f"default-src 'none'; {allowed}; base-uri 'none'; form-action 'none'"),
         assets=assets,
@@ -162,7 +164,8 @@ def page(
 
 
 @cache
-def _template() -> jinja2.Template:
+def load_template(name: str) -> jinja2.Template:
+    """Returns a template in ``static/``, which escapes every value."""
     environment = jinja2.Environment(
         loader=jinja2.FunctionLoader(static),
         bytecode_cache=CompiledTemplates(),
@@ -182,7 +185,7 @@ def _template() -> jinja2.Template:
         "extent": extent,
         "sentence": as_sentence,
     }
-    return environment.get_template("page.html")
+    return environment.get_template(name)
 
 
 def _paragraphs(text: str) -> list[tuple[bool, str]]:

@@ -1,0 +1,117 @@
+"""What `tracekit analyze` shows of the logs that it could not check: what they say, and how to go on.
+
+A draft may give up on one server's log and make separate runs of the others. Whoever has named those
+logs still wants one summary.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from functools import cached_property
+from pathlib import Path
+
+from tracekit.analysis.summary.layout import SCREEN, lay_out
+from tracekit.analysis.summary.model import LogSummary
+from tracekit.analysis.summary.unread import summarize_files
+from tracekit.base.words import clean, count
+from tracekit.cli.delivery import Delivery, Report, warn
+from tracekit.cli.text import style, width
+from tracekit.errors import TracekitError
+from tracekit.inputs.lines.files import choose_logs, looks_like_log
+from tracekit.inputs.recognize.suggestions import LogShapes
+from tracekit.report.blocks import verdict_block
+from tracekit.report.ci.outcome import CheckedRun
+from tracekit.report.terminal import NO_VERDICT
+from tracekit.results import Verdict
+
+MAX_NAMES = 36
+SAMPLE = 5
+FRAME = 4
+"""The empty lines between the blocks, and the last line."""
+
+
+class UncheckedLogs:
+    """The files in an unknown format, and the runs whose drafts of prose decided nothing.
+
+    errors: by path, why a file made no run.
+    unread: the summary of those files, if it is known.
+    """
+
+    def __init__(
+        self,
+        files: Mapping[str, Path],
+        runs: Sequence[CheckedRun],
+        errors: Mapping[str, TracekitError],
+        unread: LogSummary | None,
+    ) -> None:
+        self.runs = runs
+        self.errors = errors
+        own = {*errors, *(path for run in runs for path in run.files)}
+        self.paths = [file for path, file in files.items() if path in own]
+        self._known = [run.result.log_summary for run in runs] + ([unread] if errors else [])
+
+    @cached_property
+    def summary(self) -> LogSummary:
+        """What all these logs say."""
+        first, *others = self._known
+        return summarize_files(self.paths) if others or first is None else first
+
+    @cached_property
+    def advice(self) -> str:
+        """How to get a verdict."""
+        hints = [error.help for error in self.errors.values() if error.help]
+        if hints and not self.runs:
+            return hints[0]
+        shapes = LogShapes(choose_logs(self.paths))
+        return shapes.as_options() if shapes.shapes else ""
+
+    def show(self, delivery: Delivery) -> None:
+        """Prints the summary and the advice, to standard error if a file was unreadable."""
+        head = [f"error[{error.code}]: {error.summary}" for error in self.errors.values()]
+        head = list(dict.fromkeys(head))
+        size = f"{clean(name_files(self.summary.files))}   {count(self.summary.lines, 'line')}"
+        if self.errors:
+            head.append(f"{size} in an unknown format, so nothing was checked")
+        else:
+            head += [size, verdict_block(Verdict.UNKNOWN, NO_VERDICT, style, width())]
+        advice = self.advice.splitlines()
+        room = SCREEN - FRAME - len(head) - len(advice)
+        rows = lay_out(self.summary, width(), None if delivery.verbose else room)
+        blocks = ["\n".join(block) for block in (head, rows, map(clean, advice))]
+        self._print("\n\n".join(filter(None, blocks)), delivery)
+
+    def close(self, delivery: Delivery, exit_code: int, report: str | None) -> None:
+        """Prints the last line of a command that has no other run to sum up."""
+        parts = [
+            f"{delivery.elapsed():.1f} s, exit {exit_code}",
+            f"HTML report: {report or '--report run.html'}",
+        ]
+        if not delivery.verbose:
+            parts.append("details: -v")
+        self._print("\n" + "    ".join(parts), delivery)
+
+    def _print(self, text: str, delivery: Delivery) -> None:
+        if self.errors:
+            warn(text)
+        else:
+            delivery.log(text)
+
+    def write_page(self, report: Report) -> None:
+        """Writes a report without a run. Raises TracekitError TK109 if that fails."""
+        from tracekit.report.html.logs_page import write_logs_page
+
+        write_logs_page(self.summary, choose_logs(self.paths), self.advice, *report)
+
+
+def are_logs(paths: Sequence[Path]) -> bool:
+    """Whether some files have timestamps or sentences, and are not tables."""
+    logs = choose_logs(paths)[:SAMPLE]
+    if any(log.suffix.lower() in (".csv", ".tsv") for log in logs):
+        return False
+    return any(map(looks_like_log, logs)) or LogShapes(logs).is_prose
+
+
+def name_files(files: Sequence[str]) -> str:
+    """Lists some files, or counts them if their names are too long."""
+    names = ", ".join(files)
+    return names if len(names) <= MAX_NAMES or len(files) == 1 else count(len(files), "file")
