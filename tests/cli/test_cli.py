@@ -87,7 +87,7 @@ class TestOutput:
         lines = done.stdout.splitlines()
         assert lines[0].startswith("good.parquet")
         assert any(line.startswith("HOLDS") for line in lines)
-        assert any(line.startswith("ASSUMES") for line in lines)
+        assert "\nASSUMES" in tracekit("analyze", "good.parquet", "-v").stdout
         assert "exit 0" in lines[-1]
 
     def test_a_violation_shows_its_events(self, tracekit: Run) -> None:

@@ -65,11 +65,13 @@ def test_every_healthy_sample_fits_in_ten_lines():
     assert {name: text for name, text in shown.items() if len(text.splitlines()) > 8} == {}
 
 
-def test_a_guess_is_never_left_out_of_a_pass():
+def test_only_a_routine_guess_is_left_out_of_a_pass():
     result = library.analyze([("a", "write", "x", 1, 0, 1), ("b", "read", "x", 1, 2, 3)])
     guesses = [guess["chosen"] for guess in result.to_json()["guesses"]]
     assert result and guesses
-    assert all(guess in " ".join(render(result).split()) for guess in guesses)
+    assert all(guess in " ".join(render(result, verbose=True).split()) for guess in guesses)
+    left_out = [guess for guess in guesses if guess not in " ".join(render(result).split())]
+    assert left_out == ["the recording is complete"]
 
 
 @pytest.mark.slow

@@ -25,7 +25,8 @@ from tracekit.results import Verdict
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 
-HEALTHY_RULES = f"{samples.count_holding('raft-healthy', 'raft')} of {len(RAFT)} Raft rules"
+HELD = samples.count_holding("raft-healthy", "raft")
+UNCHECKED = len(RAFT) - HELD
 
 
 def said(result):
@@ -65,9 +66,10 @@ def test_the_numbers_of_a_sample_agree_with_its_events_and_checks(name):
         share = f"{operations.succeeded:,} of {operations.total:,} operation"
         assert (share in said(result)) == (operations.succeeded < operations.total)
     for rules in result.rule_counts if result else ():
-        assert (f"{rules.held} of {rules.total} " in verdict_line(result)) == (
-            0 < rules.held < rules.total
-        )
+        own = [check for check in result.checks if check.check.startswith(f"{rules.family}.")]
+        unchecked = rules.total - sum(check.verdict in ("holds", "violated") for check in own)
+        is_said = f"{unchecked} other rule" in verdict_line(result)
+        assert is_said == (rules.held > 0 and unchecked > 0)
 
 
 @pytest.mark.sweep(quick=1)
@@ -135,13 +137,15 @@ def test_the_terminal_the_report_and_the_json_say_the_same():
     )
     assert result.to_json()["strength"]["operations"]["unchecked"] == 4
     raft = samples.result_of("raft-healthy")
-    assert HEALTHY_RULES in said(raft) and HEALTHY_RULES in render_report(raft, raft.execution)
+    for text in (said(raft), render_report(raft, raft.execution)):
+        assert f"{HELD} Raft rules (" in text
+        assert f"{UNCHECKED} other rules not checked)" in text
     assert "succeeded" not in said(raft)
 
 
 def test_a_single_rule_is_named_and_counted():
     result = tracekit.analyze("raft-healthy", check="raft.election-safety")
-    assert verdict_line(result) == f"raft.election-safety (1 of {len(RAFT)} Raft rules)"
+    assert verdict_line(result) == f"raft.election-safety ({len(RAFT) - 1} other rules not checked)"
 
 
 @pytest.mark.slow
@@ -161,6 +165,6 @@ def test_the_line_of_one_among_many_runs_says_what_limits_its_pass(capsys):
         )
     text = capsys.readouterr().out
     assert (
-        f"raft-healthy.parquet   {HEALTHY_RULES}\n" in text
+        f"raft-healthy.parquet   {UNCHECKED} Raft rules not checked\n" in text
         and "17 of 21 operations succeeded" in text
     )

@@ -37,9 +37,9 @@ from tracekit.inputs.find.paths import expand_glob
 from tracekit.inputs.find.rotation import has_live_file, named_alike
 from tracekit.inputs.recognize.choice import INFER, Choice, find_function
 from tracekit.inputs.recognize.drafting import find_repeating
-from tracekit.report.blocks import LABEL
 from tracekit.report.ci.baseline import Baseline
 from tracekit.report.ci.outcome import CheckedRun
+from tracekit.report.finding import LABEL
 from tracekit.report.stall import LABELS, describe_stall
 from tracekit.report.terminal import render_violation
 from tracekit.results import CheckResult, Verdict, Violation, violation_json

@@ -12,42 +12,16 @@ from dataclasses import replace
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.weighing import reads
-from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base.statements import facts_of
+from tracekit.inputs.read.language.verbs import find_verb
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.accounts import Account, joint_uses
-from tracekit.trace.run import PROGRESS
 
 
-def is_fruitless_draft(result: RunResult) -> bool:
-    """Whether a draft of prose gave no verdict, and none of its undecided checks was asked for."""
-    if not result.trace.is_drafted_prose or result.verdict is not Verdict.UNKNOWN:
-        return False
-    if NOT_CHECKED in result:
-        return False
-    return all(
-        check.verdict is Verdict.HOLDS for check in result.required if check.check in result.asked
-    )
-
-
-def is_asked(check: CheckResult, result: RunResult) -> bool:
-    """Whether the user chose a check. No draft requires progress by itself."""
-    return check.check in result.asked or check.check in (PROGRESS, NOT_CHECKED)
-
-
-def narrow_to_decided(result: RunResult) -> RunResult:
-    """Leaves out the undecided checks that only a draft of prose chose, and what only they read.
-
-    The verdict stays the same, so a result that is UNKNOWN only because of them stays whole.
-    """
-    if not result.trace.is_drafted_prose:
-        return result
-    hidden = _select_hidden(result)
+def hide_undecided(result: RunResult, unasked: Sequence[CheckResult]) -> RunResult:
+    """Leaves out the `unasked` checks that are undecided, and what only they read or assume."""
+    hidden = _select_hidden(result, unasked)
     shown = tuple(check for check in result.checks if check not in hidden)
-    narrowed = replace(result, checks=shown)
-    if is_fruitless_draft(result) or narrowed.verdict is not result.verdict:
-        return result
-
     accounts = tuple(_narrow_account(one, shown, hidden) for one in result.trace.accounts)
     templates = [use.line for use in joint_uses(accounts)]
     unused = {one for check in hidden for one in check.rests_on}
@@ -60,10 +34,11 @@ def narrow_to_decided(result: RunResult) -> RunResult:
         elif "mapping" in facts:  # It only says that the draft has missed nothing.
             unused.add(assumption)
     rests_on = tuple(one for one in result.rests_on if one not in unused)
-    return replace(narrowed, trace=replace(result.trace, accounts=accounts), rests_on=rests_on)
+    trace = replace(result.trace, accounts=accounts)
+    return replace(result, checks=shown, trace=trace, rests_on=rests_on)
 
 
-def _select_hidden(result: RunResult) -> list[CheckResult]:
+def _select_hidden(result: RunResult, unasked: Sequence[CheckResult]) -> list[CheckResult]:
     """The undecided checks, and the measurements of their families if no rule there is decided."""
     doubtful = {_family(check) for check in result.checks if check.verdict is Verdict.UNKNOWN}
     doubtful -= {
@@ -71,7 +46,6 @@ def _select_hidden(result: RunResult) -> list[CheckResult]:
         for check in result.checks
         if check.verdict in (Verdict.HOLDS, Verdict.VIOLATED)
     }
-    unasked = (check for check in result.checks if not is_asked(check, result))
     return [
         check for check in unasked if check.verdict is Verdict.UNKNOWN or _family(check) in doubtful
     ]
@@ -94,8 +68,6 @@ def _narrow_account(
 
 def _fields_of(line: str) -> set[str]:
     """The fields that a ``TEMPLATE => VERB`` line gives, or none if any check may rest on it."""
-    from tracekit.inputs.read.language.verbs import find_verb
-
     fields = set(re.findall(r"\{(lamport|vclock|\w+\.\w+)\}", line))
     for clause in line.rpartition(" => ")[2].split("; "):
         verb = find_verb(clause.partition(" ")[0])

@@ -1,22 +1,46 @@
-"""Renders one violation as text: what happened, the broken rule, and the numbered evidence."""
+"""Renders one violation as text: what happened, the broken rule, and the numbered evidence.
+
+It also has the styles and labels that all of the terminal's text shares.
+"""
 
 from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Callable
+from collections.abc import Callable, Container, Iterable
 
 from tracekit.base.words import clean, wrapped
-from tracekit.results import Step, Violation
+from tracekit.results import Step, Verdict, Violation
 
 Style = Callable[[str, str], str]
 """Colors a string according to its role: ``style(text, "violated")``."""
+LABEL = 14
 BROKEN = "<- rule broken here"
 
 
 def plain(text: str, role: str) -> str:
     """The style without colors."""
     return text
+
+
+def labelled_block(
+    label: str, texts: Iterable[str], width: int, to_paste: Container[str] = ()
+) -> str:
+    """Wraps each text beside the label, except those that people will paste."""
+    lines = [
+        line
+        for text in texts
+        for line in ([text] if text in to_paste else wrapped(clean(text), width - LABEL))
+    ]
+    return "\n".join(
+        f"{label if i == 0 else '':<{LABEL}}{line}".rstrip() for i, line in enumerate(lines)
+    )
+
+
+def verdict_block(verdict: Verdict, words: str, style: Style, width: int) -> str:
+    """A block whose label is a verdict, in its color."""
+    label = str(verdict).upper()
+    return labelled_block(label, [words], width).replace(label, style(label, verdict), 1)
 
 
 def sentences(summary: str) -> tuple[str, str]:

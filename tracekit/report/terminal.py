@@ -5,25 +5,33 @@ from __future__ import annotations
 import os
 import re
 import textwrap
+from collections import defaultdict
 from collections.abc import Container, Sequence
 from dataclasses import replace
 
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.result import RunResult
+from tracekit.analysis.whole import NOT_CHECKED
+from tracekit.base.statements import facts_of
 from tracekit.base.words import clean, count, listed, wrapped
-from tracekit.report.assumptions import assumptions_block
-from tracekit.report.blocks import LABEL, labelled_block, verdict_block
-from tracekit.report.drafts import is_asked, narrow_to_decided
-from tracekit.report.finding import Style, finding, plain, sentences
+from tracekit.report.accounts import assumptions_block
+from tracekit.report.finding import (
+    LABEL,
+    Style,
+    finding,
+    labelled_block,
+    plain,
+    sentences,
+    verdict_block,
+)
 from tracekit.report.headline import about_operations, name_held, verdict_line, what_holds
 from tracekit.report.measurements import (
     extent,
     faults,
     measured,
     notable,
+    undecided,
 )
-from tracekit.report.undecided import optional_block, unknown_blocks
-from tracekit.report.waterfall import waterfalls
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import SetAside, SkipKind, skip_kind
@@ -58,6 +66,36 @@ def render(
     return _text(result, style, width, verbose, brief=True)
 
 
+def is_fruitless_draft(result: RunResult) -> bool:
+    """Whether a draft of prose gave no verdict, and none of its undecided checks was asked for."""
+    if not result.trace.is_drafted_prose or result.verdict is not Verdict.UNKNOWN:
+        return False
+    if NOT_CHECKED in result:
+        return False
+    return all(
+        check.verdict is Verdict.HOLDS for check in result.required if check.check in result.asked
+    )
+
+
+def is_asked(check: CheckResult, result: RunResult) -> bool:
+    """Whether the user chose a check. No draft requires progress by itself."""
+    return check.check in result.asked or check.check in (PROGRESS, NOT_CHECKED)
+
+
+def narrow_to_decided(result: RunResult) -> RunResult:
+    """Leaves out the undecided checks that only a draft of prose chose.
+
+    The verdict stays the same, so a result that is UNKNOWN only because of them stays whole.
+    """
+    if not result.trace.is_drafted_prose or is_fruitless_draft(result):
+        return result
+    from tracekit.report.drafts import hide_undecided
+
+    unasked = [check for check in result.checks if not is_asked(check, result)]
+    narrowed = hide_undecided(result, unasked)
+    return narrowed if narrowed.verdict is result.verdict else result
+
+
 def render_fruitless_draft(result: RunResult, style: Style, width: int) -> str:
     """Renders a run whose draft of prose gave no verdict, without anything that was guessed."""
     size = count(sum(account.total for account in result.trace.accounts), "line")
@@ -70,7 +108,7 @@ def render_fruitless_draft(result: RunResult, style: Style, width: int) -> str:
     unknown = [check for check in asked if check.verdict is Verdict.UNKNOWN]
     blocks = [
         "\n".join(head),
-        *unknown_blocks(unknown, style, width),
+        *_unknown_blocks(unknown, style, width),
         _stall_block(result, style, width),
     ]
     return "\n\n".join(filter(None, blocks))
@@ -127,7 +165,7 @@ def explain(check: CheckResult, result: RunResult) -> str:
     elif violated:
         text = _violated_block(check, plain, WIDTH, 1)
     else:
-        (text,) = unknown_blocks([check], plain, WIDTH)
+        (text,) = _unknown_blocks([check], plain, WIDTH)
     return f"{text}\n\n{assumptions_block(result, False, WIDTH)}".rstrip()
 
 
@@ -140,7 +178,7 @@ def render_violation(violation: Violation, style: Style, width: int) -> str:
 
 def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: bool) -> str:
     blocks = [_head(result, width, verbose), *_finding_blocks(result, style, width, verbose, brief)]
-    requests = waterfalls(result, width, style)
+    requests = _waterfalls(result, width, style)
     assumptions = assumptions_block(result, verbose, width)
 
     if verbose:
@@ -148,7 +186,7 @@ def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: boo
         blocks += [every_check, *requests, _measurements_block(result, width), assumptions]
         return "\n\n".join(filter(None, blocks))
 
-    closing = ["" if brief else optional_block(result, width), assumptions]
+    closing = ["" if brief else _optional_block(result, width), assumptions]
     if result.verdict is Verdict.HOLDS and not requests:
         return _shortest_healthy(result, blocks, closing, style, width)
 
@@ -174,8 +212,24 @@ def _finding_blocks(
         blocks.append(verdict_block(result.verdict, line, style, width))
     unsafe = [check for check in violated if check.check != PROGRESS]
     blocks += _violated_blocks(unsafe, style, width, verbose, brief)
-    blocks += unknown_blocks(unknown, style, width)
+    blocks += _unknown_blocks(unknown, style, width)
     return [*blocks, _stall_block(result, style, width, brief and bool(unsafe))]
+
+
+def _unknown_blocks(checks: Sequence[CheckResult], style: Style, width: int) -> list[str]:
+    if not checks:
+        return []
+    from tracekit.report.undecided import unknown_blocks
+
+    return unknown_blocks(checks, style, width)
+
+
+def _waterfalls(result: RunResult, width: int, style: Style) -> list[str]:
+    if not any(check.suspected for check in result.checks):
+        return []
+    from tracekit.report.waterfall import waterfalls
+
+    return waterfalls(result, width, style)
 
 
 def _stall_block(result: RunResult, style: Style, width: int, brief: bool = False) -> str:
@@ -303,6 +357,37 @@ def _notable_block(result: RunResult, width: int, room: int) -> str:
         if number <= least or block.count("\n") < room:
             return block
     return ""
+
+
+def _optional_block(result: RunResult, width: int) -> str:
+    """One line for all the checks that are not required and that this recording cannot decide.
+
+    Whoever describes a few lines expects most checks to be undecided, so those are left out.
+    """
+    if any(account.is_described for account in result.trace.accounts):
+        if all(check.verdict is Verdict.NOT_APPLICABLE for check in result.required):
+            to_describe = [one for one in result.not_checked if "(describe " in one]
+            return labelled_block("NOT CHECKED", to_describe, width)
+        return "\n".join(_undescribed_blocks(result, width))
+    names = undecided(result)
+    families = ", ".join(dict.fromkeys(name.partition(".")[0] for name in names))
+    number = count(len(names), "optional check")
+    wordings = (f"{', '.join(names)} (not required)", f"{number} ({families})", number)
+    fitting = (text for words in wordings if len(text := f"{words}; -v says why") <= width - LABEL)
+    return labelled_block("UNDECIDED", [next(fitting, number)], width) if names else ""
+
+
+def _undescribed_blocks(result: RunResult, width: int) -> list[str]:
+    """Names the rules that the templates are not enough for, and says why."""
+    rules = defaultdict(list)
+    for check in result.checks:
+        for reason in check.reasons:
+            if not check.required and facts_of(reason).get("undescribed"):
+                rules[reason].append(check.check)
+    return [
+        labelled_block("UNDECIDED", [f"{', '.join(names)}, because {reason}"], width)
+        for reason, names in rules.items()
+    ]
 
 
 def _measurements_block(result: RunResult, width: int) -> str:

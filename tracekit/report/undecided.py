@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-from tracekit.analysis.result import RunResult
 from tracekit.base.statements import facts_of
-from tracekit.base.words import clean, count, listed, wrapped
-from tracekit.report.blocks import LABEL, labelled_block
-from tracekit.report.finding import Style
-from tracekit.report.measurements import NOTHING_EXAMINED, extent, undecided
+from tracekit.base.words import clean, listed, wrapped
+from tracekit.report.finding import LABEL, Style
+from tracekit.report.measurements import NOTHING_EXAMINED, extent
 from tracekit.results import CheckResult, Verdict
 
 MAY_BELONG = ", which may belong to "
 """Each family reports the same skipped rows, and adds its own subject after these words."""
-SAME_CAVEAT = "But the doubt above applies here too."
+GUESS = re.compile(r"The verdict depends on a guess: .+?\.(?= If )")
 
 
 def unknown_blocks(checks: Sequence[CheckResult], style: Style, width: int) -> list[str]:
@@ -41,9 +40,8 @@ def _group_related(checks: Sequence[CheckResult]) -> list[list[CheckResult]]:
 
 def _ties(check: CheckResult) -> set[str]:
     """What a check may have in common with others."""
-    reasons = (facts_of(reason).get("caveat", reason) for reason in _reasons(check))
-    causes = (reason.partition(MAY_BELONG)[0] for reason in reasons)
-    return {check.check.partition(".")[0], *causes, *check.tried}
+    doubts = map(_doubt_of, _reasons(check))
+    return {check.check.partition(".")[0], *doubts, *check.tried}
 
 
 def _reasons(check: CheckResult) -> tuple[str, ...]:
@@ -90,15 +88,32 @@ def _group_reasons(checks: Sequence[CheckResult]) -> dict[tuple[str, ...], list[
     for cause, names in names_by_cause.items():
         grouped[tuple(dict.fromkeys(names))].append(_merge_subjects(wordings_by_cause[cause]))
 
-    caveats: set[str] = set()
+    said: list[str] = []
     for reasons in grouped.values():
         for position, reason in enumerate(reasons):
-            caveat = facts_of(reason).get("caveat", "")
-            if caveat in caveats:
-                reasons[position] = reason.replace(caveat, SAME_CAVEAT)
-            elif caveat:
-                caveats.add(caveat)
+            reasons[position] = _refer_back(reason, said)
+            said.append(reason)
     return grouped
+
+
+def _refer_back(reason: str, said: Sequence[str]) -> str:
+    """Shortens a reason whose doubt has been spelled out for another finding."""
+    if not any(_doubt_of(reason) == _doubt_of(earlier) for earlier in said):
+        return reason
+    if caveat := facts_of(reason).get("caveat"):
+        return reason.replace(caveat, "But the doubt above applies here too.")
+    if guess := GUESS.match(reason):
+        return reason.replace(guess[0], "The verdict also depends on the guess above.")
+    return reason
+
+
+def _doubt_of(reason: str) -> str:
+    """The part of a reason that is about the recording, and not about one check."""
+    if caveat := facts_of(reason).get("caveat"):
+        return str(caveat).removeprefix("But ").removesuffix(", which may explain it.")
+    if guess := GUESS.match(reason):
+        return guess[0]
+    return reason.partition(MAY_BELONG)[0]
 
 
 def _merge_subjects(wordings: Sequence[str]) -> str:
@@ -121,34 +136,3 @@ def _merge_steps(advice: Iterable[Sequence[str]]) -> list[str]:
             else:
                 merged.insert(position, step)
     return merged
-
-
-def optional_block(result: RunResult, width: int) -> str:
-    """One line for all the checks that are not required and that this recording cannot decide.
-
-    Whoever describes a few lines expects most checks to be undecided, so those are left out.
-    """
-    if any(account.is_described for account in result.trace.accounts):
-        if all(check.verdict is Verdict.NOT_APPLICABLE for check in result.required):
-            to_describe = [one for one in result.not_checked if "(describe " in one]
-            return labelled_block("NOT CHECKED", to_describe, width)
-        return "\n".join(_undescribed_blocks(result, width))
-    names = undecided(result)
-    families = ", ".join(dict.fromkeys(name.partition(".")[0] for name in names))
-    number = count(len(names), "optional check")
-    wordings = (f"{', '.join(names)} (not required)", f"{number} ({families})", number)
-    fitting = (text for words in wordings if len(text := f"{words}; -v says why") <= width - LABEL)
-    return labelled_block("UNDECIDED", [next(fitting, number)], width) if names else ""
-
-
-def _undescribed_blocks(result: RunResult, width: int) -> list[str]:
-    """Names the rules that the templates are not enough for, and says why."""
-    rules = defaultdict(list)
-    for check in result.checks:
-        for reason in check.reasons:
-            if not check.required and facts_of(reason).get("undescribed"):
-                rules[reason].append(check.check)
-    return [
-        labelled_block("UNDECIDED", [f"{', '.join(names)}, because {reason}"], width)
-        for reason, names in rules.items()
-    ]

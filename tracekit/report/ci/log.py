@@ -11,12 +11,17 @@ from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base import shell
 from tracekit.base.words import clean, count, wrapped
 from tracekit.report.accounts import describe_accounts
-from tracekit.report.blocks import LABEL
 from tracekit.report.ci.outcome import Case, CheckedRun, Outcome, Status
-from tracekit.report.drafts import is_asked, is_fruitless_draft, narrow_to_decided
-from tracekit.report.finding import Style
+from tracekit.report.finding import LABEL, Style
 from tracekit.report.headline import caveats, warn_of_stall
-from tracekit.report.terminal import NO_VERDICT, render, render_fruitless_draft
+from tracekit.report.terminal import (
+    NO_VERDICT,
+    is_asked,
+    is_fruitless_draft,
+    narrow_to_decided,
+    render,
+    render_fruitless_draft,
+)
 from tracekit.results import CheckResult
 from tracekit.trace.run import PROGRESS
 

@@ -102,7 +102,7 @@ def test_a_run_does_not_hold_because_no_victory_was_understood() -> None:
     lines = [
         f"n{n} {said} in term 2" for n in (1, 2) for said in ("became candidate", "wears the crown")
     ]
-    found = run(f"analyze {drafted('r', lines)}")
+    found = run(f"analyze {drafted('r', lines)} -v")
     assert "exit 3" in found and "messages that fit no template" in found
 
 

@@ -59,7 +59,7 @@ def test_a_log_of_chatter_alone_does_not_stop_a_run() -> None:
     )
     assert "exit 0" in infer(CALLS, [row(ts=iso(1), msg="started")], options="--join")
     other = [row(ts=iso(30), who="b", verb="get", k="x", v=1)]
-    assert "s1.log as drafted: 1 line" in infer(CALLS, other, options="--join")
+    assert "s1.log as drafted: 1 line" in infer(CALLS, other, options="--join -v")
 
 
 @pytest.mark.slow
@@ -180,7 +180,8 @@ def test_logs_that_look_like_one_run_do_not_pass_apart() -> None:
             (13, [(30, "leader", 2), (31, "leader", 3)]),
         )
     ]
-    assert "If they are one run, it is violated" in (output := infer(*logs)) and "exit 3" in output
+    output = infer(*logs, options="-v")
+    assert "If they are one run, it is violated" in output and "exit 3" in output
     assert "exit 1" in infer(*logs, options="--join")
 
 
