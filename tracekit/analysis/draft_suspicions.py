@@ -5,8 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 
 from tracekit.analysis.causes.log_files import LogFiles
+from tracekit.analysis.draft_absences import Absences
 from tracekit.base.arrays import unique
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
@@ -15,6 +17,7 @@ from tracekit.inputs.read.drafts.witnesses.misreadings import Witness, misreadin
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.guesses import DRAFT, guesses_among
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 MANY = 20
@@ -32,12 +35,43 @@ def drafts_of(trace: Trace) -> list[MappingFile]:
 
 
 def sift_violations(
-    result: CheckResult, trace: Trace, is_read: Callable[[str], bool]
+    result: CheckResult,
+    trace: Trace,
+    is_read: Callable[[str], bool],
+    list_more: Callable[[], Sequence[Violation]],
 ) -> tuple[tuple[Violation, ...], str]:
     """Returns the plain violations of a check, and a clause that says why the others are in doubt.
 
     is_read: whether the check reads a field.
+    list_more: returns the violations, including those that the result only counts.
     """
+    listed = result.violations
+    repeats = [one for one in listed if _repeats_time(one, trace)]
+    witnesses = _witnesses(repeats[:1], trace, is_read)[0] if repeats else []
+    if not any(witness.line.is_prose for witness in witnesses):
+        return _sift_by_lines(result, trace, is_read)
+
+    # A program that prints two lines for each step may have a real fault further on.
+    every = list_more() if result.violations_total > len(listed) else listed
+    others = tuple(one for one in every if not _repeats_time(one, trace))
+    rest = replace(result, violations=others[: len(listed)], violations_total=len(others))
+    plain, reason = _sift_by_lines(rest, trace, is_read)
+    places = clean(" and ".join(witness.place for witness in witnesses))
+    return plain, reason or f"{places} have the same time, and may describe one step"
+
+
+def _repeats_time(violation: Violation, trace: Trace) -> bool:
+    """Whether an event other than a receive only has the logical time of the one before it."""
+    if violation.anomaly != "missing-increment":
+        return False
+    row = trace.find(violation.events[-1].event)
+    return row is not None and trace.kind[row] != Kind.RECEIVE
+
+
+def _sift_by_lines(
+    result: CheckResult, trace: Trace, is_read: Callable[[str], bool]
+) -> tuple[tuple[Violation, ...], str]:
+    """Does what `sift_violations` does, by reading each violation's lines once more."""
     witnesses = _witnesses(result.violations, trace, is_read)
     reasons = [next(misreadings(some, trace), "") for some in witnesses]
     first_reason = clean(next(filter(None, reasons), ""))
@@ -48,8 +82,17 @@ def sift_violations(
     # Lines that are misread in one violation may look plain in another by chance.
     shapes = [frozenset(one.line.template for one in some) for some in witnesses]
     doubted = {shape for shape, reason in zip(shapes, reasons, strict=True) if reason}
-    pairs = zip(result.violations, shapes, strict=True)
-    return tuple(violation for violation, shape in pairs if shape not in doubted), first_reason
+    drafts = drafts_of(trace)
+    absences = Absences(trace, result.violations_total, lambda text: any(_readings(text, drafts)))
+    plain = []
+    for violation, some, shape in zip(result.violations, witnesses, shapes, strict=True):
+        if shape in doubted:
+            continue
+        if reason := absences.doubt(violation, some):
+            first_reason = first_reason or clean(reason)
+        else:
+            plain.append(violation)
+    return tuple(plain), first_reason
 
 
 def _too_often(result: CheckResult, trace: Trace) -> str:

@@ -19,7 +19,7 @@ from tracekit.base.words import count, shorten
 from tracekit.checks.rules.gaps import Gaps
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
-from tracekit.results import CheckResult, Verdict
+from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.accounts import DRAFTED, Shape
 from tracekit.trace.excerpt import Mark
 from tracekit.trace.guesses import ANY_FIELD, PASS, RIVALS, Alternative, Guess, guesses_among
@@ -66,6 +66,8 @@ about."""
 
 MAX_EVENTS_TO_TRY = 100_000
 """A larger run is not checked a second time only to give advice."""
+MAX_SIFTED = 10_000
+"""Among this many violations of a drafted log, one is looked for that is not in doubt."""
 MAY_BE_MISREAD = "The log may have been misread"
 DECIDED = (Verdict.HOLDS, Verdict.VIOLATED)
 
@@ -143,7 +145,12 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
         again = weigh(judge(other, {result.check}), other, judge)
         return any(one.violations for one in again if one.check == result.check)
 
-    plain, evidence = sift_violations(result, trace, is_read)
+    def list_more() -> list[Violation]:
+        other = Execution(trace, replace(execution.options, listed=MAX_SIFTED))
+        again = (one for one in judge(other, {result.check}) if one.check == result.check)
+        return [violation for one in again for violation in one.violations]
+
+    plain, evidence = sift_violations(result, trace, is_read, list_more)
     if not evidence:
         return result
     if plain:

@@ -29,22 +29,29 @@ _NO_NAME = re.compile(
 )
 
 
-def labels_of(role: str) -> str:
+def labels_of(role: str, shortest: int = 0) -> str:
     """Returns an RE2 expression for the names of a role's columns.
 
-    ``logicaltime`` also matches ``logical_time``.
+    ``logicaltime`` also matches ``logical_time``. Names with fewer letters than `shortest` are
+    left out.
     """
     names = (
-        "[ _-]?".join(name) if len(name) > 4 else name for name in WORDS["columns"][role].split()
+        "[ _-]?".join(name) if len(name) > 4 else name
+        for name in WORDS["columns"][role].split()
+        if len(name) >= shortest
     )
     return rf"(?i)(?:^|[^\w.-])(?:{'|'.join(names)})"
 
 
+_LAMPORT_VALUE = rf"(?:[ _]?(?:clock|time|timestamp))?{_LINK}\d+(?:[,;)\]}}]|\s*$| [^mnµus]|\.\s)"
 CLOCKS = {
-    "lamport": rf"{labels_of('lamport')}(?:[ _]?(?:clock|time|timestamp))?{_LINK}\d+(?:[,;)\]}}]|\s*$| [^mnµus]|\.\s)",
+    "lamport": labels_of("lamport") + _LAMPORT_VALUE,
     "vclock": rf"""{labels_of("vclock")}{_LINK}[\[({{<] ?(?:["']?[\w.-]+["']? ?[:=] ?)?\d+[,; |]""",
 }
 """By field, an RE2 expression for a label with such a clock's value."""
+SPELLED_OUT = 4
+"""A shorter label is an abbreviation. Beside Raft, LC is a commit index and LT the last term."""
+CLOCKS_BESIDE_RAFT = CLOCKS | {"lamport": labels_of("lamport", SPELLED_OUT) + _LAMPORT_VALUE}
 
 
 def names_some_lock(text: str) -> bool:

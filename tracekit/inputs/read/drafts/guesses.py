@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from functools import cache, reduce
+from functools import cache, lru_cache, reduce
 from operator import getitem
 from typing import Any
 
@@ -115,6 +115,7 @@ def printed_structures(text: str, *, json: bool = False) -> list[range]:
     return structures
 
 
+@lru_cache(maxsize=1)
 def looks_like_raft(text: str) -> bool:
     """Whether a log has a line with both a numbered term and a word about elections."""
     election = f"(?i:{any_of('leads leader candidate @vote @election').pattern})"

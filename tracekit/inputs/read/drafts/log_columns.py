@@ -17,11 +17,13 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.naming import CLOCKS, CLOCKS_BESIDE_RAFT
 from tracekit.inputs.read.drafts.guesses import (
     UNIT_WORDS,
     has_word,
     is_named,
     is_since_1970,
+    looks_like_raft,
     meaning,
     plain_numbers,
     rank,
@@ -174,6 +176,17 @@ class LogColumns:
             MEANING,
             *(name for template in self.templates for name in template.expression.groups),
         }
+
+    @property
+    def is_raft_prose(self) -> bool:
+        """Whether it is read as sentences, and some are about Raft."""
+        has_sentences = any(" " in template.text for template in self.templates)
+        return has_sentences and not self.table.typed and looks_like_raft(self.text)
+
+    @property
+    def clock_labels(self) -> Mapping[str, str]:
+        """By field, an expression for a label with a logical clock's value."""
+        return CLOCKS_BESIDE_RAFT if self.is_raft_prose else CLOCKS
 
     def meant(self, *meanings: str) -> Bool:
         """Returns which rows match a template with one of the meanings."""

@@ -96,7 +96,7 @@ class Omissions:
     def _suspects(self) -> Iterator[tuple[str, Bool, str]]:
         """Yields a field that may be missing, the lines that may have it, and what those are."""
         without_clock = ~self._has(*CLOCKS) & ~self._meant("report", "summary")
-        for field, expression in CLOCKS.items():
+        for field, expression in self.parts[0].log.clock_labels.items():
             # If the draft maps this clock, an understood line without it shows another's, such as a
             # message's.
             rows = without_clock & self.left_out if field in self._targets() else without_clock

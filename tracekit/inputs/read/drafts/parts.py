@@ -16,7 +16,6 @@ from tracekit.base.arrays import Bool
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.accounts.naming import CLOCKS
 from tracekit.inputs.read.drafts.doubts import with_doubts, with_questions
 from tracekit.inputs.read.drafts.log_columns import Doubt, LogColumns, Tables, inline
 from tracekit.inputs.read.drafts.subjects.meanings import CALLS, Subject, Subjects, subjects_about
@@ -101,7 +100,7 @@ class Part:
             return False
         if self.subject.is_messages:
             # Without its label, any number that grows would pass for a Lamport clock.
-            is_labelled = matching(self.log.table.texts, CLOCKS["lamport"]).any()
+            is_labelled = matching(self.log.table.texts, self.log.clock_labels["lamport"]).any()
             return "vclock" in self.columns or ("lamport" in self.columns and bool(is_labelled))
         return not self.subject.is_calls or {"read", "write"} <= {*self.columns["f"].labels}
 

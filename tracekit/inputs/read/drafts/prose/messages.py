@@ -9,8 +9,9 @@ import re
 from collections import Counter
 from dataclasses import replace
 
+from tracekit.inputs.read.accounts.naming import SPELLED_OUT
 from tracekit.inputs.read.drafts.guesses import CLOCK
-from tracekit.inputs.read.drafts.prose.sentences import ARROW, Reading, Sentence, first
+from tracekit.inputs.read.drafts.prose.sentences import ARROW, BESIDE_RAFT, Reading, Sentence, first
 
 ARROWS = f"{ARROW}|<-+|←"
 
@@ -73,7 +74,10 @@ def _with_other_values(s: Sentence, reading: Reading) -> Reading:
     taken = {*reading.slots.values(), s.subject(reading)}
     for k, token in enumerate(s.tokens):
         if not token.variable:
-            if token.says("@lamport @vclock @time"):
+            is_abbreviation = len(token.text) < SPELLED_OUT and token.says("@lamport @vclock")
+            if is_abbreviation and BESIDE_RAFT in s.context:
+                label = ""
+            elif token.says("@lamport @vclock @time"):
                 if token.says("@lamport @vclock") or s.at(k - 1).says("@lamport"):
                     label = "lamport"
                 else:

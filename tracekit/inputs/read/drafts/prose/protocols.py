@@ -426,6 +426,11 @@ def queue(s: Sentence) -> Reading | None:
         return None
     name = s.labelled("queue", loose=True)
     member = first(s.labelled("@member"), s.like(NAME, action[1] + 1))
+    # In "sent a note to peer 2", the number names the other end.
+    if member and s.at(member - 1).says("@speaker") and s.at(member - 2).says("to from"):
+        return None
+    if s.is_count(member):
+        return None
     return Reading(*action, {"queue": None if name == action[1] else name, "element": member})
 
 
@@ -465,6 +470,8 @@ def call(s: Sentence) -> Reading | None:
     if re.match(r"[-=]*>|→", s.text):
         start_signs.append(0)
     _fill_operands(s, verb, f, slots, [*outcome_words, *start_signs])
+    if s.is_count(slots["key"]) or s.is_count(slots["value"]):
+        return None
 
     if f == "read":
         phrase = "_".join(token.words[-1] for token in s.tokens if token.words)

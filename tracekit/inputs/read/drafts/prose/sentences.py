@@ -42,6 +42,8 @@ LABELS = {*listed("@columns")}
 """Words that introduce a value."""
 LINKS = {*"=:#([{<", *listed("@links")}
 """Tokens that may come between a label and its value."""
+BESIDE_RAFT = "<raft>"
+"""In a sentence's context, this says that the log is about Raft."""
 ARROW = "[-=]+>|→"
 
 
@@ -226,6 +228,21 @@ class Sentence:
         )
         is_name = re.fullmatch(f"{PROCESS}|[A-Z]", self.at(position).text)
         return bool(is_name or is_number or self.at(position - 1).says("@speaker"))
+
+    def is_count(self, position: int | None) -> bool:
+        """Whether a token is a number before a plural noun, as in ``wrote 3 rows``."""
+        if position is None or not self.at(position).text.isdecimal():
+            return False
+        before = self.at(position - 1)
+        if before.text == "=" or before.says("@call_key @call_value @member"):
+            return False
+        noun = self.at(position + 1).text
+        is_label = self.at(position + 2).text == "=" or self.at(position + 2).variable
+        if is_label or not re.fullmatch(r"[a-z]{2,}[^siu]s", noun):
+            return False
+        # In "write x 3 succeeds", it is a verb.
+        forms = (noun, f"{noun[:-1]}d", f"{noun[:-1]}ed")
+        return not _says(forms, "@outcomes @returns @commits")
 
     def like(self, pattern: str, start: int = 0) -> int | None:
         """Finds the first token from `start` on that matches as a whole."""

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.vector_clocks import parse_clock
+from tracekit.inputs.read.accounts.naming import SPELLED_OUT
 from tracekit.inputs.read.drafts.guesses import has_word, is_named, words
 from tracekit.inputs.read.drafts.log_columns import Strings, inline
 from tracekit.inputs.read.drafts.subjects.parties import (
@@ -152,6 +153,8 @@ class Clocks:
     def _is_named(self, path: str, target: str) -> bool:
         if target == "vclock" and path in self.log.slots:
             return any(has_word(template.text, "@vclock @time") for template in self.log.templates)
+        if target == "lamport" and len(path) < SPELLED_OUT and self.log.is_raft_prose:
+            return False
         if target == "lamport" and not self.parties.kind:  # a plain `clock` may be a processor's
             return is_named(path, target) and words(path) != ["clock"]
         return is_named(path, target)

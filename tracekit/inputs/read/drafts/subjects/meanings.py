@@ -13,7 +13,14 @@ import numpy as np
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, count
-from tracekit.inputs.read.drafts.guesses import CLOCK, RAFT_EVENTS, has_word, is_named, words
+from tracekit.inputs.read.drafts.guesses import (
+    CLOCK,
+    RAFT_EVENTS,
+    has_word,
+    is_named,
+    looks_like_raft,
+    words,
+)
 from tracekit.inputs.read.drafts.log_columns import (
     ONLY_EVENTS,
     LogColumns,
@@ -25,7 +32,14 @@ from tracekit.inputs.read.drafts.log_columns import (
 )
 from tracekit.inputs.read.drafts.prose import messages as message_readers
 from tracekit.inputs.read.drafts.prose import protocols as readers
-from tracekit.inputs.read.drafts.prose.sentences import Reader, Sentence, mine, sentences_of, unread
+from tracekit.inputs.read.drafts.prose.sentences import (
+    BESIDE_RAFT,
+    Reader,
+    Sentence,
+    mine,
+    sentences_of,
+    unread,
+)
 from tracekit.inputs.read.drafts.subjects import calls
 from tracekit.inputs.read.drafts.subjects import protocol_columns as protocols
 from tracekit.inputs.read.drafts.subjects.exchange import Exchange
@@ -92,6 +106,8 @@ class Subjects:
 
     def __init__(self, log: LogColumns) -> None:
         context = {word for path in log.paths for word in words(path)}
+        if looks_like_raft(log.text):
+            context.add(BESIDE_RAFT)
         paths = [path for path in log.paths if _is_message(log, path)]
         self.messages = {path: sentences_of(log.table.column(path), context) for path in paths}
         self.prose = [path for path in paths if _is_prose(log, path)]

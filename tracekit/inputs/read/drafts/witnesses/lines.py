@@ -42,6 +42,11 @@ class WitnessLine:
     positions: Mapping[str, Sequence[int]]
     carried: tuple[str, ...]
 
+    @property
+    def is_prose(self) -> bool:
+        """Whether its meaning was guessed from a sentence, and not from a record's label."""
+        return bool(re.search("[ {]", self.template))
+
     def unused(self) -> list[int]:
         """Returns the positions of the tokens that give no field."""
         used = {k for some in self.positions.values() for k in some}

@@ -11,9 +11,10 @@ from itertools import combinations
 from typing import Any, NamedTuple
 
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
-from tracekit.inputs.read.drafts.guesses import CLOCK, listed
+from tracekit.inputs.read.drafts.guesses import CLOCK, has_word, listed
 from tracekit.inputs.read.drafts.witnesses.lines import WitnessLine
 from tracekit.inputs.read.language.message_templates import DURATION
+from tracekit.inputs.read.mappings.rows.table import FILE, PATH
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -65,6 +66,8 @@ def misreadings(witnesses: Sequence[Witness], trace: Trace) -> Iterator[str]:
             yield from _second_values(witness)
     yield from _longer_names(witnesses)
     yield from _strangers(witnesses, trace.processes)
+    for one, other in combinations(witnesses, 2):
+        yield from _different_speakers(one, other)
     steps = [witness for witness in witnesses if witness.is_step]
     for one, other in combinations(steps, 2):
         yield from _dropped_differences(one, other)
@@ -232,6 +235,25 @@ def _unexplained_values(witness: Witness) -> dict[str, str]:
         if label.words and not is_measure and not is_harmless:
             values[label.text] = value
     return values
+
+
+def _different_speakers(one: Witness, other: Witness) -> Iterator[str]:
+    """A file is taken for one process if its names have no digits, as in ``ann delivered m1``."""
+    if one.process != other.process or one.line.columns.get("process") not in (FILE, PATH):
+        return
+    words, other_words = (witness.line.template.split() for witness in (one, other))
+    if len(words) != len(other_words):
+        return
+    differing = [k for k, word in enumerate(words) if word != other_words[k]]
+    if len(differing) != 1:
+        return
+
+    # A name comes before the verb. Any other word may be a value, or another way to say the same.
+    (position,) = differing
+    verbs = [k for k, word in enumerate(words) if has_word(word, "@verbs @calls")]
+    names = (words[position], other_words[position])
+    if verbs and position < verbs[0] and not has_word(" ".join(names), "@levels"):
+        yield f"the draft takes `{names[0]}` and `{names[1]}` for one process"
 
 
 def _hearsay(one: Witness, other: Witness) -> Iterator[str]:

@@ -1,0 +1,82 @@
+"""Guesses that would accuse a correct run, each beside a violation that must stand."""
+
+import pytest
+
+from tests.laws.drafted import analyze
+
+
+def check(folder, text):
+    lines = [f"08:{k // 60:02}:{k % 60:02} {line}" for k, line in enumerate(text.split("/"))]
+    return analyze(folder, {"run.log": lines})
+
+
+@pytest.mark.parametrize(("label", "code"), [("LT=", 0), ("lc: ", 0), ("lamport=", 1)])
+def test_beside_raft_an_abbreviation_is_not_a_clock(tmp_path, label, code):
+    lines = ["n1 became leader in term 1", "n2 became leader in term 2"]
+    lines += [f"n2 sent a probe to n1 {label}{value}" for value in (4, 5, 6, 2)]
+    assert check(tmp_path, "/".join(lines)).exit_code == code
+
+
+def test_an_abbreviation_is_a_clock_in_other_logs(tmp_path):
+    lines = [f"n2 sent a probe to n1 LT={value}" for value in (4, 5, 6, 2)]
+    assert check(tmp_path, "/".join(lines))["clock.lamport"].violations
+
+
+@pytest.mark.parametrize("rounds", [2, 40])
+@pytest.mark.parametrize(
+    ("last", "code"),
+    [
+        ("P1 rests, Lamport clock 500", 3),
+        ("P1 rests, Lamport clock 500/P1 rests, Lamport clock 400", 1),
+        ("P1 sent m99 to P2, Lamport clock 500/P2 received m99 from P1, Lamport clock 500", 1),
+        ("P2 rests, Lamport clock 500/P2 received m0 from P1, Lamport clock 500", 1),
+    ],
+)
+def test_two_lines_of_one_step_neither_accuse_nor_hide_a_fault(tmp_path, rounds, last, code):
+    lines = ["P1 sent m0 to P2, Lamport clock 1"]
+    for k in range(1, rounds + 1):
+        lines.append(f"P1 packs a box, Lamport clock {2 * k}")
+        lines.append(f"P1 sent m{k} to P2, Lamport clock {2 * k}")
+        lines.append(f"P2 received m{k} from P1, Lamport clock {2 * k + 1}")
+    assert check(tmp_path, "/".join([*lines, last])).exit_code == code
+
+
+HISTORY = "client1 write x 1/client2 read x 1/"
+APPLIES = "n1 applied command a1 at index 1/n1 applied command a2 at index 2/"
+SKIPS = APPLIES + "n2 applied command a1 at index 1/{}/n2 applied command a3 at index 3"
+ELEMENTS = "p1 enqueued m1/c1 dequeued m1/"
+
+
+@pytest.mark.parametrize(
+    ("text", "is_violated"),
+    [
+        (HISTORY + "client2 read x 64 bytes", False),
+        (HISTORY + "client2 read x 64 succeeds", True),
+        (ELEMENTS + "c1 dequeued 4 parcels", False),
+        (ELEMENTS + "c1 received a hello from node 4", False),
+        (ELEMENTS + "c1 dequeued m4 from node 4", True),
+        ("ann broadcast m1/ann delivered m1/bob delivered m1", False),
+        ("member ann broadcast m1/member ann delivers m1/member bob delivers m1", False),
+        ("ann broadcast m1/ann delivered m1/ann delivered m1", True),
+    ],
+)
+def test_counts_and_names_are_not_mistaken(tmp_path, text, is_violated):
+    assert (check(tmp_path, text).exit_code == 1) == is_violated
+
+
+@pytest.mark.parametrize(
+    ("text", "code"),
+    [
+        (HISTORY + "client1 bumps it to 27/client2 read x 27", 3),
+        (HISTORY + "client1 naps for 270/client2 read x 27", 1),
+        (HISTORY + "client2 read x 27/client2 is puzzled by 27", 1),
+        (ELEMENTS + "p1 files m2/c1 dequeued m2", 3),
+        (ELEMENTS + "p1 files m3/c1 dequeued m2", 1),
+        (SKIPS.format("n2 jumps ahead"), 3),
+        (SKIPS.format("n1 jumps ahead"), 1),
+        ("n2 hums/n2 hums/" + SKIPS.format("n2 hums"), 1),
+        ("n1 broadcast m1/n1 delivered m1/n2 delivered m1/n2 is born anew/n2 delivered m1", 3),
+    ],
+)
+def test_an_event_is_not_missing_if_an_unread_line_may_be_it(tmp_path, text, code):
+    assert check(tmp_path, text).exit_code == code
