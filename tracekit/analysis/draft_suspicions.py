@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from tracekit.analysis.causes.log_files import LogFiles
-from tracekit.analysis.draft_absences import Absences
+from tracekit.analysis.draft_absences import WITHOUT_ORIGIN, WITHOUT_STEP, Absences
 from tracekit.base.arrays import unique
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
@@ -46,13 +46,20 @@ def sift_violations(
     list_more: returns the violations, including those that the result only counts.
     """
     listed = result.violations
+    has_more = result.violations_total > len(listed)
     repeats = [one for one in listed if _repeats_time(one, trace)]
     witnesses = _witnesses(repeats[:1], trace, is_read)[0] if repeats else []
     if not any(witness.line.is_prose for witness in witnesses):
-        return _sift_by_lines(result, trace, is_read)
+        plain, reason = _sift_by_lines(result, trace, is_read)
+        absences = (*WITHOUT_ORIGIN, *WITHOUT_STEP)
+        if not plain and has_more and all(one.anomaly in absences for one in listed):
+            hidden = tuple(one for one in list_more() if one.anomaly not in absences)
+            rest = replace(result, violations=hidden[: len(listed)])
+            plain, _ = _sift_by_lines(rest, trace, is_read)
+        return plain, reason
 
     # A program that prints two lines for each step may have a real fault further on.
-    every = list_more() if result.violations_total > len(listed) else listed
+    every = list_more() if has_more else listed
     others = tuple(one for one in every if not _repeats_time(one, trace))
     rest = replace(result, violations=others[: len(listed)], violations_total=len(others))
     plain, reason = _sift_by_lines(rest, trace, is_read)

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.laws.drafted import analyze
+from tracekit.errors import TracekitError
 
 
 def check(folder, text):
@@ -29,16 +30,34 @@ def test_an_abbreviation_is_a_clock_in_other_logs(tmp_path):
         ("P1 rests, Lamport clock 500", 3),
         ("P1 rests, Lamport clock 500/P1 rests, Lamport clock 400", 1),
         ("P1 sent m99 to P2, Lamport clock 500/P2 received m99 from P1, Lamport clock 500", 1),
-        ("P2 rests, Lamport clock 500/P2 received m0 from P1, Lamport clock 500", 1),
     ],
 )
 def test_two_lines_of_one_step_neither_accuse_nor_hide_a_fault(tmp_path, rounds, last, code):
-    lines = ["P1 sent m0 to P2, Lamport clock 1"]
+    lines = []
     for k in range(1, rounds + 1):
         lines.append(f"P1 packs a box, Lamport clock {2 * k}")
         lines.append(f"P1 sent m{k} to P2, Lamport clock {2 * k}")
         lines.append(f"P2 received m{k} from P1, Lamport clock {2 * k + 1}")
     assert check(tmp_path, "/".join([*lines, last])).exit_code == code
+
+
+def test_a_receive_must_advance_the_clock(tmp_path):
+    lines = [f"P1 sent m{k} to P2, Lamport clock {k}" for k in range(1, 13)]
+    lines += [f"P2 received m{k} from P1, Lamport clock {min(50 + k, 61)}" for k in range(1, 13)]
+    (violation,) = check(tmp_path, "/".join(lines))["clock.lamport"].violations
+    assert violation.anomaly == "missing-increment"
+
+
+def test_a_count_is_not_a_value_even_if_all_lines_have_one(tmp_path):
+    with pytest.raises(TracekitError, match="unknown file format"):
+        check(tmp_path, "/".join(["client1 write x 5 rows", "client2 read x 7 rows"] * 2))
+
+
+def test_many_excused_reads_do_not_hide_a_stale_one(tmp_path):
+    lines = [f"client1 picks {100 + k}/client2 read a{k} {100 + k}" for k in range(21)]
+    lines += [f"client1 write z {k}/client2 read z {k}" for k in range(40)]
+    assert check(tmp_path, "/".join(lines)).exit_code == 3
+    assert check(tmp_path, "/".join([*lines, "client1 read z 3"])).exit_code == 1
 
 
 HISTORY = "client1 write x 1/client2 read x 1/"

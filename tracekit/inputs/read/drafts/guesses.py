@@ -137,6 +137,14 @@ def words(name: str) -> list[str]:
     return split_words(last)
 
 
+def is_plural(word: str) -> bool:
+    """Whether a word looks like a plural noun, and not like the verb in ``write x 3 succeeds``."""
+    if not re.fullmatch(r"[a-z]{2,}[^siu]s", word):
+        return False
+    forms = (word, f"{word[:-1]}d", f"{word[:-1]}ed")
+    return not any(map(any_of("@outcomes @returns @commits").fullmatch, forms))
+
+
 def outcome_of(text: str) -> str | None:
     """Returns ok, fail or info if a word or an HTTP status says how a call ended."""
     if MISSING.fullmatch(text) or text.lower() in listed("@succeeded") or is_negated_error(text):

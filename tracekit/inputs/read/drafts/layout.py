@@ -5,10 +5,18 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
+from itertools import pairwise
 
 from tracekit.inputs.parse.times.looks import DATES
 from tracekit.inputs.parse.times.spellings import TIMES
-from tracekit.inputs.read.drafts.guesses import any_of, is_named, outcome_of, printed_structures
+from tracekit.inputs.read.drafts.guesses import (
+    any_of,
+    has_word,
+    is_named,
+    is_plural,
+    outcome_of,
+    printed_structures,
+)
 from tracekit.inputs.read.mappings.rows.table import PAIRS
 
 PROCESS = r"[A-Za-z]+[-_]?\d{1,3}"
@@ -276,6 +284,9 @@ def _words_pattern(rests: Sequence[str], names: Counter[str]) -> str:
     columns = [[tokens[position] for tokens in alike] for position in range(length)]
     if not all(map(_is_regular, columns)):  # the messages are of different kinds
         return ""
+    for word, following in pairwise(alike[0]):
+        if word.isdecimal() and is_plural(following) and has_word(rests[0], "@calls"):
+            return ""  # As a column, the count in "wrote 3 rows" would pass for a value.
 
     written = []
     before = ""

@@ -14,6 +14,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from itertools import compress
 from typing import NamedTuple
 
 import pyarrow as pa
@@ -52,6 +53,7 @@ class Step(NamedTuple):
 
 def guess_raft_lines(logs: Mapping[str, Sequence[str]]) -> list[str]:
     """Returns options that work together, the most important first. logs: the lines by file."""
+    logs = {file: _relevant_lines(log) for file, log in logs.items()}
     lines = [line for log in logs.values() for line in log]
     banner = next((one for one in NEW_RUNS if any(line.startswith(one) for line in lines)), "")
     steps: dict[str, dict[str, list[Step]]] = {verb: {} for verb in VERBS}
@@ -74,11 +76,16 @@ def guess_raft_lines(logs: Mapping[str, Sequence[str]]) -> list[str]:
     return [f"{banner} => new-run", *options] if banner else options
 
 
+def _relevant_lines(lines: Sequence[str]) -> list[str]:
+    """Returns the lines that speak of elections, or may begin a test."""
+    expression = "|".join([ELECTION, *map(re.escape, NEW_RUNS)])
+    return list(compress(lines, matching(pa.array(lines, pa.string()), expression)))
+
+
 def _propose(lines: Sequence[str], *, has_many_files: bool) -> Iterator[tuple[str, str]]:
     """Yields each option with its verb, unless it also matches a line with another meaning."""
-    texts = pa.array(lines, pa.string())
-    relevant = filter(is_sentence, texts.filter(matching(texts, ELECTION)).to_pylist())
-    by_shape = {shorten_values(message): message for message in map(message_of, relevant)}
+    sentences = filter(is_sentence, lines)
+    by_shape = {shorten_values(message): message for message in map(message_of, sentences)}
     messages = sorted(by_shape.values(), key=len)[:MAX_MESSAGES]
 
     verbs = []
@@ -143,7 +150,7 @@ def _read_steps(option: str, logs: Mapping[str, Sequence[str]], banner: str) -> 
         for line, fields in zip(lines, _match(option, lines), strict=True):
             if banner and line.startswith(banner):
                 test += 1
-            if re.fullmatch(r"[0-9]{1,18}", fields.get("term", "")):
+            if fields and re.fullmatch(r"[0-9]{1,18}", fields["term"]):
                 process = fields.get("process", file)
                 cluster = (test, fields.get("group", ""))
                 yield Step(process, fields.get("candidate", process), int(fields["term"]), cluster)

@@ -21,7 +21,7 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.parse.regex.runs import group_alike
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.words import WORDS, split_words
-from tracekit.inputs.read.drafts.guesses import CLOCK, any_of, listed, printed_structures
+from tracekit.inputs.read.drafts.guesses import CLOCK, any_of, is_plural, listed, printed_structures
 from tracekit.inputs.read.drafts.layout import PROCESS
 from tracekit.inputs.read.language.message_templates import (
     DURATION,
@@ -116,6 +116,17 @@ class Sentence:
     text: str
     tokens: tuple[Token, ...]
     context: Collection[str]
+
+    def read_with(self, read: Reader) -> Reading | None:
+        """Returns what a reader finds in the sentence, and who acts."""
+        if read not in self._readings:
+            self._readings[read] = _with_subject(self, read(self))
+        return self._readings[read]
+
+    @cached_property
+    def _readings(self) -> dict[Reader, Reading | None]:
+        """What `read_with` has returned so far."""
+        return {}
 
     def at(self, position: int) -> Token:
         """Returns a token, or an empty one if the position is out of range."""
@@ -236,13 +247,8 @@ class Sentence:
         before = self.at(position - 1)
         if before.text == "=" or before.says("@call_key @call_value @member"):
             return False
-        noun = self.at(position + 1).text
         is_label = self.at(position + 2).text == "=" or self.at(position + 2).variable
-        if is_label or not re.fullmatch(r"[a-z]{2,}[^siu]s", noun):
-            return False
-        # In "write x 3 succeeds", it is a verb.
-        forms = (noun, f"{noun[:-1]}d", f"{noun[:-1]}ed")
-        return not _says(forms, "@outcomes @returns @commits")
+        return not is_label and is_plural(self.at(position + 1).text)
 
     def like(self, pattern: str, start: int = 0) -> int | None:
         """Finds the first token from `start` on that matches as a whole."""
@@ -392,13 +398,13 @@ def sentences_of(messages: Values, context: Collection[str]) -> list[Sentence]:
     texts = [
         text.strip().partition("\n")[0][:1000] for text in messages.distinct.take(first).to_pylist()
     ]
-    return [Sentence(text, _tokens_of(text), context) for text in texts]
+    return [_parse(text, frozenset(context)) for text in texts]
 
 
 @lru_cache(maxsize=MAX_SHAPES)
-def _tokens_of(text: str) -> tuple[Token, ...]:
-    """Returns a message's tokens. They are needed again for each subject and each group of logs."""
-    return tuple(tokenize(text))
+def _parse(text: str, context: frozenset[str]) -> Sentence:
+    """Returns a message as a sentence. It is needed again for each subject and group of logs."""
+    return Sentence(text, tuple(tokenize(text)), context)
 
 
 def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
@@ -408,7 +414,7 @@ def mine(sentences: Sequence[Sentence], read: Reader) -> list[Template]:
     match a sentence with another meaning or more values, that sentence gets an exact template ahead
     of it.
     """
-    readings = [_with_subject(sentence, read(sentence)) for sentence in sentences]
+    readings = [sentence.read_with(read) for sentence in sentences]
     texts = dict(enumerate(sentence.text for sentence in sentences))
     templates: list[Template] = []
     fitted: dict[int, Template] = {}
