@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping
-from functools import cache, reduce
+from functools import cache, lru_cache, reduce
 from operator import getitem
 from typing import Any
 
@@ -115,6 +115,7 @@ def printed_structures(text: str, *, json: bool = False) -> list[range]:
     return structures
 
 
+@lru_cache(maxsize=1)
 def looks_like_raft(text: str) -> bool:
     """Whether a log has a line with both a numbered term and a word about elections."""
     election = f"(?i:{any_of('leads leader candidate @vote @election').pattern})"
@@ -134,6 +135,14 @@ def words(name: str) -> list[str]:
     if last in ("id", "name", "ip"):  # these need the previous part to mean anything
         last = f"{before.rpartition('.')[2]}_{last}"
     return split_words(last)
+
+
+def is_plural(word: str) -> bool:
+    """Whether a word looks like a plural noun, and not like the verb in ``write x 3 succeeds``."""
+    if not re.fullmatch(r"[a-z]{2,}[^siu]s", word):
+        return False
+    forms = (word, f"{word[:-1]}d", f"{word[:-1]}ed")
+    return not any(map(any_of("@outcomes @returns @commits").fullmatch, forms))
 
 
 def outcome_of(text: str) -> str | None:
