@@ -21,7 +21,7 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.recognize.choice import as_options
 from tracekit.inputs.whole.runs import Inputs, unjoined_logs
 from tracekit.report.ci.outcome import CheckedRun, Outcome
-from tracekit.report.drafts import is_fruitless_draft
+from tracekit.report.terminal import is_fruitless_draft
 from tracekit.results import Verdict
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.memory import limited_to
@@ -143,8 +143,8 @@ def _select_unknown_logs(inputs: Inputs, sources: Files) -> dict[str, TracekitEr
         for path, error in inputs.errors.items()
         if error.kind is ErrorKind.UNKNOWN_FORMAT and path in sources.paths
     }
-    if not errors:
-        return {}
+    if not errors or any(error.note for path, error in inputs.errors.items() if path not in errors):
+        return {}  # Another error has the summary of all these logs.
     from tracekit.cli.unchecked import are_logs
 
     return errors if are_logs([sources.paths[path] for path in errors]) else {}

@@ -13,18 +13,18 @@ from pathlib import Path
 from tracekit.analysis.summary.layout import SCREEN, lay_out
 from tracekit.analysis.summary.model import LogSummary
 from tracekit.analysis.summary.unread import summarize_files
-from tracekit.base.words import clean, count
+from tracekit.base.words import clean, count, shorten
 from tracekit.cli.delivery import Delivery, Report, warn
 from tracekit.cli.text import style, width
 from tracekit.errors import TracekitError
 from tracekit.inputs.lines.files import choose_logs, looks_like_log
 from tracekit.inputs.recognize.suggestions import LogShapes
-from tracekit.report.blocks import verdict_block
 from tracekit.report.ci.outcome import CheckedRun
+from tracekit.report.finding import verdict_block
 from tracekit.report.terminal import NO_VERDICT
 from tracekit.results import Verdict
 
-MAX_NAMES = 36
+MAX_NAMES = 42
 SAMPLE = 5
 FRAME = 4
 """The empty lines between the blocks, and the last line."""
@@ -114,4 +114,6 @@ def are_logs(paths: Sequence[Path]) -> bool:
 def name_files(files: Sequence[str]) -> str:
     """Lists some files, or counts them if their names are too long."""
     names = ", ".join(files)
-    return names if len(names) <= MAX_NAMES or len(files) == 1 else count(len(files), "file")
+    if len(names) <= MAX_NAMES or len(files) == 1:
+        return names
+    return f"{shorten(files[0], MAX_NAMES - 15)} and {len(files) - 1:,} more"

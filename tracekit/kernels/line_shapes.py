@@ -9,7 +9,12 @@ from .characters import ZERO
 
 OTHER, LETTER, DIGIT = range(3)
 """The classes of bytes. A run is a sequence of letters and digits."""
+HEX_LETTER = 4
+"""Only `hash_words` tells these from other letters."""
 ANY_LETTER = ord("a")
+FACTOR = 251
+HASH_BITS = (1 << 55) - 1
+"""A hash times `FACTOR` still fits a signed integer."""
 
 
 @kernel
@@ -44,3 +49,28 @@ def shorten_runs(
                 run_start = end
                 seen = OTHER
         offsets_out[row + 1] = end
+
+
+@kernel
+def hash_words(text: Bytes, offsets: Int64, classes: Bytes, hashes: Int64) -> None:
+    """Hashes the words of each string: its runs without a digit that are no hexadecimal ids."""
+    for row in range(len(hashes)):
+        at = offsets[row]
+        stop = offsets[row + 1]
+        of_words = 0
+        while at < stop:
+            run_start = at
+            with_run = of_words
+            seen = OTHER
+            while at < stop and classes[text[at]] != OTHER:
+                with_run = (with_run * FACTOR + text[at]) & HASH_BITS
+                seen |= classes[text[at]]
+                at += 1
+            length = at - run_start
+            is_id = seen == HEX_LETTER and (length == 4 or length > 5)
+            if length > 0 and seen & DIGIT == 0 and not is_id:
+                of_words = (with_run * FACTOR + 1) & HASH_BITS
+            if at < stop and text[at] >= 128:  # Any other alphabet is hashed as it is.
+                of_words = (of_words * FACTOR + text[at]) & HASH_BITS
+            at += 1
+        hashes[row] = of_words

@@ -8,8 +8,7 @@ from itertools import groupby
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Quote, Stall, State
 from tracekit.base.words import clean, listed, shorten, wrapped
-from tracekit.report.blocks import LABEL
-from tracekit.report.finding import Style
+from tracekit.report.finding import LABEL, Style
 from tracekit.results import Verdict
 from tracekit.trace.run import PROGRESS
 

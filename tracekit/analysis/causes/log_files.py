@@ -1,1 +1,2 @@
 from tracekit.inputs.lines.files import LogFiles as LogFiles
+from tracekit.inputs.lines.files import as_quoted as as_quoted

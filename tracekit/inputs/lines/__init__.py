@@ -4,6 +4,7 @@
     texts.py      opens a file, or each container in it, and hands out its lines in pieces
     table.py      the columns of some lines, each computed when it is first used
     times.py      the time of each line
+    shapes.py     its words
     levels.py     its level
     records.py    its keys, if it is JSON or logfmt
     stacks.py     the line that a stack trace belongs to

@@ -22,9 +22,16 @@ _TESTERS_LINE = r"^\s+(?:\w+\.go:\d+: |--- |\.\.\. Passed)"
 
 def find_heads(lines: pa.Array) -> Int64:
     """Returns, for each line, the position of the line that it belongs to. That may be its own."""
-    positions = np.arange(len(lines))
-    if not matching(lines, rf"^(?:\s|{_IN_STACK}|{_EXCEPTION}|{_TRACEBACK})").any():
-        return positions
+    continues = np.zeros(len(lines), np.bool_)
+    is_unusual = matching(lines, rf"^(?:\s|{_IN_STACK}|{_EXCEPTION}|{_TRACEBACK})")
+    if is_unusual.any():  # Only these lines and their neighbors need a closer look.
+        near = np.flatnonzero(is_unusual | np.roll(is_unusual, 1) | np.roll(is_unusual, -1))
+        continues[near] = _find_continuations(lines.take(near))
+    heads: Int64 = np.maximum.accumulate(np.where(continues, 0, np.arange(len(lines))))
+    return heads
+
+
+def _find_continuations(lines: pa.Array) -> Bool:
     is_exception = matching(lines, _EXCEPTION)
     is_traceback = matching(lines, _TRACEBACK)
     continues = matching(lines, _IN_STACK) | (is_exception & ~_of_line_above(is_exception))
@@ -33,15 +40,14 @@ def find_heads(lines: pa.Array) -> Int64:
 
     # Indentation counts only below a timestamp or in a stack trace, since some logs indent all lines.
     is_indented = matching(lines, r"^\s")
-    margin = np.maximum.accumulate(np.where(is_indented, 0, positions))
+    margin = np.maximum.accumulate(np.where(is_indented, 0, np.arange(len(lines))))
     ends_traceback = _of_line_above(is_indented & is_traceback[margin])
     unclear = np.flatnonzero((is_indented | ends_traceback) & ~continues & ~is_traceback)
     above = margin[unclear]
     may_continue = (continues | is_traceback | ends_traceback)[above]
     may_continue |= matching(lines.take(above), STAMPED)
     continues[unclear] = may_continue & ~matching(lines.take(unclear), f"{STAMPED}|{_TESTERS_LINE}")
-    heads: Int64 = np.maximum.accumulate(np.where(continues, 0, positions))
-    return heads
+    return continues
 
 
 def _of_line_above(flags: Bool) -> Bool:

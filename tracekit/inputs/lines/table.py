@@ -18,27 +18,19 @@ from functools import cached_property
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.inputs.lines.levels import read_levels
 from tracekit.inputs.lines.records import message_first, read_records
+from tracekit.inputs.lines.shapes import find_shapes
 from tracekit.inputs.lines.stacks import find_heads
 from tracekit.inputs.lines.times import LineTimes, read_times, without_time
-from tracekit.inputs.parse.times.stamps import MONTHS
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.trace.columns import matching
 
-SHAPE_LENGTH = 240
 MAX_MESSAGE = 100_000
 """Of a longer line, only the start and the end are quoted."""
-_WORDS_OF_DATES = (
-    rf"\b(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun),? (?:# )?)?(?:{'|'.join(MONTHS)})[ /-]#"
-    r"|# (?:UTC|[AP]M)\b|^\[? ?# [mu]?s\b|#µs"
-)
-"""Matches what is left of a time once its numbers are masked."""
 
 
 @immutable
@@ -62,10 +54,7 @@ class LineTable:
     @cached_property
     def shapes(self) -> Values:
         """The words of each line, without punctuation and without any word that has a digit."""
-        masked = mask(self.texts)
-        words = pc.replace_substring_regex(masked.distinct, _WORDS_OF_DATES, " ")
-        words = pc.utf8_trim_whitespace(pc.replace_substring_regex(words, r"\PL+", " "))
-        return Values.of_texts(pc.utf8_slice_codeunits(words, 0, SHAPE_LENGTH)).take(masked.codes)
+        return find_shapes(self.texts)
 
     @cached_property
     def times(self) -> LineTimes:

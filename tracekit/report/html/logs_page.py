@@ -66,7 +66,7 @@ def write_logs_page(
     text = load_template("logs_page.html").render(
         summary=summary,
         sections=sections,
-        advice=advice,
+        advice="" if lines == "none" else advice,
         blocks=[listed[start : start + BLOCK] for start in range(0, len(listed), BLOCK)],
         listed=len(listed),
         linked=cited.intersection(line.source for line in listed),
