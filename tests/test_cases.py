@@ -36,10 +36,13 @@ def test_a_case(
         ]
         assert "other" not in codes
         assert "other" not in result["trace"]["set_aside"]["codes"]
-    if "says" in case or "never_says" in case:
+    if case.keys() & {"says", "never_says", "max_lines"}:
         with pytest.raises(SystemExit):
             main(["analyze", *case["run"]])
-        output = " ".join("".join(capsys.readouterr()).split())
+        printed = "".join(capsys.readouterr())
+        if "max_lines" in case:
+            assert len(printed.splitlines()) <= case["max_lines"]
+        output = " ".join(printed.split())
         assert all(phrase in output for phrase in case.get("says", ()))
         assert not any(phrase in output for phrase in case.get("never_says", ()))
     witnesses = {

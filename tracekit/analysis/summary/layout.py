@@ -111,7 +111,8 @@ def _without_repeats(blocks: Blocks, wording: Wording, width: int) -> Blocks:
     parts = {one.source: part for part, one in blocks if part is not Part.LAST}
     shorter = dict(blocks)
     for (part, one), rows in blocks.items():
-        if part is Part.LAST and len(rows) > 1 and one.source in parts:
+        is_long = len(rows) > (1 if parts.get(one.source) in TROUBLE else SHORT)
+        if part is Part.LAST and is_long and one.source in parts:
             pointer = replace(one, text=f"(see {parts[one.source]})", details=())
             shorter[part, one] = wording.wrap(pointer, width, 1)
     return shorter
