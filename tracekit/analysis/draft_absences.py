@@ -93,7 +93,8 @@ class Absences:
 
     def _are_by(self, processes: Sequence[str], path: Path, texts: pa.Array) -> Bool:
         """Returns which lines name one of some processes, or are in a file of its own."""
-        source = self.trace.columns["source"]
+        source = self.trace.get("source")
+        assert source is not None, "the witnesses have their places from it"
         writers = unique(self.trace.process[source.array == source.code(self.files.name(path))])
         if len(writers) == 1:
             return np.full(len(texts), self.trace.processes[writers[0]] in processes)

@@ -18,7 +18,7 @@ from tracekit.inputs.parse.times.finding import TIMESTAMP
 from tracekit.inputs.read.drafts.guesses import is_named, looks_like_raft
 from tracekit.inputs.read.drafts.line_shapes import VALUE, LineShape, find_shapes, is_sentence
 from tracekit.inputs.read.drafts.log_columns import inline
-from tracekit.inputs.read.drafts.raft_lines import ELECTION, guess_raft_lines
+from tracekit.inputs.read.drafts.prose.raft_lines import ELECTION, guess_raft_lines
 from tracekit.inputs.read.language.verbs import describe_verbs
 from tracekit.inputs.read.mappings.rows.runner_headers import strip_headers
 from tracekit.trace.parquet import MAGIC

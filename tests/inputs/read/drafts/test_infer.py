@@ -636,3 +636,9 @@ def test_very_long_lines_are_drafted_quickly(tmp_path: Path, long: str) -> None:
     path = tmp_path / "long.log"
     path.write_text(long * 50_000 + "\n" + (long * (4000 // len(long)) + "\n") * 100)
     assert not draft([path]).checkable
+
+
+def test_a_long_log_whose_lines_end_in_carriage_returns_is_drafted(tmp_path):
+    lines = [f"n{k % 2} became leader in term {min(k, 298)}\r" for k in range(1, 300)]
+    (tmp_path / "run.log").write_bytes("".join(lines).encode())
+    assert tracekit.analyze(tmp_path / "run.log").exit_code == 1

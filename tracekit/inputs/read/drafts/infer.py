@@ -261,7 +261,8 @@ def _start_of(path: Path) -> bytes:
 
     It may be larger than memory.
     """
-    return read_start(path, 2 * MAX_BYTES + 8).text
+    text = read_start(path, 2 * MAX_BYTES + 8).text
+    return text if b"\n" in text else text.replace(b"\r", b"\n")
 
 
 def _sample(data: bytes, size: int) -> bytes:
