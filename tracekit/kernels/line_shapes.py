@@ -5,7 +5,7 @@ from __future__ import annotations
 from tracekit.base.arrays import Bytes, Int64
 from tracekit.kernels.engine import kernel
 
-from .characters import ZERO
+from .characters import SPACE, ZERO
 
 OTHER, LETTER, DIGIT = range(3)
 """The classes of bytes. A run is a sequence of letters and digits."""
@@ -58,6 +58,7 @@ def hash_words(text: Bytes, offsets: Int64, classes: Bytes, hashes: Int64) -> No
         at = offsets[row]
         stop = offsets[row + 1]
         of_words = 0
+        is_in_word = False
         while at < stop:
             run_start = at
             with_run = of_words
@@ -68,9 +69,15 @@ def hash_words(text: Bytes, offsets: Int64, classes: Bytes, hashes: Int64) -> No
                 at += 1
             length = at - run_start
             is_id = seen == HEX_LETTER and (length == 4 or length > 5)
-            if length > 0 and seen & DIGIT == 0 and not is_id:
-                of_words = (with_run * FACTOR + 1) & HASH_BITS
-            if at < stop and text[at] >= 128:  # Any other alphabet is hashed as it is.
+            is_word = length > 0 and seen & DIGIT == 0 and not is_id
+            if is_word:
+                of_words = with_run
+                is_in_word = True
+            is_foreign = at < stop and text[at] >= 128  # It may be a letter of another alphabet.
+            if is_in_word and not (is_foreign and (is_word or length == 0)):
+                of_words = (of_words * FACTOR + SPACE) & HASH_BITS
+            if is_foreign:
                 of_words = (of_words * FACTOR + text[at]) & HASH_BITS
+            is_in_word = is_foreign
             at += 1
         hashes[row] = of_words

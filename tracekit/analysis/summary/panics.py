@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from tracekit.analysis.summary.model import Citation
+from tracekit.analysis.summary.words import DUMP
 from tracekit.base.arrays import Bool
 
 if TYPE_CHECKING:
@@ -35,7 +36,8 @@ def read_stack(table: LineTable, at: int) -> list[int]:
     stack = table.take(slice(at, at + MAX_STACK))
     head = stack.message(0)
     if "Traceback" in head:  # Python prints both last.
-        message = int(np.argmax(stack.search(PYTHON_MESSAGE)))
+        is_unindented = stack.search(r"^\S") & ~stack.is_head
+        message = int(np.argmax(is_unindented | stack.search(PYTHON_MESSAGE)))
         is_frame = stack.search(PYTHON_FRAME)[:message]
         is_own = is_frame & ~stack.search(LIBRARY)[:message]
         frames = np.flatnonzero(is_own if is_own.any() else is_frame)[::-1]
@@ -105,22 +107,21 @@ def _read_goroutines(dump: LineTable) -> list[_Goroutine]:
     """Returns the goroutines of the first dump that are in the program's own code."""
     is_start = dump.search(r"goroutine \d+ [^\[]*\[.*\]:")
     starts = np.flatnonzero(is_start)
+    is_in_first = np.cumsum(dump.search(DUMP)) <= 1
     owner = np.cumsum(is_start) - 1
-    frames = np.flatnonzero(_find_own_frames(dump) & (owner >= 0))
+    frames = np.flatnonzero(_find_own_frames(dump) & (owner >= 0) & is_in_first)
     innermost = frames[np.diff(owner[frames], prepend=-1) > 0]
     # Older versions of Go print the state of a lock for these too.
     joiners = set(owner[dump.search(r"sync\.\(\*WaitGroup\)\.Wait")].tolist())
 
-    goroutines = {}
+    goroutines = []
     for frame, number in zip(innermost.tolist(), owner[innermost].tolist(), strict=True):
-        name, _, status = dump.texts[starts[number]].as_py().rpartition("[")
-        if name in goroutines:
-            break
+        status = dump.texts[starts[number]].as_py().rpartition("[")[2]
         state = "sync.WaitGroup.Wait" if number in joiners else re.split(r"[,\]]", status)[0]
         state = next((what for what, states in WAITS.items() if re.match(states, state)), state)
         minutes = re.search(r"(\d{1,9}) minutes", status)
-        goroutines[name] = _Goroutine(state, int(minutes[1]) if minutes else 0, frame)
-    return list(goroutines.values())
+        goroutines.append(_Goroutine(state, int(minutes[1]) if minutes else 0, frame))
+    return goroutines
 
 
 def quote_frame(table: LineTable, at: int) -> str:

@@ -52,7 +52,7 @@ def _find_last_words(table: LineTable, verdict: int) -> list[int]:
 def ends_with_pass(ending: LineTable) -> bool:
     """Whether the last lines of a log say that its tests are over, and that the last one passed."""
     last = ending.take(slice(-STRAGGLERS, None))
-    own = np.flatnonzero(last.search(f"{words.TESTER}|{words.TEST_BEGINS}"))
+    own = np.flatnonzero(last.search(f"{words.TESTER}|{words.TEST_BEGINS}|{words.CRASH}"))
     if not len(own):
         return False
     # After a single test's verdict, other lines may be those of the next test.

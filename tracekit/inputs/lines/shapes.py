@@ -28,7 +28,7 @@ _WORDS_OF_DATES = (
     r"|# (?:UTC|[AP]M)\b|^\[? ?# [mu]?s\b|#µs"
 )
 """Matches what is left of a time once its numbers are masked."""
-_HEX_ID = r" ?\b(?:[a-f]{4}|[a-f]{6,})\b"
+_HEX_ID = r"(?: ?\b(?:[a-f]{4}|[a-f]{6,})\b ?)+"
 """One UUID in twenty has a group without a digit."""
 
 
@@ -46,7 +46,7 @@ def _spell_shapes(lines: pa.Array) -> Values:
     masked = mask(lines)
     words = pc.replace_substring_regex(masked.distinct, _WORDS_OF_DATES, " ")
     words = pc.replace_substring_regex(words, r"\PL+", " ")
-    words = pc.utf8_trim_whitespace(pc.replace_substring_regex(words, _HEX_ID, ""))
+    words = pc.utf8_trim_whitespace(pc.replace_substring_regex(words, _HEX_ID, " "))
     return Values.of_texts(pc.utf8_slice_codeunits(words, 0, SHAPE_LENGTH)).take(masked.codes)
 
 
