@@ -11,6 +11,7 @@ import pytest
 from click.testing import CliRunner
 from hypothesis import HealthCheck, given, settings
 
+import tracekit
 from tests.inputs.read.fuzz import damaged
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
