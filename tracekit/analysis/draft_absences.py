@@ -17,8 +17,8 @@ from pathlib import Path
 import numpy as np
 import pyarrow as pa
 
-from tracekit.analysis.causes.log_files import LogFiles, as_quoted
 from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.inputs.lines.files import LogFiles, as_quoted
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.inputs.read.drafts.line_shapes import message_of
 from tracekit.inputs.read.drafts.witnesses.misreadings import Witness

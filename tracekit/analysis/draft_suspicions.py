@@ -7,11 +7,11 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
-from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.draft_absences import WITHOUT_ORIGIN, WITHOUT_STEP, Absences
 from tracekit.base.arrays import unique
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
+from tracekit.inputs.lines.files import LogFiles
 from tracekit.inputs.read.drafts.witnesses.lines import WitnessLine, reread
 from tracekit.inputs.read.drafts.witnesses.misreadings import Witness, misreadings
 from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile
