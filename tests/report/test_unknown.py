@@ -17,7 +17,7 @@ CASES = Path(__file__).parents[1] / "cases"
 
 def analyze_unknown(log: Path, report: Path) -> None:
     with pytest.raises(SystemExit) as stopped:
-        main(["analyze", str(log), "--report", str(report)])
+        main(["analyze", str(log), "-v", "--report", str(report)])
     assert stopped.value.code == 3
 
 

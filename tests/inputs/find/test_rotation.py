@@ -174,5 +174,5 @@ def test_findings_point_into_the_right_file_after_the_nodes_are_joined(name: str
 @pytest.mark.parametrize("option", ["", "--join"])
 def test_numbered_files_that_may_be_nodes_do_not_pass_as_one_log(option: str) -> None:
     save({f"raft.log.{k}": f"2026-03-04T10:00:0{5 - k}Z became leader in term 1\n" for k in (1, 2)})
-    code, output = run(f"analyze raft.log.1 raft.log.2 {option}")
+    code, output = run(f"analyze raft.log.1 raft.log.2 {option} -v")
     assert code == 3 and "rename the newest to raft.log" in output

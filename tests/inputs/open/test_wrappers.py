@@ -198,7 +198,7 @@ def test_a_line_that_may_have_been_shipped_twice_decides_nothing() -> None:
     lines = wrapped("journald", said).splitlines(keepends=True)
     save({"once.log": b"".join(lines), "twice.log": b"".join([*lines, lines[1]])})
     assert run("analyze once.log")[0] == run("analyze twice.log --repeats drop")[0] == 0
-    code, output = run("analyze twice.log")
+    code, output = run("analyze twice.log -v")
     assert code == 3 and "--repeats" in output
 
 
