@@ -8,7 +8,6 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
-from tracekit.analysis.causes.log_files import LogFiles
 from tracekit.analysis.draft_suspicions import drafts_of
 from tracekit.base import shell
 from tracekit.base.statements import Why, has_code
@@ -17,6 +16,7 @@ from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files
+from tracekit.inputs.lines.files import LogFiles
 from tracekit.inputs.open.text import read_start
 from tracekit.inputs.read.drafts.infer import MAX_BYTES
 from tracekit.inputs.read.drafts.line_shapes import is_sentence, template_of

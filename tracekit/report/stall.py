@@ -95,10 +95,10 @@ def _with_place(text: str, place: str, width: int) -> list[str]:
     return [*lines, (last + place.rjust(width - len(last))).rstrip()]
 
 
-def describe_logs(result: RunResult, width: int, rows: int | None) -> str:
+def describe_logs(result: RunResult, width: int, taken: int | None) -> str:
     """What the logs say, apart from the lines that a stall quotes.
 
-    rows: how many lines the rest of the output has, or None to show everything.
+    taken: how many lines the rest of the output has, or None to show everything.
     """
     if not result.log_summary:
         return ""
@@ -107,9 +107,8 @@ def describe_logs(result: RunResult, width: int, rows: int | None) -> str:
     stall = _without_summary(result)
     quoted = {quote.source for quote in stall.quotes} if stall else set()
     summary = result.log_summary.where(lambda one: one.source not in quoted)
-    return "\n".join(
-        lay_out(summary, width, None if rows is None else max(SCREEN - rows, MIN_ROWS))
-    )
+    rows = None if taken is None else max(SCREEN - taken, MIN_ROWS)
+    return "\n".join(lay_out(summary, width, rows))
 
 
 def _without_summary(result: RunResult) -> Stall | None:

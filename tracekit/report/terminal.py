@@ -44,6 +44,8 @@ SHOWN_VIOLATIONS = 3
 HEALTHY_LINES = 8
 """What a healthy run may take, before the blank line and the closing line of the command."""
 NOTABLE_LINES = 3
+CLOSING_LINES = 5
+"""What the command may add around a result: empty lines, a note, and its closing line."""
 NO_VERDICT = "The format is unknown, and a guessed reading gave no verdict; -v shows it."
 
 
@@ -61,9 +63,19 @@ def render(
     if not verbose:
         result = narrow_to_decided(result)
     text = _text(result, style, width, verbose, brief=False)
-    if verbose or result.verdict is not Verdict.VIOLATED or text.count("\n") < MAX_LINES:
+    if not verbose and result.verdict is Verdict.VIOLATED and text.count("\n") >= MAX_LINES:
+        text = _text(result, style, width, verbose, brief=True)
+    return _with_logs(text, result, width, verbose)
+
+
+def _with_logs(text: str, result: RunResult, width: int, verbose: bool) -> str:
+    """Adds what the logs say, in the rest of the screen."""
+    if not result.log_summary:
         return text
-    return _text(result, style, width, verbose, brief=True)
+    from tracekit.report.stall import describe_logs
+
+    taken = None if verbose else len(text.splitlines()) + CLOSING_LINES
+    return f"{text}\n\n{describe_logs(result, width, taken)}".rstrip()
 
 
 def is_fruitless_draft(result: RunResult) -> bool:
@@ -87,6 +99,7 @@ def narrow_to_decided(result: RunResult) -> RunResult:
 
     The verdict stays the same, so a result that is UNKNOWN only because of them stays whole.
     """
+    result = without_guessed_stall(result)
     if not result.trace.is_drafted_prose or is_fruitless_draft(result):
         return result
     from tracekit.report.drafts import hide_undecided
@@ -94,6 +107,14 @@ def narrow_to_decided(result: RunResult) -> RunResult:
     unasked = [check for check in result.checks if not is_asked(check, result)]
     narrowed = hide_undecided(result, unasked)
     return narrowed if narrowed.verdict is result.verdict else result
+
+
+def without_guessed_stall(result: RunResult) -> RunResult:
+    """Leaves out a wait that only a draft of prose sees, since it may have missed the wait's end."""
+    stall = result.stall
+    if stall is None or not result.trace.is_drafted_prose or PROGRESS in result:
+        return result
+    return result if stall.is_stuck or stall.kind == "leader-churn" else replace(result, stall=None)
 
 
 def render_fruitless_draft(result: RunResult, style: Style, width: int) -> str:
@@ -111,7 +132,7 @@ def render_fruitless_draft(result: RunResult, style: Style, width: int) -> str:
         *_unknown_blocks(unknown, style, width),
         _stall_block(result, style, width),
     ]
-    return "\n\n".join(filter(None, blocks))
+    return _with_logs("\n\n".join(filter(None, blocks)), result, width, verbose=False)
 
 
 def outline(result: RunResult) -> str:
@@ -233,7 +254,9 @@ def _waterfalls(result: RunResult, width: int, style: Style) -> list[str]:
 
 
 def _stall_block(result: RunResult, style: Style, width: int, brief: bool = False) -> str:
-    """Where progress stopped, and what the logs say."""
+    """Where progress stopped."""
+    if result.stall is None:
+        return ""
     from tracekit.report.stall import describe_progress
 
     return describe_progress(result, style, width, brief)

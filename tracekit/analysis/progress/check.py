@@ -28,20 +28,29 @@ FEW_EVENTS = 5
 
 def with_progress(result: RunResult, execution: Execution, is_asked: bool) -> RunResult:
     """Adds where a whole run stopped making progress, and what its logs say."""
-    trace = execution.trace
-    is_prose = result.trace.is_drafted_prose
     try:
-        if not len(trace) or (is_prose and result.verdict is Verdict.UNKNOWN):
-            result = with_summary(result, trace)
-        searched = _search(result, execution, is_asked)
-        if is_prose and searched.stall and searched.stall.kind != "errors" and result:
-            return with_summary(searched, trace)  # The draft's own story may be wrong.
-        return _with_node_logs(searched, trace)
+        return _with_stall_and_summary(result, execution, is_asked)
     except MemoryError:
         why = Statement(Why.MEMORY, "the search ran out of memory")
         return without_progress(result, why, is_asked)
     except KeyboardInterrupt:
         return without_progress(result, Statement(Why.INTERRUPTED, "interrupted"), is_asked)
+
+
+def _with_stall_and_summary(result: RunResult, execution: Execution, is_asked: bool) -> RunResult:
+    trace = execution.trace
+    verdict = result.verdict
+    is_prose = result.trace.is_drafted_prose
+    if not len(trace) or (is_prose and verdict is Verdict.UNKNOWN):
+        return _search(with_summary(result, trace), execution, is_asked)
+
+    result = _search(result, execution, is_asked)
+    stall = result.stall
+    if is_prose and stall and stall.kind != "leader-churn" and not result.log_summary:
+        result = with_summary(result, trace)  # The draft's own story may be wrong.
+    if verdict is Verdict.VIOLATED and result.log_summary:
+        result = replace(result, log_summary=result.log_summary.beside_violation())
+    return _with_node_logs(result, trace)
 
 
 def with_summary(result: RunResult, trace: Trace) -> RunResult:
@@ -54,7 +63,7 @@ def with_summary(result: RunResult, trace: Trace) -> RunResult:
 
 
 def _with_node_logs(result: RunResult, trace: Trace) -> RunResult:
-    if not any(path.name in STORED for path in trace.files) or not len(trace):
+    if not any(path.name in STORED for path in trace.files):
         return result
     from tracekit.analysis.summary.stores import summarize_store
 

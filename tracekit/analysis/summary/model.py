@@ -83,3 +83,7 @@ class LogSummary:
         """Returns some of the citations."""
         parts = {part: tuple(filter(is_wanted, own)) for part, own in self.parts.items()}
         return replace(self, parts={part: own for part, own in parts.items() if own})
+
+    def beside_violation(self) -> LogSummary:
+        """Returns what is still worth reading if a check has found what went wrong."""
+        return self.only(Part.TEST, Part.PANIC, Part.BLOCKED) or self.only(Part.ERRORS)

@@ -21,6 +21,7 @@ from tracekit.report.terminal import (
     narrow_to_decided,
     render,
     render_fruitless_draft,
+    without_guessed_stall,
 )
 from tracekit.results import CheckResult
 from tracekit.trace.run import PROGRESS
@@ -35,6 +36,7 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
 
     Known violations are only named, so that new ones stand out.
     """
+    run = _as_shown(run, verbose)
     if run.status is Status.HOLDS and among > FEW_RUNS and not verbose:
         number = "".join(re.findall(r"#\d+$", run.result.trace.path)) if "#" not in run.name else ""
         remarks = caveats(run.result)
@@ -70,6 +72,10 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     return "\n\n".join(blocks) + ending
 
 
+def _as_shown(run: CheckedRun, verbose: bool) -> CheckedRun:
+    return run if verbose else replace(run, result=without_guessed_stall(run.result))
+
+
 def _describe_reading(runs: Sequence[CheckedRun]) -> list[str]:
     """Runs that hold get one line each, but a pass is only as good as the templates behind it."""
     accounts = {
@@ -91,6 +97,7 @@ def summarize(
 
     seconds: how long the whole command has taken.
     """
+    outcome = replace(outcome, runs=[_as_shown(run, verbose) for run in outcome.runs])
     several = outcome.statuses.total() > 1
     listed = set(Status) - {Status.ACCEPTED} if several else {Status.GONE}
     cases = [case for case in _list_findings(outcome, verbose) if case.status in listed]
