@@ -21,7 +21,7 @@ from tracekit.trace.columns import ListColumn, from_arrow
 
 def forget() -> None:
     """Leaves only what a new process would find."""
-    page._template.cache_clear()
+    page.load_template.cache_clear()
     cached.compress_script.cache_clear()
 
 

@@ -141,6 +141,17 @@ def shorten(text: str, width: int = SHOWN) -> str:
     return text if len(text) <= width else text[: width - 1] + "…"
 
 
+def shorten_within(text: str, width: int) -> str:
+    """The text, cut to `width` characters by leaving out words in its middle."""
+    if len(text) <= width:
+        return text
+    start = text[: width * 3 // 5]
+    end = text[len(start) + len(" … ") - width :]
+    start = re.sub(r" \S{0,12}$", "", start)
+    end = re.sub(r"^\S{0,12} ", "", end)
+    return f"{start} … {end}"
+
+
 def as_int(text: str | None) -> int | None:
     """The integer that canonical JSON text spells; None if it is not one or exceeds 64 bits."""
     if (

@@ -207,7 +207,9 @@ def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> Non
             for check in run.result.required
             if check.check != PROGRESS
         )
-        has_shown_lines = any(account.templates for account in drafts)
+        has_shown_lines = any(one.templates for one in drafts) and not is_fruitless_draft(
+            run.result
+        )
         if checked_nothing or (not has_shown_lines and LogShapes(own[:1]).is_prose):
             logs += own
 

@@ -40,6 +40,7 @@ HELPERS = {
     "output",
     "reading_options",
     "text",
+    "unchecked",
 }
 
 

@@ -7,7 +7,7 @@ from itertools import groupby
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Quote, Stall, State
-from tracekit.base.words import clean, listed, shorten, wrapped
+from tracekit.base.words import clean, listed, shorten_within, wrapped
 from tracekit.report.finding import LABEL, Style
 from tracekit.results import Verdict
 from tracekit.trace.run import PROGRESS
@@ -48,7 +48,7 @@ def describe_stall(stall: Stall, width: int, is_required: bool) -> list[str]:
             lines += [
                 f"  {line}"
                 for line in _with_place(
-                    times + shorten(quote.text, MAX_QUOTED), _span(quote), width - 2
+                    times + shorten_within(quote.text, MAX_QUOTED), _span(quote), width - 2
                 )
             ]
     if stall.advice:

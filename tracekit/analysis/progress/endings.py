@@ -45,7 +45,7 @@ def summarize_unjudged(logs: Logs, has_failed: bool) -> LogSummary:
     """Summarizes the logs of a run that has no verdict, or whose test `has_failed`."""
     trace = logs.trace
     texts = _own_texts(logs)
-    has_few_events = 2 * len(trace) < sum(account.total for account in trace.accounts)
+    has_few_events = sum(account.total - 2 * account.used for account in trace.accounts) > 0
     if has_failed or has_few_events:
         return _summarize(texts)
     is_drafted = any(account.reader == DRAFTED for account in trace.accounts)

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, islice
 
 import numpy as np
 import pyarrow as pa
@@ -26,6 +26,7 @@ from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.parse.values import Values
 
+MAX_LOGS = 200
 MAX_CITED = 12
 MAX_COMPARED = 60
 MAX_PANICS = 3
@@ -63,7 +64,7 @@ def summarize_shapes(texts: Mapping[str, Text], wanted: Collection[str]) -> LogS
 
 def _count(texts: Mapping[str, Text], harmless: Mapping[str, Int64]) -> list[CountedLog]:
     logs = []
-    for name, text in texts.items():
+    for name, text in islice(texts.items(), MAX_LOGS):
         ordered = text.oldest_first()
         if tally := count_entries(ordered, harmless.get(name, NO_LINES)):
             logs.append(CountedLog(name, ordered, tally))
@@ -73,10 +74,14 @@ def _count(texts: Mapping[str, Text], harmless: Mapping[str, Int64]) -> list[Cou
 def _assemble(
     texts: Mapping[str, Text], logs: Sequence[CountedLog], parts: Mapping[Part, list[Citation]]
 ) -> LogSummary:
+    lengths: dict[str, int] = {}
+    for log in logs:
+        lengths[log.text.file] = max(lengths.get(log.text.file, 0), log.tally.last_line)
     return LogSummary(
         files=tuple(dict.fromkeys(text.file for text in texts.values())),
-        lines=sum(log.tally.lines for log in logs),
+        lines=sum(lengths.values()),
         parts={part: tuple(parts[part]) for part in Part if parts.get(part)},
+        unread=max(len(texts) - MAX_LOGS, 0),
     )
 
 

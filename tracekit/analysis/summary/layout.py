@@ -14,7 +14,7 @@ from datetime import UTC, datetime
 from os.path import commonprefix
 
 from tracekit.analysis.summary.model import TROUBLE, Citation, LogSummary, Part
-from tracekit.base.words import clean, count
+from tracekit.base.words import clean, count, shorten_within
 from tracekit.inputs.lines.times import NO_DATE
 from tracekit.inputs.parse.times.rollovers import DAY
 
@@ -61,7 +61,7 @@ def lay_out(summary: LogSummary, width: int, rows: int | None = ROWS) -> list[st
     for part, citations in summary.parts.items():
         own = [row for one in in_order(citations) for row in blocks.get((part, one), ())]
         lines += [f"{'' if at else part:<{LABEL}}{row}" for at, row in enumerate(own)]
-    hints = []
+    hints = [f"Not read: the last {count(summary.unread, 'log')}."] if summary.unread else []
     if any(one.count > 1 or one.others for part, one in blocks if part is not Part.BLOCKED):
         hints.append(ALIKE)
     shown = {one.source for _, one in blocks}
@@ -189,15 +189,7 @@ def _shorten(text: str, length: int) -> str:
     """Cuts the starts off long paths and names, and then the middle out of the whole."""
     if len(text) > length:
         text = re.sub(rf"[\w./\\:$@-]{{{MAX_WORD},}}", _shorten_name, text)
-    if len(text) <= length:
-        return text
-    start = text[: length * 3 // 5]
-    end = text[len(start) + 3 - length :]
-    return f"{re.sub(_CUT_END, '', start)} … {re.sub(_CUT_START, '', end)}"
-
-
-_CUT_END = r" \S{0,12}$"
-_CUT_START = r"^\S{0,12} "
+    return shorten_within(text, length)
 
 
 def _shorten_name(name: re.Match[str]) -> str:

@@ -62,13 +62,15 @@ class LogSummary:
 
     Attributes
     ----------
-    files, lines: the files that were read, and how many lines they have apart from empty ones.
+    files, lines: the files, and how many of their lines were read.
     parts: the citations of each part that has any, the most telling first.
+    unread: how many logs were left out, because there were too many.
     """
 
     files: tuple[str, ...]
     lines: int
     parts: Mapping[Part, tuple[Citation, ...]]
+    unread: int = 0
 
     def __bool__(self) -> bool:
         return bool(self.parts)

@@ -59,7 +59,7 @@ class Tally:
     failed_tests: the line numbers of a tester's FAIL lines.
     """
 
-    lines: int
+    last_line: int
     groups: pa.Table
     ending: LineTable
     ending_shapes: pa.Array
@@ -115,7 +115,7 @@ def _count_piece(table: LineTable, harmless: Int64) -> Tally:
     )
     testers = table.take(heads[gravity[group_of] == Gravity.TESTER])
     return Tally(
-        lines=len(table),
+        last_line=int(np.abs(table.numbers).max()),
         groups=groups.take(order_by(last)),
         ending=table.take(heads[-ENDING:]),
         ending_shapes=shapes.take(group_of[-ENDING:]),
@@ -164,7 +164,7 @@ def _add(earlier: Tally, later: Tally) -> Tally:
     }
     columns["count"] = np.bincount(codes, column(both, "count")).astype(np.int64)
     return Tally(
-        lines=earlier.lines + later.lines,
+        last_line=max(earlier.last_line, later.last_line),
         groups=_keep_latest(pa.table(columns).take(order_by(last))),
         ending=earlier.ending.followed_by(later.ending).take(slice(-ENDING, None)),
         ending_shapes=pa.concat_arrays([earlier.ending_shapes, later.ending_shapes])[-ENDING:],

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from tracekit.analysis.summary.layout import Wording, in_order
 from tracekit.analysis.summary.model import Citation, LogSummary, Part
-from tracekit.base.words import shorten
+from tracekit.base.words import shorten_within
 from tracekit.report.html.lines_privacy import WITHHELD
 
 HEADINGS = {
@@ -46,7 +46,7 @@ def list_sections(summary: LogSummary, shows_text: bool) -> list[Section]:
 
     def word(one: Citation) -> Row:
         texts = [wording.what(one), *(line.text for line in one.details)]
-        texts = [shorten(text, MAX_LENGTH) for text in texts] if shows_text else [WITHHELD]
+        texts = [shorten_within(text, MAX_LENGTH) for text in texts] if shows_text else [WITHHELD]
         return Row(wording.when(one), texts, wording.where(one), one.source)
 
     sections = []

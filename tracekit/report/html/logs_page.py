@@ -59,7 +59,8 @@ def write_logs_page(
 ) -> None:
     """Writes the page. The last four arguments, and the errors, are those of `write_report`."""
     sections = list_sections(summary, shows_text=lines != "none")
-    tables = _read_ends(open_logs(logs), size - len(page_style())) if lines == "all" else {}
+    texts = open_logs(logs) if lines == "all" else {}
+    tables, total = _read_ends(texts, size - len(page_style()))
     listed = list(_merge(tables)) if tables else []
     cited = {row.source for section in sections for row in (*section.rows, *section.folded)}
     styles = "'unsafe-inline'" if assets is None else "'self'"
@@ -69,6 +70,7 @@ def write_logs_page(
         advice="" if lines == "none" else advice,
         blocks=[listed[start : start + BLOCK] for start in range(0, len(listed), BLOCK)],
         listed=len(listed),
+        total=total,
         linked=cited.intersection(line.source for line in listed),
         untimed=[name for name, table in tables.items() if not table.times.local.any()],
         policy=Markup(
@@ -82,14 +84,16 @@ def write_logs_page(
     write_whole(path, lambda file: file.write(text.encode()), "the report")
 
 
-def _read_ends(texts: dict[str, Text], room: int) -> dict[str, LineTable]:
-    """Returns the lines of each log, or as many last ones as fit into `room` characters."""
+def _read_ends(texts: dict[str, Text], room: int) -> tuple[dict[str, LineTable], int]:
+    """Returns the last lines of each log that fit into `room` characters, and the count of all."""
+    total = 0
     tables: dict[str, LineTable] = {}
     for name, text in texts.items():
         for piece in text.oldest_first().tables():
             tables[name] = tables[name].followed_by(piece) if name in tables else piece
+            total += len(piece)
             tables = _share_room(tables, room)
-    return {name: table for name, table in tables.items() if table}
+    return {name: table for name, table in tables.items() if table}, total
 
 
 def _share_room(tables: dict[str, LineTable], room: int) -> dict[str, LineTable]:

@@ -12,9 +12,10 @@ import pyarrow.compute as pc
 from tracekit.analysis.progress.lines.stretch import COUNTER, STAMP, Stretch
 from tracekit.analysis.progress.lines.writers import find_writers
 from tracekit.base.arrays import Int64, combine_codes, factorize, unique
+from tracekit.base.words import shorten_within
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
-from tracekit.inputs.lines.files import as_quoted
+from tracekit.inputs.lines.files import MAX_QUOTED
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.lines.texts import Text, is_near
 from tracekit.inputs.parse.times.rollovers import DAY
@@ -52,7 +53,7 @@ class Reader:
             shapes=table.shapes,
             messages=Values.of_texts(messages).codes.astype(np.int64),
             times=self._find_times(table, rows),
-            text=lambda at: as_quoted(re.sub(COUNTER, "", table.message(at))),
+            text=lambda at: shorten_within(re.sub(COUNTER, "", table.message(at)), MAX_QUOTED),
             place=table.place,
             search=partial(matching, starts),
             table=table,
