@@ -130,7 +130,7 @@ def command(
 
 
 def _query(
-    sources: Sequence[str], choices: Sequence[Choice], query: str, settings: Settings
+    sources: tuple[str, ...], choices: Sequence[Choice], query: str, settings: Settings
 ) -> AbstractContextManager[DuckDBPyRelation]:
     from tracekit.api.sql import query_source
     from tracekit.explain.queries import can_query_lines, query_lines

@@ -66,6 +66,14 @@ def test_a_judged_run_gets_only_a_lasting_loop_of_errors(ending, is_shown):
     assert "LAST LINES" not in str(result)
 
 
+def test_the_json_has_a_loop_as_a_stall():
+    result = tracekit.analyze(write(stamp([*START, *[ERROR] * 60])), lines=LINES)
+    stall = result.to_json()["stall"]
+    assert (stall["state"], stall["kind"]) == ("noted", "errors")
+    (quote,) = stall["quotes"]
+    assert list(quote.values()) == ["repeated", ERROR, "n1.log:3", "n1.log:62", 60, ["n1"]]
+
+
 def test_two_bursts_of_errors_are_no_loop():
     lines = [*stamp(START), *stamp([ERROR] * 60, 2, step=0), *stamp([ERROR], 300)]
     assert not tracekit.analyze(write(lines), lines=LINES).log_summary

@@ -8,19 +8,22 @@ a lasting loop of errors                  those errors
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
 
 import numpy as np
 
 from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
 from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.stall import Quote, Stall, State
 from tracekit.analysis.summary import words
-from tracekit.analysis.summary.model import TROUBLE, LogSummary, Part
+from tracekit.analysis.summary.model import TROUBLE, Citation, LogSummary, Part
 from tracekit.base.arrays import Int64, unique
+from tracekit.base.words import shorten_within
 from tracekit.checks.rules.work import MIN_RETRIES
-from tracekit.inputs.lines.files import LogFiles, as_quoted, looks_like_log
+from tracekit.inputs.lines.files import MAX_QUOTED, LogFiles, looks_like_log
 from tracekit.inputs.lines.texts import Text
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.columns import matching
@@ -152,30 +155,41 @@ def _lasts(stretch: Stretch, own: Int64, end: int, least_ns: int) -> bool:
     return length >= least_ns and len(unique(elapsed // (length // SLICES + 1))) >= MIN_SLICES
 
 
-def remark_on(summary: LogSummary | None) -> Stall | None:
-    """Presents a summary's panic or last errors as the `stall` of the JSON result."""
-    parts = summary.parts if summary else {}
-    quotes = [
-        Quote("panic", line.text, line.source, line.source)
-        for panic in parts.get(Part.PANIC, ())[:1]
-        for line in (panic, *panic.details)
-        if panic.is_recent
-    ]
-    errors = (*parts.get(Part.ERRORS, ()), *parts.get(Part.WARNINGS, ()))
-    quotes = quotes or [
-        Quote(
-            "repeated" if one.count > 1 else "rare",
-            as_quoted(line.text),
-            line.source,
-            line.source,
-            one.count,
-        )
-        for one in errors
-        for line in (one, *one.details)
-        if one.is_recent and one.complains
-    ]
+def remark_on(summary: LogSummary | None, logs: Logs | None = None) -> Stall | None:
+    """Presents a summary's final panic, or else its last errors, as the `stall` of a result."""
+    parts = summary.where(lambda one: one.is_recent).parts if summary else {}
+    quotes = []
+    if Part.PANIC in parts:
+        panic = parts[Part.PANIC][0]
+        quotes = [_as_quote("panic", line, line) for line in (panic, *panic.details)]
+    else:
+        for error in (*parts.get(Part.ERRORS, ()), *parts.get(Part.WARNINGS, ())):
+            if error.complains:
+                quotes += _quote_error(error, logs)
     if not quotes:
         return None
     sentence = "The log ends with errors, which may or may not matter."
-    quotes = quotes[:MAX_QUOTES]
-    return Stall(State.NOTED, "errors", sentence, source=quotes[0].source, quotes=tuple(quotes))
+    shown = tuple(quotes[:MAX_QUOTES])
+    return Stall(State.NOTED, "errors", sentence, source=shown[0].source, quotes=shown)
+
+
+def _quote_error(error: Citation, logs: Logs | None) -> list[Quote]:
+    role = "repeated" if error.count >= MIN_REPEATS else "rare"
+    quotes = [_as_quote(role, error.first or error, error)]
+    quotes += [_as_quote(role, cause, cause) for cause in error.details]
+    writers = _find_sole_writers(map(logs.named, (error.log, *error.others))) if logs else ()
+    return [replace(quote, count=error.count, processes=writers) for quote in quotes]
+
+
+def _as_quote(role: str, first: Citation, last: Citation) -> Quote:
+    return Quote(role, shorten_within(first.text, MAX_QUOTED), first.source, last.source)
+
+
+def _find_sole_writers(logs: Iterable[Log]) -> tuple[str, ...]:
+    """The process of each log whose events have only one."""
+    names = set()
+    for log in logs:
+        codes = unique(log.trace.process[log.rows])
+        if len(codes) == 1:
+            names.add(log.trace.processes[codes[0]])
+    return tuple(sorted(names))

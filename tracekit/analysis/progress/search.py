@@ -113,7 +113,7 @@ def search(
     if summary is None:
         summary = _summarize(whole, stall, waits, is_judged, has_failed)
     if stall is None or stall.state is State.NOTED:
-        stall = find_churn(logs) or _add_errors(stall, remark_on(summary), waits, logs)
+        stall = find_churn(logs) or _add_errors(stall, remark_on(summary, whole), waits, logs)
     if failed_test:
         stall = _add_test_failure(stall, failed_test, logs)
     elif stall and not death and has_passed_test(whole):

@@ -33,8 +33,10 @@ class Citation:
     ----------
     source: its ``file:line``.
     first_ns, last_ns: the first and the last time as they are written, or 0.
+    first: the first such line in its log.
     details: the lines of its stack trace that say most.
     log, others: the name of its log, and the other logs that have such a line.
+    shape: its words, and on a second line those of its root cause.
     order: larger for a later line.
     is_recent: whether it is among the last lines of a log.
     complains: whether it has words of failure, an exception or the level of an error.
@@ -46,6 +48,7 @@ class Citation:
     count: int = 1
     first_ns: int = 0
     last_ns: int = 0
+    first: Citation | None = None
     details: tuple[Citation, ...] = ()
     log: str = ""
     others: tuple[str, ...] = ()

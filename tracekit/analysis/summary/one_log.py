@@ -139,7 +139,7 @@ class CountedLog:
 
     def cite(self, row: int) -> Citation:
         """Quotes the last line of a row, with the root cause in its stack trace."""
-        line = _cite_line(self.last_lines, row)
+        line = replace(_cite_line(self.last_lines, row), first=_cite_line(self._first_lines, row))
         if self._causes.texts[row].is_valid:
             cause = _cite_line(self._causes, row)
             is_related = self._complains[row] or self.last_lines.levels[row] >= Level.WARN

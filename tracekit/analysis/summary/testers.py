@@ -20,7 +20,7 @@ def find_failures(table: LineTable) -> list[list[int]]:
     """Returns the positions of each failed test's verdict and reason, for the last such tests."""
     verdicts = np.flatnonzero(table.search(words.TEST_FAILED))[-MAX_FAILURES:].tolist()
     is_of_package = table.search(words.PACKAGE_FAILED)
-    failures = []
+    failures: list[list[int]] = []
     for at in verdicts:
         reason = _find_last_words(table, at) if is_of_package[at] else _find_reason(table, at)
         if reason or not (is_of_package[at] and failures):

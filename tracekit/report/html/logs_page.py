@@ -99,7 +99,7 @@ def _read_ends(texts: dict[str, Text], room: int) -> tuple[dict[str, LineTable],
 def _share_room(tables: dict[str, LineTable], room: int) -> dict[str, LineTable]:
     """Keeps the same number of characters from the end of each log, unless it has fewer."""
     sizes = {name: _measure(table)[::-1].cumsum() for name, table in tables.items()}
-    kept = {}
+    kept: dict[str, int] = {}
     for name in sorted(tables, key=lambda name: sizes[name].max(initial=0)):
         fitting = sizes[name][sizes[name] <= room // (len(tables) - len(kept))]
         kept[name] = len(fitting)
