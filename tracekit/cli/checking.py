@@ -137,14 +137,15 @@ def _write_report(
 
 
 def _select_unknown_logs(inputs: Inputs, sources: Files) -> dict[str, TracekitError]:
-    """The errors about logs in an unknown format. A table's error says more than its lines do."""
+    """The errors about logs in which no format finds a run. A table's error says more than its lines."""
     errors = {
         path: error
         for path, error in inputs.errors.items()
-        if error.kind is ErrorKind.UNKNOWN_FORMAT and path in sources.paths
+        if (error.code == "TK201" or error.kind is ErrorKind.UNKNOWN_FORMAT)
+        and path in sources.paths
     }
-    if not errors or any(error.note for path, error in inputs.errors.items() if path not in errors):
-        return {}  # Another error has the summary of all these logs.
+    if not errors:
+        return {}
     from tracekit.cli.unchecked import are_logs
 
     return errors if are_logs([sources.paths[path] for path in errors]) else {}

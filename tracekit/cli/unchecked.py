@@ -16,15 +16,16 @@ from tracekit.analysis.summary.unread import summarize_files
 from tracekit.base.words import clean, count, shorten
 from tracekit.cli.delivery import Delivery, Report, warn
 from tracekit.cli.text import style, width
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.lines.files import choose_logs, looks_like_log
+from tracekit.inputs.open.text import head_of
 from tracekit.inputs.recognize.suggestions import LogShapes
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.finding import verdict_block
 from tracekit.report.terminal import NO_VERDICT
 from tracekit.results import Verdict
 
-MAX_NAMES = 42
+MAX_NAMES = 56
 SAMPLE = 5
 FRAME = 4
 """The empty lines between the blocks, and the last line."""
@@ -59,26 +60,37 @@ class UncheckedLogs:
     @cached_property
     def advice(self) -> str:
         """How to get a verdict."""
-        hints = [error.help for error in self.errors.values() if error.help]
-        if hints and not self.runs:
-            return hints[0]
+        if not self.runs:
+            unknown = (one for one in self.errors.values() if one.kind is ErrorKind.UNKNOWN_FORMAT)
+            return next((error.help for error in unknown if error.help), "")
         shapes = LogShapes(choose_logs(self.paths))
         return shapes.as_options() if shapes.shapes else ""
 
     def show(self, delivery: Delivery) -> None:
         """Prints the summary and the advice, to standard error if a file was unreadable."""
-        head = [f"error[{error.code}]: {error.summary}" for error in self.errors.values()]
-        head = list(dict.fromkeys(head))
-        size = f"{clean(name_files(self.summary.files))}   {count(self.summary.lines, 'line')}"
-        if self.errors:
-            head.append(f"{size} in an unknown format, so nothing was checked")
-        else:
-            head += [size, verdict_block(Verdict.UNKNOWN, NO_VERDICT, style, width())]
+        head = self._introduce()
         advice = self.advice.splitlines()
         room = SCREEN - FRAME - len(head) - len(advice)
         rows = lay_out(self.summary, width(), None if delivery.verbose else room)
         blocks = ["\n".join(block) for block in (head, rows, map(clean, advice))]
         self._print("\n\n".join(filter(None, blocks)), delivery)
+
+    def _introduce(self) -> list[str]:
+        """Says which logs were not checked, and why."""
+        size = f"{clean(name_files(self.summary.files))}   {count(self.summary.lines, 'line')}"
+        if not self.errors:
+            return [size, verdict_block(Verdict.UNKNOWN, NO_VERDICT, style, width())]
+        by_summary = {error.summary: error for error in reversed(list(self.errors.values()))}
+        lines = []
+        for error in by_summary.values():
+            brief = TracekitError(error.code, error.summary)
+            if error.kind is not ErrorKind.UNKNOWN_FORMAT:
+                brief.at = error.at
+                brief.found = error.found
+                brief.want = error.want
+                brief.help = error.help
+            lines += str(brief).splitlines()
+        return [*lines, f"{size}; nothing was checked"]
 
     def close(self, delivery: Delivery, exit_code: int, report: str | None) -> None:
         """Prints the last line of a command that has no other run to sum up."""
@@ -105,7 +117,7 @@ class UncheckedLogs:
 
 def are_logs(paths: Sequence[Path]) -> bool:
     """Whether some files have timestamps or sentences, and are not tables."""
-    logs = choose_logs(paths)[:SAMPLE]
+    logs = [log for log in choose_logs(paths)[:SAMPLE] if head_of(log).strip()]
     if any(log.suffix.lower() in (".csv", ".tsv") for log in logs):
         return False
     return any(map(looks_like_log, logs)) or LogShapes(logs).is_prose

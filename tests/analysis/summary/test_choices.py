@@ -138,3 +138,8 @@ def test_a_traceback_is_quoted_by_its_last_line(message):
     summary = summarize([*WORK, *stack, message])
     assert texts(summary, Part.PANIC) == [message, 'File "kv.py", line 3, in run']
     assert Part.PANIC not in summarize([*WORK, *stack, "KeyboardInterrupt"]).parts
+
+
+def test_a_long_line_loses_its_ids_before_its_words():
+    ids = " ".join(["0123abcd-0123-4567-89ab-0123456789ab"] * 9)
+    assert "is out of memory" in shown([f"ERROR {ids} is out of memory {ids}"])

@@ -131,3 +131,13 @@ def test_sql_links_lines_to_events_records_and_heads():
 def test_sql_has_the_logs_of_a_store():
     write_store("goodbye")
     assert len(tracekit.sql("run", "from lines where file = 'n0.log'")) == 51
+
+
+def test_a_known_log_without_events_gets_its_own_error_and_the_summary():
+    record = {"t": {"$date": "2031-05-06T09:00:00.000+00:00"}, "s": "I", "c": "REPL", "id": 1}
+    write([json.dumps(record | {"ctx": "main", "msg": "still waiting"}, separators=(",", ":"))] * 9)
+    code, text = command("analyze", "n1.log", "--from", "mongodb", "--report", "run.html")
+    assert code == 2
+    assert "names a leader" in text
+    assert "9 × 09:00:00 [I] still waiting" in text
+    assert "still waiting" in Path("run.html").read_text("utf-8")

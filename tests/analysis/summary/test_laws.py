@@ -84,8 +84,9 @@ def test_the_size_of_the_pieces_does_not_matter(seed, monkeypatch):
         lambda text: gzip.compress(text.encode()),
         lambda text: text.replace("ERROR", "\x1b[31mERROR\x1b[0m").encode(),
         lambda text: re.sub(r"(?m)^(?=.)", "shop-1  | ", text).encode(),
+        lambda text: ("\x1b[1m" * 20 + text).encode(),
     ],
-    ids=["crlf", "utf-16", "gzip", "colors", "compose"],
+    ids=["crlf", "utf-16", "gzip", "colors", "compose", "colored-banner"],
 )
 def test_the_way_a_log_is_stored_does_not_matter(store):
     (path,) = write(draw_logs(1)[0])

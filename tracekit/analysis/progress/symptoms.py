@@ -9,7 +9,7 @@ from tracekit.analysis.progress.lines.logs import Log, Logs
 from tracekit.analysis.progress.lines.panics import ANY_PANIC, find_panic
 from tracekit.analysis.progress.lines.quotes import MAX_REPEATED, NEARBY, quote
 from tracekit.analysis.progress.overdue import TIMES_SLOW
-from tracekit.analysis.progress.story import rough_duration
+from tracekit.analysis.progress.story import as_notes, rough_duration
 from tracekit.analysis.stall import Note, Quote, Stall, State
 from tracekit.analysis.summary.panics import MAX_DUMP, find_blocked
 from tracekit.analysis.summary.testers import find_failures
@@ -92,7 +92,11 @@ def find_missed_target(execution: Execution) -> Stall | None:
     first = Note(
         "This is the first call that did not.", trace.event(failed[0]), trace.source(failed[0])
     )
-    return Stall(State.STUCK, "availability", summary, first.event, first.source, (first,))
+    from tracekit.checks.rules.calls import describe_errors
+
+    ends = calls.completion[(calls.outcome != Outcome.OK) & (calls.completion >= 0)]
+    notes = (first, *as_notes(describe_errors(trace, ends), trace))
+    return Stall(State.STUCK, "availability", summary, first.event, first.source, notes)
 
 
 def find_churn(logs: Logs) -> Stall | None:

@@ -186,7 +186,9 @@ def _wrap(lead: str, text: str, place: str, width: int, most: int) -> list[str]:
 
 
 def _shorten(text: str, length: int) -> str:
-    """Cuts the starts off long paths and names, and then the middle out of the whole."""
+    """Cuts the ends off long ids, then the starts off long names, and then the middle out."""
+    if len(text) > length:
+        text = re.sub(r"\b([0-9a-f]{6})[0-9a-f-]{18,}\b", r"\1…", text)
     if len(text) > length:
         text = re.sub(rf"[\w./\\:$@-]{{{MAX_WORD},}}", _shorten_name, text)
     return shorten_within(text, length)

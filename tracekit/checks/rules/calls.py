@@ -51,7 +51,7 @@ def _find_unserved(execution: Execution) -> Work:
         clients = [trace.processes[code] for code in unique(calls.process[owed])]
         return Wait(
             "No call was served",
-            [*notes, *_describe_errors(trace, ends)],
+            [*notes, *describe_errors(trace, ends)],
             clients,
             retries=_in_turn(execution, attempts, ends),
         )
@@ -113,7 +113,7 @@ def _describe_outcomes(calls: int, ended: int) -> str:
     return f"{made}: {ended:,} failed or timed out, and {calls - ended:,} got no response."
 
 
-def _describe_errors(trace: Trace, rows: Int64) -> Iterator[tuple[str, int]]:
+def describe_errors(trace: Trace, rows: Int64) -> Iterator[tuple[str, int]]:
     """The most frequent error texts, without regard to their numbers."""
     errors = trace.get(ERROR)
     if errors is None or errors.texts is None:

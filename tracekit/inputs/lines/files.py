@@ -21,7 +21,7 @@ from tracekit.errors import TracekitError
 from tracekit.history.operations import client_rows
 from tracekit.inputs.find.paths import STORED, stored_history
 from tracekit.inputs.lines.texts import Text, open_once, open_texts, read_pieces
-from tracekit.inputs.open.text import head_of, is_binary
+from tracekit.inputs.open.text import clean_text, head_of, is_binary
 from tracekit.trace.accounts import DRAFTED, Account
 from tracekit.trace.columns import matching
 from tracekit.trace.parquet import MAGIC
@@ -214,7 +214,12 @@ def is_text(path: Path) -> bool:
     """Whether a file can be read as lines."""
     with suppress(TracekitError, OSError):
         head = head_of(path)
-        return not head.startswith(MAGIC) and not is_binary(head)
+        if head.startswith(MAGIC):
+            return False
+        # The first line alone may be a colored banner, or the zeros that a rotation has left.
+        return not is_binary(head) or not is_binary(
+            b" ".join(clean_text(head).lstrip(b"\0").split())
+        )
     return False
 
 

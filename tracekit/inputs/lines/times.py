@@ -34,7 +34,7 @@ _RESPELLINGS = {
 _ZONE = r"(?:Z| ?[+-]\d\d:?\d\d)$"
 _ANY_DATE = "|".join([rf"(?<=^[IWEF])\d{{4,8}} {CLOCK} +(?:\d+ )?", *DATES])
 _TIMESTAMP = (
-    rf"(?:\b(?:ts?|time|timestamp)=)?(?:(\[) ?|(\"))?(?<![\d:])(?:{_ANY_DATE}|^{SINCE_1970}\b)"
+    rf"(?:\b(?:ts?|time|timestamp)=)?(?:(\[) ?|(\"))?(?<![\d:])(?<!\d-)(?:{_ANY_DATE}|^{SINCE_1970}\b)"
     r"(?(1)\])(?(2)\")(?: -(?= )|[:,](?= ))?"
 )
 
