@@ -111,6 +111,8 @@ class Kinds:
         return histories
 
     def _by_format(self, logs: Sequence[Path], ignored: Sequence[str]) -> dict[Path, Draft]:
+        if len(logs) == 1:
+            return self._by_words(logs, ignored)
         drafts: dict[Path, Draft] = {}
         for alike in by_kind(logs) if logs else ():
             drafts |= self._by_words(alike, ignored)

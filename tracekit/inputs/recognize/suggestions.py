@@ -24,6 +24,8 @@ from tracekit.inputs.read.mappings.rows.runner_headers import strip_headers
 from tracekit.trace.parquet import MAGIC
 
 MAX_BYTES = 2 << 20
+BYTES_FOR_OPTIONS = 1 << 19
+"""A few options need less of a log than a table of all its shapes does."""
 MAX_LINES = 30_000
 MAX_FILES = 64
 MAX_OPTIONS = 6
@@ -48,7 +50,8 @@ _JSON_TEXT = re.compile(r'"(?P<key>[^"]+)": ?"(?P<text>[^"]*[^\W\d]{2}[^"]*)"')
 class LogShapes:
     """The shapes of the lines in some logs. Only the start of a large log is read."""
 
-    def __init__(self, logs: Sequence[Path]) -> None:
+    def __init__(self, logs: Sequence[Path], bytes_per_log: int = MAX_BYTES) -> None:
+        self._bytes_per_log = bytes_per_log
         self.logs = logs
         self.lines: list[str] = []
         self._by_file: dict[str, list[str]] = {}
@@ -65,7 +68,7 @@ class LogShapes:
         return find_shapes(self.lines)
 
     def _add(self, log: Path, files: int) -> None:
-        data, is_all = read_start(log, MAX_BYTES // files)
+        data, is_all = read_start(log, min(MAX_BYTES // files, self._bytes_per_log))
         if not is_all:
             self.is_whole = False
             data = data.rpartition(b"\n")[0] or data
@@ -234,7 +237,7 @@ def suggest_lines(
         for path, error in errors.items()
         if error.code != "TK103" and path in files
     }
-    log_shapes = LogShapes(list(texts))
+    log_shapes = LogShapes(list(texts), BYTES_FOR_OPTIONS)
     if not log_shapes.shapes:
         return
 

@@ -704,4 +704,5 @@ class _Trial:
         """The words in the first lines, and in some of the others."""
         texts = self.log.table.texts
         lines = texts[:SAMPLE].to_pylist() + texts[SAMPLE :: len(texts) // SAMPLE + 1].to_pylist()
-        return {word for line in lines for word in split_words(line)}
+        tokens = set(" ".join(lines).split())
+        return set(split_words(" ".join(tokens)))

@@ -443,8 +443,8 @@ def _remove_absent(table: LogTable) -> list[str]:
     return [f"absent = {orjson.dumps(markers).decode()}"] if markers else []
 
 
-def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:
-    """Returns the log's possible layouts, each as TOML.
+def _layouts(path: Path, lines: Sequence[str]) -> Iterator[tuple[list[str], list[str]]]:
+    """Yields the log's possible layouts, each as TOML.
 
     Each comes with the paths of its columns if they may be nested.
     """
@@ -457,7 +457,8 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
         objects = [row for text in texts if isinstance(row := _json(text), dict)]
         if objects:
             paths = list(dict.fromkeys(path for row in objects for path in _paths(row)))
-            return [([], paths[:PATHS])]
+            yield [], paths[:PATHS]
+            return
     if max(map(len, lines)) > MAX_LINE:
         raise _no_draft(path, shorten(lines[0]))
 
@@ -467,9 +468,11 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
             toml = ["[csv]", ""]
             if len(cells) < len(some):
                 toml = [f"ignore = '{RULED}'    # the table's borders and footer", "", *toml]
-            return [(toml, names)]
+            yield toml, names
+            return
 
-    layouts = _aligned_layout(cells) + _without_header(cells)
+    yield from _aligned_layout(cells)
+    yield from _without_header(cells)
     for pattern in patterns_of(lines):
         quotes = "'''" if "'" in pattern else "'"
         groups = re.findall(r"\(\?<(\w+)>", pattern)
@@ -481,8 +484,7 @@ def _layouts(path: Path, lines: Sequence[str]) -> list[tuple[list[str], list[str
         if pattern.endswith(JSON):
             inner = (path for line in some for path in _paths({"json": line[line.find("{") :]}))
             paths = [path for path in dict.fromkeys([*groups, *inner]) if path != "json"][:PATHS]
-        layouts.append((["[text]", f"pattern = {quotes}{pattern}{quotes}", ""], paths))
-    return layouts
+        yield ["[text]", f"pattern = {quotes}{pattern}{quotes}", ""], paths
 
 
 def _aligned_layout(lines: Sequence[str]) -> list[tuple[list[str], list[str]]]:

@@ -151,10 +151,7 @@ def _next_part(rests: Sequence[str], has_time: bool) -> tuple[str, str, str] | N
     for look, name, short in PARTS:
         if name == "time" and has_time:
             continue
-        # If all lines must match, the first few rule out most parts.
-        if has_time and _share(look, rests[:20]) < 1:
-            continue
-        if _share(look, rests) >= min_share:
+        if _has_share(look, rests, min_share):
             return look, name, short
     return None
 
@@ -169,8 +166,9 @@ def _widen_time(look: str, short: str, rests: Sequence[str]) -> str:
 
 def _gap_after(look: str, rests: Sequence[str]) -> str:
     """Returns the first of `GAPS` that follows a part wherever it occurs."""
+    share = _share(look, rests)
     for gap in GAPS:
-        if _share(f"{look}{gap}(?! )", rests) >= _share(look, rests):
+        if _has_share(f"{look}{gap}(?! )", rests, share):
             return gap
     return ""
 
@@ -221,6 +219,18 @@ def _share(expression: str, lines: Sequence[str]) -> float:
     return sum(compiled.match(line, 0, MAX_PART) is not None for line in lines) / max(len(lines), 1)
 
 
+def _has_share(expression: str, lines: Sequence[str], least: float) -> bool:
+    """Whether `_share` is at least some number. It stops once too many lines have not matched."""
+    compiled = re.compile(expression)
+    possible = len(lines)
+    for line in lines:
+        if not compiled.match(line, 0, MAX_PART):
+            possible -= 1
+            if possible / len(lines) < least:
+                return False
+    return bool(lines)
+
+
 def keys_of(lines: Sequence[str]) -> list[str]:
     """Returns the keys of ``key=value`` pairs, most frequent first.
 
@@ -251,6 +261,9 @@ def _pairs_pattern(rests: Sequence[str], names: Counter[str]) -> str:
     An example is ``vote granted term=3 from=n2``.
     """
     for sign in ("=", ":"):
+        # Counting the signs is much faster than finding the pairs.
+        if sum(rest.count(sign) >= 2 for rest in rests) < MIN_SHARE * len(rests):
+            continue
         pair_starts = [
             [match.start() for match in KEYED.finditer(rest) if match[2][0] == sign]
             for rest in rests

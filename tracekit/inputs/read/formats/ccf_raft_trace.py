@@ -489,5 +489,6 @@ FORMAT = Format(
     can_read=can_read,
     read=read,
     scattered=True,
+    phrases=('"raft_trace"', '"tla"'),
     example=EXAMPLE,
 )

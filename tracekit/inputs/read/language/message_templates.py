@@ -19,7 +19,7 @@ from tracekit.base.threads import parallel_map
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.escape_codes import SEQUENCE
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
-from tracekit.inputs.parse.regex.expressions import Expression, compile_expression
+from tracekit.inputs.parse.regex.expressions import MAX_LENGTH, Expression, compile_expression
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.language.patterns import Pattern
 
@@ -139,7 +139,13 @@ def _compile(text: str) -> tuple[Expression, tuple[str, ...]]:
             return r"(?:.*?\W)?"
         return r"\s+" if part["space"] else re.escape(part[0])
 
-    expression = compile_expression(rf"\A\s*{_PART.sub(translate, text)}\s*$", (), "")
+    pattern = rf"\A\s*{_PART.sub(translate, text)}\s*$"
+    slots = tuple(part["slot"] for part in _PART.finditer(text) if part["slot"])
+    # A draft tries hundreds of templates, so RE2 is asked only about those that it may reject.
+    if text.isascii() and len(pattern) <= MAX_LENGTH and len(set(slots)) == len(slots):
+        expression = Expression("(?m)" + pattern.replace("(?<", "(?P<"), slots)
+    else:
+        expression = compile_expression(pattern, (), "")
     fixed_text = _PART.sub(lambda part: " " if part.lastgroup else part[0], text)
     keywords = sorted(fixed_text.split(), key=len, reverse=True)
     return expression, tuple(keywords)

@@ -106,11 +106,9 @@ class LogTable:
 
     def select(self, rows: Bool) -> Self:
         """Like `take`, but for a mask, and forgets the values that only the other rows have."""
-        places = np.flatnonzero(rows)
-        table = self.take(places)
-        table.columns = {
-            path: values.only(rows).take(places) for path, values in self.columns.items()
-        }
+        table = self.take(np.flatnonzero(rows))
+        if len(table) < len(self):
+            table.columns = {path: cells.without_unused() for path, cells in table.columns.items()}
         return table
 
     def matching(self, condition: Mapping[str, Collection[str]]) -> Bool:

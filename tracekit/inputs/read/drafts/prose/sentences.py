@@ -38,6 +38,8 @@ _TOKEN = re.compile(
     rf"(?P<value>{DURATION}|\d+(?=\.\.\d)|{CLOCK}|\[[\w.-]*\d(?:, ?[\w.-]*\d)+\]|\[\])|(?P<quoted>(?<!\w)(?:{QUOTED}))"
     rf"|[-=]+>|<-+|[:.]|(?P<word>{WORD})|\S"
 )
+_MASKED_UUID = r"\b(?:0|[a-f]{8})(?:-(?:0|[a-f]{4})){3}-0\b"
+"""Some groups of a UUID have no digit by chance. That does not make a new shape."""
 LABELS = {*listed("@columns")}
 """Words that introduce a value."""
 LINKS = {*"=:#([{<", *listed("@links")}
@@ -393,6 +395,7 @@ def sentences_of(messages: Values, context: Collection[str]) -> list[Sentence]:
     """Returns one message of each shape, in log order."""
     alike = group_alike(messages.distinct, letters="abcdef")
     masked = pc.replace_substring_regex(alike.distinct, r"[0-9a-f]*\d[0-9a-f]*", "0")
+    masked = pc.replace_substring_regex(masked, _MASKED_UUID, "0-0-0-0-0")
     shapes = Values.of_texts(masked).take(alike.codes)
     first = np.sort(np.unique(shapes.codes, return_index=True)[1])[:MAX_SHAPES]
     texts = [

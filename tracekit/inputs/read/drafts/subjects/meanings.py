@@ -16,6 +16,7 @@ from tracekit.base.words import clean, count
 from tracekit.inputs.read.drafts.guesses import (
     CLOCK,
     RAFT_EVENTS,
+    any_of,
     has_word,
     is_named,
     looks_like_raft,
@@ -47,6 +48,7 @@ from tracekit.inputs.read.drafts.subjects.protocol_columns import Fields
 from tracekit.inputs.read.drafts.subjects.snapshots import snapshots
 from tracekit.inputs.read.language.message_templates import MEANING
 from tracekit.inputs.read.mappings.rows.table import add_templates
+from tracekit.trace.columns import matching
 from tracekit.trace.run import DEFAULTS
 
 UNREAD = 8
@@ -69,6 +71,7 @@ class Subject:
     read, build: interpret its messages, and write its tables.
     coexists: whether it is looked for in the lines that another subject leaves. Vague ones would be
         found in chatter.
+    needs: words of which a row or a column's name must have one. Without it, no message is read.
     """
 
     topic: str
@@ -76,6 +79,7 @@ class Subject:
     read: Reader | None
     build: Callable[[LogColumns], Tables | None]
     coexists: bool = False
+    needs: str = ""
 
     @property
     def is_calls(self) -> bool:
@@ -130,11 +134,19 @@ class Subjects:
 
     def readings(self, subject: Subject) -> Iterator[tuple[Tables, LogColumns]]:
         """Yields the tables of a subject for each column that says something about it."""
+        if subject.needs and not _mentions(self.log, subject.needs):
+            return
         for column, view in _views(self.log, self.messages, subject.read):
             if tables := subject.build(view):
                 shown = column or next((path for path in self.prose if not tables.checkable), "")
                 lines = _templates(shown, self.messages[shown], view) if shown else []
                 yield replace(tables, lines=lines + tables.lines), view
+
+
+def _mentions(log: LogColumns, spec: str) -> bool:
+    """Whether a row or a column's name has one of some words, even as a part of another."""
+    pattern = f"(?i){any_of(spec).pattern}"
+    return bool(re.search(pattern, " ".join(log.paths)) or matching(log.table.texts, pattern).any())
 
 
 def _templates(column: str, sentences: list[Sentence], log: LogColumns) -> list[str]:
@@ -306,7 +318,9 @@ def _name(log: LogColumns, kind: str | None, *, raft: bool) -> list[str]:
 
 
 SUBJECTS = (
-    Subject("snapshots", "snapshot clock channel", message_readers.snapshot, snapshots),
+    Subject(
+        "snapshots", "snapshot clock channel", message_readers.snapshot, snapshots, needs="@marker"
+    ),
     Subject("queues", "partition", readers.partition, partial(_events, protocols.partitions)),
     Subject(CALLS, "isolation", readers.statement, calls.statements),
     Subject(CALLS, HISTORY, None, calls.calls, coexists=True),

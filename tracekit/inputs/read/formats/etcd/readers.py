@@ -62,6 +62,7 @@ FORMATS = (
         '"msg":"8e9e05c52164694d became leader at term 2"}',
         refines="kubernetes-leader-election",  # k3s writes both into one log
         scattered=True,
+        phrases=('"caller":', '"local-member-id"', " at term "),
     ),
     Format(
         name="etcd-wal",

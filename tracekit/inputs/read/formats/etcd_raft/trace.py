@@ -356,5 +356,6 @@ FORMAT = Format(
     can_read=can_read,
     read=read,
     scattered=True,
+    phrases=('"trace"',),
     example=EXAMPLE,
 )

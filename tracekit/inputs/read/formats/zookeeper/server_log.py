@@ -58,6 +58,7 @@ ABOUT_ZAB = (
 CLUES = Clues(
     harmless=rf"{LAYOUT}.*(?:Path:|[ :']/)\S*(?:{ABOUT_ZAB})", suspect=ABOUT_ZAB, may_be_torn=True
 )
+PHRASES = ("QuorumPeer", "ZooKeeperServer", ".zookeeper.", "o.a.z.s")
 SIGNATURE = (
     rb"(?m)^[^{\n]{0,200}?\b(?:DEBUG|INFO|WARN) .{0,300}?"
     rb"(?:QuorumPeer(?:\[myid=|Config|Main)|ZooKeeperServer@|(?:org\.apache\.zookeeper\.server|o\.a\.z\.s)\.)"
@@ -70,9 +71,7 @@ MAX_LINE = 2000
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether one of the first lines was logged by a class of the server."""
-    has_phrase = any(
-        phrase in head for phrase in (b"QuorumPeer", b"ZooKeeperServer", b".zookeeper.", b"o.a.z.s")
-    )
+    has_phrase = any(phrase.encode() in head for phrase in PHRASES)
     return has_phrase and re.search(SIGNATURE, head[: 1 << 16]) is not None
 
 
@@ -209,4 +208,5 @@ FORMAT = Format(
     read=read,
     example=EXAMPLE,
     scattered=True,
+    phrases=PHRASES,
 )
