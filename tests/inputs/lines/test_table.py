@@ -49,6 +49,14 @@ def test_lines_that_leave_out_the_zone_can_be_compared_with_those_that_name_it()
     assert np.diff(table_of(*lines).times.comparable).tolist() == [10**9]
 
 
+@pytest.mark.parametrize(
+    "line", ["lease ends at 2031-05-07 23:00:00", "/store/20310506T090000/n0.log"]
+)
+def test_a_time_within_a_message_stays_there(line):
+    table = table_of("2031-05-06 09:00:00 a", "2031-05-06 09:00:01 b", line)
+    assert (table.message(2), table.times.utc[2]) == (line, 0)
+
+
 LEVELS = {
     "09:00:00 [ERR] no route": Level.ERROR,
     "09:00:00 INFO the peer said ERROR": Level.INFO,

@@ -31,6 +31,9 @@ _RESPELLINGS = {
     r'^\{.*?"(?:ts|time|timestamp|t|created)": ?(1\d{9,12}\b)': r"\1",
 }
 """Each rewrites a time so that `find_stamps` reads it."""
+_WORDS = r"(?:^|\s)[A-Za-z][a-z]+ [a-z]{2,} "
+_IN_SENTENCE = rf"^(?:[^\d{{](?:[^{{:]|:\D)*?)??{_WORDS}"
+"""Matches a line whose message begins before any time, as in ``the lease ends at 09:00:00``."""
 _ZONE = r"(?:Z| ?[+-]\d\d:?\d\d)$"
 _ANY_DATE = "|".join([rf"(?<=^[IWEF])\d{{4,8}} {CLOCK} +(?:\d+ )?", *DATES])
 _TIMESTAMP = (
@@ -73,6 +76,12 @@ def read_times(lines: pa.Array) -> LineTimes:
     unread = unread[matching(lines.take(unread), STAMPED)]
     if 2 * len(unread) > stamps.present.sum():
         utc[unread], local[unread] = _read_rare_spelling(lines.take(unread))
+
+    # Some programs put the time last. In the logs of the others, such a time is a value.
+    timed = np.flatnonzero(utc)
+    quoted = timed[matching(lines.take(timed), _IN_SENTENCE)]
+    if 2 * len(quoted) < len(timed):
+        utc[quoted] = local[quoted] = 0
     return LineTimes(utc, local)
 
 
@@ -119,4 +128,7 @@ def without_time(line: str) -> str:
     stamp = re.search(_TIMESTAMP, line[: 2 * HEADER])
     if stamp is None or stamp.start() > HEADER:
         return line
-    return f"{line[: stamp.start()]} {line[stamp.end() :]}"
+    header = line[: stamp.start()]
+    if header.endswith(("/", "\\", "_", ".")) or re.search(_WORDS, header):
+        return line
+    return f"{header} {line[stamp.end() :]}"
