@@ -21,6 +21,7 @@ from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall
 from tracekit.analysis.unused_templates import declares_all, require_violation, weigh_unused
 from tracekit.base.immutable import immutable_value
+from tracekit.base.statements import Why, has_code
 from tracekit.base.usercode import names_file
 from tracekit.base.words import size
 from tracekit.errors import ErrorKind, TracekitError
@@ -49,6 +50,9 @@ NOT_UNDERSTOOD = ("TK201", "TK210", "TK212", "TK231", "TK233")
 """The errors for logs whose lines could be read, but did not make a run."""
 MIN_SPLIT = 50_000
 """A run with fewer events is not worth splitting, whatever it is estimated to need."""
+LARGE_PROSE = 1 << 27
+PROSE_MEMORY = 10**9
+"""A log of prose with `LARGE_PROSE` bytes is first tried in parts, in this much memory."""
 
 
 @immutable_value
@@ -109,6 +113,7 @@ class Analyst:
     unread_summary: LogSummary | None = field(default=None, init=False)
     _files: Files = field(default_factory=Files)
     _unused: Sequence[UnusedTemplate] = ()
+    _undecided: dict[Trace, RunResult] = field(default_factory=dict)
     _stack: ExitStack = field(default_factory=ExitStack)
 
     def __enter__(self) -> Self:
@@ -147,7 +152,8 @@ class Analyst:
         """
         self._files = files
         try:
-            inputs = self._read(files, config, read, **more)
+            inputs = None if more else self._try_as_large_prose(files, config, read)
+            inputs = inputs or self._read(files, config, read, **more)
         except TracekitError as error:
             self._quote_logs(error, files.paths)
             raise
@@ -156,6 +162,37 @@ class Analyst:
                 break
         self._unused = inputs.unused
         return inputs
+
+    def _try_as_large_prose(self, files: Files, config: Config, read: Reader) -> Inputs | None:
+        """Returns the sample of one large log, if its parts show that its draft decides nothing."""
+        if len(files.paths) != 1 or self.for_report or self.resources != Resources():
+            return None
+        [(name, log)] = files.paths.items()
+        settings = config.settings(name)
+        if name not in files.named or settings != Settings():
+            return None
+        estimate = file_bytes(log, self._room)
+        is_whole_by_default = estimate.loaded + estimate.extra <= self._room
+        if estimate.loaded < LARGE_PROSE or not is_whole_by_default:
+            return None
+        from tracekit.analysis.parts.undecided_prose import starts_undecided, stays_undecided
+
+        frugal = Analyst(Resources(PROSE_MEMORY), self.progress)
+        with suppress(TracekitError, MemoryError), frugal:
+            if not starts_undecided(log):
+                return None
+            inputs = frugal._large.read(files, config, read)
+            if len(inputs.runs) != 1:
+                return None
+            [sample] = inputs.runs
+            if not frugal._large.stands_for_run(sample):
+                return inputs  # Its draft needs the whole log, which has now been read.
+            result = frugal._large.check(sample, settings, settings.options)
+            is_interrupted = any(has_code(one.reasons, Why.INTERRUPTED) for one in result.checks)
+            if is_interrupted or stays_undecided(result):
+                self._undecided[sample] = result
+                return inputs
+        return None
 
     def _quote_logs(
         self, error: TracekitError, paths: Iterable[str], stall: Stall | None = None
@@ -356,6 +393,8 @@ class Analyst:
     def _check(
         self, trace: Trace, settings: Settings, options: Options, progress: whole.Progress | None
     ) -> RunResult:
+        if trace in self._undecided:
+            return _quoted(self._undecided[trace], trace)
         if "_large" in vars(self) and self._large.stands_for_run(trace):
             loaded = self._large.read_if_small(trace)
             if loaded:
