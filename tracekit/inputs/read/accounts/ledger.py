@@ -44,16 +44,12 @@ UNEXPLAINED, USED, PASSED_OVER, UNREADABLE, TORN = range(5)
 """What is known about a line."""
 AS_SKIPPED, DISMISSED, HARMLESS, LISTED_APART = range(4)
 """What its shape changes about a line that was skipped."""
-UNJUDGED = "\n"
-"""Stands for all the shapes beyond `MAX_JUDGED`. No line has it."""
 NO_CLUES = Clues()
 SAMPLE = 4000
 """How many used lines the others are compared with."""
 MAX_SHAPES = 200
 """An account lists this many shapes, and then one entry for all the others that could have recorded
 the same fields."""
-MAX_JUDGED = 5000
-"""A draft judges this many shapes, rare ones first. All other lines may have recorded anything."""
 
 
 @immutable
@@ -464,8 +460,6 @@ class Ledger(Rejects):
             return
         from tracekit.inputs.read.accounts.leftovers import Judge
 
-        # To dismiss a shape, a mapping needs its lines apart from all others.
-        limit = MAX_JUDGED if self.reader == DRAFTED and not clues.dismissed else None
         rest = self.status == UNEXPLAINED
         for some in self.messages:
             places = some.lines - self.offset
@@ -473,10 +467,8 @@ class Ledger(Rejects):
                 self.status[places] == (UNEXPLAINED if some.lacking is None else USED)
             )
             judge = Judge(replace(clues, suspect=""), some.models, trace)
-            for group in _by_shape(places[judged], some.texts.take(judged), judge, limit):
+            for group in _by_shape(places[judged], some.texts.take(judged), judge):
                 fields = tuple(f for f in group.fields if some.lacking is None or f in some.lacking)
-                if group.shape == UNJUDGED:
-                    fields = group.fields
                 if fields or some.lacking is None:
                     self.status[group.lines] = UNEXPLAINED
                     rest[group.lines] = False
@@ -485,12 +477,12 @@ class Ledger(Rejects):
         places = np.flatnonzero(rest)
         if len(places):
             judge = Judge(clues, self.take(sample(np.flatnonzero(self.status == USED))), trace)
-            yield from _by_shape(places, self.take(places), judge, limit)
+            yield from _by_shape(places, self.take(places), judge)
         for status, fields in ((UNREADABLE, (ANY_FIELD,)), (TORN, ())):
             places = np.flatnonzero(self.status == status)
             yield from (
                 group._replace(fields=fields)
-                for group in _by_shape(places, self.take(places), None, limit)
+                for group in _by_shape(places, self.take(places), None)
             )
 
     def _shapes(self, groups: list[_Group], clues: Clues, trace: Trace | None) -> tuple[Shape, ...]:
@@ -591,13 +583,8 @@ def sample(rows: Int64) -> Int64:
     return rows[:: len(rows) // SAMPLE + 1]
 
 
-def _by_shape(
-    lines: Int64, texts: pa.Array, judge: Judge | None, limit: int | None
-) -> Iterator[_Group]:
-    """Groups lines by shape, and judges each shape by its first line, rare ones first.
-
-    limit: after this many shapes, the remaining lines form one group that may matter.
-    """
+def _by_shape(lines: Int64, texts: pa.Array, judge: Judge | None) -> Iterator[_Group]:
+    """Groups lines by shape, and judges each shape by its first line, rare ones first."""
     if not len(lines):
         return
     from tracekit.inputs.read.accounts.leftovers import mask
@@ -606,12 +593,7 @@ def _by_shape(
     hiding = judge.hide_events(texts) if judge else np.zeros(len(lines), np.bool_)
     groups = 2 * shapes.codes.astype(np.int64) + hiding
     order = np.argsort(groups, kind="stable")
-    bounds = np.flatnonzero(np.diff(groups[order], prepend=-1, append=-1))
-    rare_first = np.argsort(np.diff(bounds), kind="stable")
-    is_left = np.ones(len(lines), np.bool_)
-    for number in rare_first[:limit]:
-        rows = order[bounds[number] : bounds[number + 1]]
-        is_left[rows] = False
+    for rows in sorted(np.split(order, np.flatnonzero(np.diff(groups[order])) + 1), key=len):
         shape = shapes.labels[shapes.codes[rows[0]]]
         example = texts[int(rows[0])].as_py().rstrip("\r\n")
         fields: tuple[str, ...]
@@ -622,9 +604,6 @@ def _by_shape(
         else:
             fields = ()
         yield _Group(shape, fields, lines[rows], example)
-    if is_left.any():
-        example = texts[int(is_left.argmax())].as_py()
-        yield _Group(UNJUDGED, (ANY_FIELD,), lines[is_left], example)
 
 
 def count_records(rejects: Rejects, reader: str, used: int) -> Account:
