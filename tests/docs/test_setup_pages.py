@@ -33,7 +33,7 @@ def test_the_readme(tmp_path):
     main_job, tests, *_ = commands(page)
     assert "simulate" in main_job.line and tests.line == "true && pytest -q"
     steps = list(follow(page.replace(tests.line, "true"), tmp_path))
-    assert len(steps) == 5 and all(shows(command.shown, output) for command, output in steps), steps
+    assert len(steps) == 6 and all(shows(command.shown, output) for command, output in steps), steps
     assert "raft-lost-entry" in (tmp_path / "report.html").read_text("utf-8")
 
 

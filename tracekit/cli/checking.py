@@ -101,9 +101,8 @@ def check_files(
     unwritten = list(outcome.unwritten)
     if report and (pages or unchecked):
         with collect_error(unwritten), status("writing the report"):
-            if unchecked and not any(
-                _has_held_check(run) or run not in fruitless for run in checked
-            ):
+            is_draft_wanted = any(config.settings(*run.files).from_ for run in fruitless)
+            if unchecked and len(checked) == len(fruitless) and not is_draft_wanted:
                 unchecked.write_page(report)
             else:
                 _write_report(pages, page_arguments, report)
@@ -115,10 +114,6 @@ def check_files(
     elif unchecked:
         unchecked.close(delivery, outcome.exit_code, written_report)
     return outcome.exit_code
-
-
-def _has_held_check(run: CheckedRun) -> bool:
-    return any(check.verdict is Verdict.HOLDS for check in run.result.required)
 
 
 def _write_report(

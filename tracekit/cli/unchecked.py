@@ -19,7 +19,7 @@ from tracekit.cli.text import style, width
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.lines.files import choose_logs, looks_like_log
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.recognize.suggestions import LogShapes
+from tracekit.inputs.recognize.suggestions import BYTES_FOR_OPTIONS, LogShapes
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.report.finding import verdict_block
 from tracekit.report.terminal import NO_VERDICT
@@ -63,7 +63,7 @@ class UncheckedLogs:
         if not self.runs:
             unknown = (one for one in self.errors.values() if one.kind is ErrorKind.UNKNOWN_FORMAT)
             return next((error.help for error in unknown if error.help), "")
-        shapes = LogShapes(choose_logs(self.paths))
+        shapes = LogShapes(choose_logs(self.paths), BYTES_FOR_OPTIONS)
         return shapes.as_options() if shapes.shapes else ""
 
     def show(self, delivery: Delivery) -> None:

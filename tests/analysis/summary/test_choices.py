@@ -143,3 +143,13 @@ def test_a_traceback_is_quoted_by_its_last_line(message):
 def test_a_long_line_loses_its_ids_before_its_words():
     ids = " ".join(["0123abcd-0123-4567-89ab-0123456789ab"] * 9)
     assert "is out of memory" in shown([f"ERROR {ids} is out of memory {ids}"])
+
+
+def test_a_fatal_message_of_several_lines_is_quoted_from_its_start():
+    summary = summarize([*stamp([*WORK, "wrong value, wanted:"]), "1", "got", "2", *PACKAGE])
+    assert texts(summary, Part.TEST)[:4] == ["wrong value, wanted:", "1", "got", "2"]
+
+
+def test_a_time_long_before_the_end_has_its_year():
+    text = shown(["2030-06-01 23:00:00 ERROR disk is full", *stamp(["ERROR disk is full"])])
+    assert "2 × 2030-06-01 23:00:00 to 2031-05-06 09:00:00" in text

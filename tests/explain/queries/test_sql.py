@@ -76,7 +76,7 @@ def test_the_views_can_be_queried() -> None:
         ("d", "c", None, "c:1"),
     ]
     assert rows(RUN, "select event, event_ from EVENTS limit 1") == [("h:1:0", "of its own")]
-    assert len(rows(RUN, "show tables")) == 5
+    assert len(rows(RUN, "show tables")) == 6
     assert rows([("a", "put", "x", 1, 0, None), ("b", "get", "x", 1, 2, 5)], "from operations") == [
         ("a", "put", "x", "1", None, "info", "a:0", None, 0, None),
         ("b", "get", "x", None, "1", "ok", "b:0", "b:1", 2, 5),

@@ -69,6 +69,7 @@ LEVELS = {
     'msg="no ERROR here" level=debug': Level.DEBUG,
     '{"msg":"an ERROR is quoted","level":"info"}': Level.INFO,
     '{"level":50,"msg":"no route"}': Level.ERROR,
+    "[2031-05-06 09:00:00,123: WARNING/Worker-1] slow": Level.WARN,
     "Error: no port": Level.ERROR,
     "n1 sends its info to n2 without an error": Level.NONE,
     "09:00:00 E sends to F": Level.NONE,

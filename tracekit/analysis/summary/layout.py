@@ -25,6 +25,7 @@ LABEL = 14
 MIN_WIDTH = 50
 SHORT, LONG, WHOLE = 2, 4, 20
 """The rows that one line may take: if room is scarce, usually, and with ``-v``."""
+HALF_A_YEAR = 180
 MAX_NAME = 24
 MAX_WORD = 32
 TURNS = {
@@ -143,7 +144,9 @@ class Wording:
         spelled = [f"{moment:%H:%M:%S}" for moment in moments]
         if has_dates and days != {self._last_day}:
             for at, moment in enumerate(moments[: len(days)]):
-                spelled[at] = f"{moment:%b} {moment.day} {spelled[at]}"
+                is_long_ago = self._last_day - min(days) > HALF_A_YEAR and min(times) > NO_DATE
+                day = f"{moment:%Y-%m-%d}" if is_long_ago else f"{moment:%b} {moment.day}"
+                spelled[at] = f"{day} {spelled[at]}"
         period = " to ".join(spelled)
         return f"{one.count:,} × {period}".strip() if one.count > 1 else period
 

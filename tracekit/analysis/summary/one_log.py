@@ -29,6 +29,8 @@ from tracekit.trace.columns import numbers_of
 NEAR_END = 200
 """Shapes are compared by how many of these last entries they have."""
 RECENT = 40
+MAX_STACK_LINES = 4
+"""This many lines that look like the program's own may belong to a panic or a verdict."""
 REASON_WITHIN = 5000
 """A test's reason is looked for in this many lines before its verdict."""
 
@@ -164,7 +166,7 @@ class CountedLog:
         is_own = (self.gravity[rows] < Gravity.PANIC) & ending.search(r"[\pL\d]")
         *_, moments = self.find_moments()
         citations: dict[int, Citation] = {}
-        for at in np.flatnonzero(is_own)[::-1][: 2 * most].tolist():
+        for at in np.flatnonzero(is_own)[::-1][: 2 * most + MAX_STACK_LINES].tolist():
             if rows[at] not in citations:
                 line = self.cite(rows[at])
                 citations[rows[at]] = replace(line, count=1, first_ns=0, order=int(moments[at]))

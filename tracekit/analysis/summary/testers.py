@@ -14,6 +14,7 @@ if TYPE_CHECKING:
 STRAGGLERS = 20
 """Threads that outlive a test may log this many lines after its verdict."""
 MAX_FAILURES = 10
+MAX_MESSAGE = 4
 
 
 def find_failures(table: LineTable) -> list[list[int]]:
@@ -46,7 +47,12 @@ def _find_last_words(table: LineTable, verdict: int) -> list[int]:
     if at >= 0 and table.message(at).startswith("exit status"):
         at -= 1
     is_logged = at >= 0 and table.is_head[at] and not table.search(words.TESTER)[at]
-    return [at] if is_logged else []
+    if not is_logged:
+        return []
+    # A message of several lines begins with one that ends in a colon.
+    first = max(at - MAX_MESSAGE + 1, 0)
+    openings = first + np.flatnonzero(table.take(slice(first, at)).search(r"\d:\d\d:\d\d.*:$"))
+    return list(range(int(openings[-1]) if len(openings) else at, at + 1))
 
 
 def ends_with_pass(ending: LineTable) -> bool:

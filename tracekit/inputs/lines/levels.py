@@ -45,7 +45,7 @@ _IN_HEADER = (
     r"(?:^|\| )(?P<glog>[DIWEF])(?:\d{4,8} \d\d:|(?:, )?\[20\d\d-)"
     r"|\d:\d\d:\d\d\S* +(?P<letter>[DINWEFC]) +(?:\||[A-Z_-]+ +\[)"  # etcd and MongoDB
     r"|^(?:\d+:[A-Z]|\[\d+\]) .{6,12} \d\d:\d\d:\S+ (?P<redis>[.*#-]) "
-    rf"|(?:^|[\s\[(<|:,-])(?P<capitals>{_WORD.upper()})(?:$|[\s\[\])>|:,])"
+    rf"|(?:^|[\s\[(<|:,-])(?P<capitals>{_WORD.upper()})(?:$|[\s\[\])>|:,/])"
     rf"|(?i:[\[<\t|] *(?P<delimited>{_WORD}) *[\]>\t|])"
     rf"|(?i:(?:^|\d:\d\d:\d\d\S* +)(?P<first>{_WORD})(?::|  |\[))"
 )

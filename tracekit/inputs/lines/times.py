@@ -131,4 +131,5 @@ def without_time(line: str) -> str:
     header = line[: stamp.start()]
     if header.endswith(("/", "\\", "_", ".")) or re.search(_WORDS, header):
         return line
-    return f"{header} {line[stamp.end() :]}"
+    gap = "" if header.endswith("[") else " "
+    return header + gap + line[stamp.end() :].lstrip()

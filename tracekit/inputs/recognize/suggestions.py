@@ -118,7 +118,7 @@ class LogShapes:
         options = guesses or [f"{template} => VERB" for template in self._choose_templates(guide)]
         return "\n".join(
             [
-                f"To check this run, say what its lines mean (tracekit explain {guide}):",
+                f"To check this run, say what its lines mean ({shell.command('explain', guide)}):",
                 *(f"  {shell.quoted('--line', option)}" for option in options),
                 GUESSED if guesses else HINTS[guide],
             ]
