@@ -122,7 +122,7 @@ def test_sql_reads_the_lines_of_unknown_logs():
 
 
 def test_sql_links_lines_to_events_records_and_heads():
-    paths = write([*START, '{"level":"warn","peer":2}', "\tat a.B.c(B.java:3)", '{"cut": }'])
+    paths = write([*START, '{"level":"warn","peer":2}', "\tat a.B.c(B.java:3)", '{"cut": }', "  "])
     query = "select concat_ws(' ', head, event, level, record->>'peer') as cells from lines"
     cells = tracekit.sql(paths, query, lines=LINES)["cells"].tolist()
     assert cells == ["1 n1:0", "2 n1:1", "3 warn 2", "3 warn", "5"]

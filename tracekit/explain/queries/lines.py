@@ -58,4 +58,4 @@ def _as_batch(table: LineTable, events: pa.Array, container: str | None) -> pa.R
         "head": table.numbers[table.heads],
         "container": pa.repeat(pa.scalar(container, TEXT), len(table)),
     }
-    return pa.record_batch(columns, schema=SCHEMA)
+    return pa.record_batch(columns, schema=SCHEMA).filter(table.search(r"\S"))
