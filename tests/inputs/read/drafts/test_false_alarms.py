@@ -71,6 +71,9 @@ ELEMENTS = "p1 enqueued m1/c1 dequeued m1/"
     [
         (HISTORY + "client2 read x 64 bytes", False),
         (HISTORY + "client2 read x 64 succeeds", True),
+        (HISTORY + "client2 read x 64 afterwards", True),
+        (HISTORY + "client2 read x 64 always", True),
+        ("p1 enqueued 1/c1 dequeued 1/c1 dequeued 1 afterwards", True),
         (ELEMENTS + "c1 dequeued 4 parcels", False),
         (ELEMENTS + "c1 received a hello from node 4", False),
         (ELEMENTS + "c1 dequeued m4 from node 4", True),
