@@ -78,9 +78,8 @@ def check_files(
 
         run = delivery.apply_baseline(CheckedRun(result, tuple(paths)))
         checked.append(run)
-        if is_fruitless_draft(result) and not (
-            delivery.verbose or result.asked or PROGRESS in result
-        ):
+        needs_reasons = delivery.verbose or result.asked or PROGRESS in result
+        if is_fruitless_draft(result) and not needs_reasons:
             fruitless.append(run)
         elif NOT_CHECKED not in result:
             delivery.show_run(run, among)
@@ -203,9 +202,8 @@ def _suggest_lines(runs: Sequence[CheckedRun], files: Mapping[str, Path]) -> Non
             for check in run.result.required
             if check.check != PROGRESS
         )
-        has_shown_lines = any(one.templates for one in drafts) and not is_fruitless_draft(
-            run.result
-        )
+        has_templates = any(account.templates for account in drafts)
+        has_shown_lines = has_templates and not is_fruitless_draft(run.result)
         if checked_nothing or (not has_shown_lines and LogShapes(own[:1]).is_prose):
             logs += own
 
