@@ -29,6 +29,9 @@ UNLINKED = "tracekit.unlinked"
 
 AVAILABILITY = "availability"
 """A key of `Run.other`. Its value is the share of calls that must succeed, from 0 to 1."""
+LEADERS_SERVE = "leaders_serve"
+"""A key of `Run.other`. If it is false, an election only chooses who runs a failover, so it says
+nothing about whether clients are served."""
 
 NOT_READ_BACK = "the recording did not read back"
 """How an entry of `Run.unread` starts if it comes from ``tracekit record`` and not from a
