@@ -32,6 +32,7 @@ from tracekit.inputs.parse.regex.captures import bytes_of
 from tracekit.inputs.parse.times.stamps import find_stamps
 from tracekit.inputs.read import authors
 from tracekit.inputs.read.language.mapping import MappingFile
+from tracekit.inputs.read.language.patterns import any_found_in
 from tracekit.inputs.recognize.choice import Choice, restore_choice
 from tracekit.inputs.whole.one_file import read_file
 from tracekit.trace.columns import matching, numbers_of
@@ -214,6 +215,7 @@ def _may_matter(texts: pa.Array, mapping: MappingFile) -> Bool:
     for rule in mapping.layout.filters:
         if rule.expression is not None:
             keep &= rule.expression.found_in(texts) == rule.keep
+    keep |= any_found_in([mark.expression for mark in mapping.servers.marks], texts)
 
     own_pattern = mapping.servers.own
     is_own = own_pattern.found_in(texts) if own_pattern else np.zeros(len(texts), np.bool_)

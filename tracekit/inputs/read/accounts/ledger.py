@@ -248,6 +248,15 @@ class Ledger(Rejects):
         """Records lines that the format defines and no check needs, such as comments."""
         self._mark(lines, PASSED_OVER)
 
+    def reclaim(self, lines: Int64) -> None:
+        """Takes back that some lines were skipped as ignored, since they give events after all."""
+        for number, skipped in enumerate(self.skipped):
+            if skipped.reason == IGNORED:
+                ignored = np.asarray(skipped.lines, np.int64)
+                rest = np.flatnonzero(~isin(ignored, lines))
+                text = _texts_of(skipped.text, rest)
+                self.skipped[number] = skipped._replace(lines=ignored[rest].tolist(), text=text)
+
     def unexplained(self, expression: str, unless: str = "") -> Int64:
         """Returns the lines in which RE2 finds one expression and not the other.
 

@@ -25,6 +25,10 @@ if TYPE_CHECKING:
 LIBRARY = Path(__file__).parents[1] / "mappings" / "library"
 UNSAVED = Path("the draft")
 """What messages call a mapping that ``--from infer`` drafted."""
+MARK = "@mark"
+"""The column with the verb that [servers.marks] gives a line."""
+RETRY = "still-not-serving"
+"""The mark that means ``not-serving``, unless the server last said that it serves."""
 
 
 @immutable_value
@@ -192,6 +196,7 @@ class ServerRules:
     name: the sources of the server's name, in the rows that have one.
     once: by meaning, a column. One server writes no two such lines with the same value in it.
     group: the sources of the Raft group, if a server's name is unique only within it.
+    marks: the lines in which a server says how it is, each with its verb.
     reading: who gets the lines whose server is in doubt (`tracekit.inputs.read.authors`).
     """
 
@@ -199,6 +204,7 @@ class ServerRules:
     name: tuple[Source, ...]
     once: Mapping[str, str]
     group: tuple[Source, ...] = ()
+    marks: tuple[Template, ...] = ()
     reading: int = 0
 
 

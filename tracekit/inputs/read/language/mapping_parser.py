@@ -19,6 +19,8 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.parse.times.dates import parse_zone
 from tracekit.inputs.read.language.layout_parser import parse_layout
 from tracekit.inputs.read.language.mapping import (
+    MARK,
+    RETRY,
     Layout,
     MappingFile,
     OtherReading,
@@ -28,6 +30,7 @@ from tracekit.inputs.read.language.mapping import (
     title_of,
 )
 from tracekit.inputs.read.language.mapping_text import MappingText
+from tracekit.inputs.read.language.message_templates import Template
 from tracekit.inputs.read.language.source_parser import parse_sources, selects_rows
 from tracekit.trace.run import DEFAULTS, Run
 from tracekit.trace.schema import FIELD, REQUIRED
@@ -171,6 +174,10 @@ def _parse_tables(file: MappingText, raw: dict[str, Any]) -> MappingFile:
     events = tuple(parse_sources(file, table) for table in event_tables)
     calls = parse_sources(file, operation)
     layout = replace(layout, logs_calls_first=not calls and all(map(_has_invocations, events)))
+    servers = _parse_servers(file, raw, layout)
+    if servers and servers.marks:
+        events = (*map(_without_marks, events), _sources_of_marks(file, events))
+        calls = _without_marks(calls)
 
     declared = Run.from_json(json.dumps(run), f"{file.path}, [run]")
     declared = replace(declared, unsure=tuple(run["unsure"]))
@@ -195,7 +202,7 @@ def _parse_tables(file: MappingText, raw: dict[str, Any]) -> MappingFile:
         sequential=file.flag("sequential", raw),
         harmless=harmless,
         unwrap=file.flag("unwrap", raw),
-        servers=_parse_servers(file, raw, layout),
+        servers=servers,
         rivals=tuple(_parse_rivals(file, raw)),
         tests=bool(file.flag("tests", raw)),
         lines=_parse_meanings(file, described) if "lines" in raw else (),
@@ -290,8 +297,8 @@ def _parse_servers(file: MappingText, raw: Mapping[str, Any], layout: Layout) ->
     table = raw.get("servers")
     if table is None:
         return None
-    if not isinstance(table, dict) or table.keys() - {"own", "name", "once", "group"}:
-        raise file.invalid("servers", table, "a table with own, name, once or group")
+    if not isinstance(table, dict) or table.keys() - {"own", "name", "once", "group", "marks"}:
+        raise file.invalid("servers", table, "a table with own, name, once, group or marks")
     if layout.kind != "text" or not layout.templates:
         raise file.invalid(
             "servers", table, "a mapping with [text], and with [templates] or [patterns]"
@@ -307,7 +314,50 @@ def _parse_servers(file: MappingText, raw: Mapping[str, Any], layout: Layout) ->
         for key in ("name", "group")
     )
     own = file.pattern(str(table["own"]), file.at("own")) if "own" in table else None
-    return ServerRules(own, name, once, group)
+    return ServerRules(own, name, once, group, _parse_marks(file, table.get("marks", {})))
+
+
+def _events_of_marks() -> dict[str, str]:
+    """Returns the name of the event that each verb of [servers.marks] stands for."""
+    from tracekit.vocabulary.server import EVENTS, NOT_SERVING
+
+    names = {name.partition(".")[2].replace("_", "-"): name for name in EVENTS}
+    return names | {RETRY: NOT_SERVING}
+
+
+def _parse_marks(file: MappingText, table: Any) -> tuple[Template, ...]:
+    """Parses [servers.marks]. An empty verb makes an exception to the entries below it."""
+    if not isinstance(table, dict):
+        raise file.invalid("marks", table, "entries such as 'no quorum' = \"not-serving\"")
+    verbs = tuple(_events_of_marks())
+    marks = []
+    for text, verb in table.items():
+        if verb not in ("", *verbs):
+            raise file.unknown("there is no mark", str(verb), file.at(text), verbs)
+        marks.append(Template(text, verb, file.pattern(text, file.at(text))))
+    return tuple(marks)
+
+
+def _without_marks(sources: Sequence[Source]) -> tuple[Source, ...]:
+    """Makes a table pass over the rows of marks."""
+    return tuple(replace(source, unless={**source.unless, MARK: ("*",)}) for source in sources)
+
+
+def _sources_of_marks(file: MappingText, events: Sequence[Sequence[Source]]) -> tuple[Source, ...]:
+    """Returns the [event] table that makes an event of each mark."""
+    table = {
+        "only": {MARK: "*"},
+        "process": "@server",
+        "time_ns": "@time",
+        "kind": {"constant": "internal"},
+        "name": {"column": MARK, "values": _events_of_marks()},
+        "server.peer": "peer",
+    }
+    groups = [source for sources in events for source in sources if source.target == "raft.group"]
+    if groups:
+        columns = [column for source in groups for column in source.columns]
+        table["raft.group"] = {"column": ["group", *columns]}
+    return parse_sources(file, table)
 
 
 def _parse_date(file: MappingText, value: Any) -> datetime.date | None:

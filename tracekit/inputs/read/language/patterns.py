@@ -17,7 +17,7 @@ import re
 import sys
 import time
 import warnings
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import lru_cache
@@ -165,6 +165,18 @@ def compile_pattern(text: str, at: str, *, unnamed: bool = False) -> Pattern:
         return _for_re2(tree, names) or _for_backtracking(tree, names, at)
     except (ValueError, RecursionError) as error:
         raise unusable(text, at, str(error)) from None
+
+
+def any_found_in(patterns: Sequence[Pattern], texts: pa.Array) -> Bool:
+    """Returns which strings contain a match of any pattern, in one pass if RE2 can do that."""
+    branches = [f"(?:{one.text})" for one in patterns if isinstance(one, Expression)]
+    union = Expression(re.sub(r"\(\?P<\w+>", "(?:", "|".join(branches)), ())
+    if len(branches) == len(patterns) > 1 and not re2_problem(union):
+        return union.found_in(texts)
+    is_found = np.zeros(len(texts), np.bool_)
+    for pattern in patterns:
+        is_found |= pattern.found_in(texts)
+    return is_found
 
 
 @immutable_value

@@ -21,7 +21,7 @@ from tracekit.inputs.read.accounts.ledger import USED, Ledger
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.format import wrong_format
-from tracekit.inputs.read.language.mapping import MappingFile, Source, at
+from tracekit.inputs.read.language.mapping import MARK, MappingFile, Source, at
 from tracekit.inputs.read.language.mapping_parser import load_mapping
 from tracekit.inputs.read.mappings.account import (
     close_account,
@@ -250,7 +250,7 @@ def _require(
     """Raises TracekitError TK204 if the log lacks a column that the mapping requires."""
     seen = scope.memory.setdefault("columns", [])
     for name in source.paths:
-        if source.optional or name in mapping.layout.slots or name in seen:
+        if source.optional or name in mapping.layout.slots or name in (MARK, *seen):
             continue
         if table.column(name).present.any() or name in table.names():
             seen.append(name)

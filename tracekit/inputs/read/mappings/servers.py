@@ -5,7 +5,7 @@ It gives each row of a server's log its time and the server that wrote it.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
 from itertools import pairwise
 from pathlib import Path
@@ -22,9 +22,17 @@ from tracekit.inputs.parse.times.stamps import find_stamps
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read import authors
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.language.mapping import Source
+from tracekit.inputs.read.language.mapping import MARK
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
+from tracekit.inputs.read.mappings.account import ApplySources
 from tracekit.inputs.read.mappings.guessing import Guesses
+from tracekit.inputs.read.mappings.marks import (
+    are_idle_retries,
+    find_marks,
+    interleave,
+    nearest_server,
+    stack,
+)
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
@@ -67,6 +75,7 @@ class Servers:
     ----------
     table: its rows, those of each piece together (see `tracekit.inputs.read.authors`).
     stamp: for each row, its index in `stamps`.
+    marks: the rows of [servers.marks], which join the table last.
     """
 
     def __init__(self, table: LogTable, path: Path, ledger: Ledger, guesses: Guesses) -> None:
@@ -78,22 +87,31 @@ class Servers:
         self.mapping = guesses.mapping
         self.of_locks = "lock.mutual-exclusion" in (guesses.mapping.run.claims or ())
 
+        marks = find_marks(ledger.texts, self.mapping)
+        is_only_mark = table.columns[UNFITTED].present & isin(table.lines, marks.lines)
         is_prose = _is_prose(table)
         is_unknown = table.columns[UNFITTED].present | table.column(MEANING).among((UNKNOWN,))
-        is_unknown &= ~is_prose
+        is_unknown &= ~is_prose & ~is_only_mark
         for row in np.flatnonzero(is_unknown).tolist():
             ledger.add(int(table.lines[row]), UNKNOWN_LINE, table.texts[row].as_py())
         slots = [table.column(name).present for name in self.mapping.layout.slots]
-        is_understood = np.logical_or.reduce(slots) & ~is_unknown & ~is_prose
+        is_understood = np.logical_or.reduce(slots) & ~is_unknown & ~is_prose & ~is_only_mark
 
         # Times come only from the system's own lines.
         if self.rules.own:
             is_own = self.rules.own.found_in(ledger.texts)
         else:
             is_own = np.zeros(len(ledger.texts), np.bool_)
+            is_own[marks.lines - 1] = True
         is_own[table.lines[is_understood] - 1] = True
         own_lines = np.flatnonzero(is_own)
         self.stamps = find_stamps(ledger.texts.take(own_lines))
+        self.own_lines = own_lines + 1
+        self.marks = marks.select(isin(marks.lines, self.own_lines[self.stamps.present]))
+
+        # The newest line may come first, as in a search's results.
+        steps = np.diff(self.stamps.ns)
+        self.direction = -1 if (steps < 0).sum() > 2 * (steps > 0).sum() + 2 else 1
 
         # The other lines may name a server, or separate two logs.
         other_lines = np.flatnonzero(~is_own)
@@ -106,25 +124,48 @@ class Servers:
 
         ledger.ignore(table.lines[~is_unknown])
         self.table = table.take(np.flatnonzero(is_understood))
-        self.stamp = np.searchsorted(own_lines, self.table.lines - 1)
+        self.stamp = self._stamp_of(self.table.lines)
         self.piece = np.zeros(len(self.table), np.int64)
 
-    def assign(self, apply: Callable[[LogTable, Sequence[Source]], dict[str, Values]]) -> LogTable:
-        """Returns the rows that have a meaning, with the columns that [servers] adds."""
+    def assign(self, apply: ApplySources) -> LogTable:
+        """Returns the rows that have a meaning or a mark, with the columns that [servers] adds."""
         meaning = self.table.column(MEANING)
-        if not (meaning.present & ~meaning.among((RUNS, BOOT))).any():
+        if (meaning.present & ~meaning.among((RUNS, BOOT))).any():
+            named = self._assign_rows(apply)
+        elif len(self.marks) and not self.ledger.counts.get(UNKNOWN_LINE):
+            named = self.table
+            named.columns[SERVER] = self._stated_names(named, apply)
+            self._look_around(self._log_of(named.lines))
+            self._keep(np.zeros(len(named), np.bool_))
+        else:
             self.ledger.refuse_undecoded(self.path)
             raise self._no_events()
+
+        self._add_marks(named, apply)
+        texts, unit = self.stamps.written(self._stamp_of(self.table.lines))
+        self.table.columns[TIME] = Values.of_texts(texts)
+        changes = self.guesses.with_options("time_ns", unit=unit, optional=True)
+        self.guesses.mapping = replace(self.guesses.mapping, **changes)
+        if self.of_locks:
+            self._doubt_short_overlaps()
+        return self.table
+
+    def _stated_names(self, table: LogTable, apply: ApplySources) -> Values:
+        return apply(table, self.rules.name).get("name", Values.absent(len(table)))
+
+    def _assign_rows(self, apply: ApplySources) -> LogTable:
+        """Keeps the rows that have a meaning and a server. Returns all that have a server."""
         self._cut()
         self._keep_last_signs_of_life()
         self._look_around(self.piece)
-        stated = apply(self.table, self.rules.name).get("name", Values.absent(len(self.table)))
+        stated = self._stated_names(self.table, apply)
         self._cut_at_starts(stated)
         self._name(stated, *self._cut_at_repeats(stated))
         self._put_in_order()
         self._look_around(self.table.columns[SERVER].codes.astype(np.int64))
         if self.rules.group:
             self._look_around_in_groups(apply(self.table, self.rules.group)["name"])
+        named = self.table
         self._keep(self.table.column(MEANING).present)
         self._skip_unsaved_terms()
         if self.rules.group and not apply(self.table, self.rules.group)["name"].present.all():
@@ -134,13 +175,65 @@ class Servers:
         elif len(loggers := sorted(self.table.column(LOGGER).without_unused().labels)) > 1:
             self._doubt_group(f"{self.path.name} has the loggers {loggers[0]} and {loggers[1]}")
         self._mark_pauses()
-        texts, unit = self.stamps.written(self.stamp)
-        self.table.columns[TIME] = Values.of_texts(texts)
-        changes = self.guesses.with_options("time_ns", unit=unit, optional=True)
-        self.guesses.mapping = replace(self.guesses.mapping, **changes)
-        if self.of_locks:
-            self._doubt_short_overlaps()
-        return self.table
+        return named
+
+    def _add_marks(self, named: LogTable, apply: ApplySources) -> None:
+        """Puts the marks among the rows. `named` has the rows that show who wrote them."""
+        marks = self.marks
+        if not len(marks):
+            return
+        marks.columns[SERVER] = self._stated_names(marks, apply)
+        server = self._assign_marks(named)
+
+        # Excerpts may overlap.
+        texts = Values.of_texts(marks.texts).codes
+        keys = server * len(texts) + texts
+        _, first, copy_of = np.unique(keys, return_index=True, return_inverse=True)
+        log = self._log_of(marks.lines)
+        is_repeated = log != log[first][copy_of]
+        is_idle = are_idle_retries(marks, server, self._time_of(marks.lines))
+        marks = marks.select(~is_repeated & ~is_idle)
+
+        self.ledger.reclaim(marks.lines)
+        table = stack(self.table, marks)
+        is_mark = table.column(MARK).present
+        server = _codes(table.column(SERVER))
+        time = self._time_of(table.lines)
+        self.table = table.take(interleave(is_mark, server, time, table.lines * self.direction))
+
+    def _assign_marks(self, named: LogTable) -> Int64:
+        """Gives each mark its `SERVER`, and that server's ``@only.X``. Returns the servers' codes."""
+        table = stack(named, self.marks)
+        is_mark = table.column(MARK).present
+        names = list(dict.fromkeys(table.column(SERVER).labels))
+        known = _codes(table.column(SERVER))
+        time = self._time_of(table.lines)
+        log = self._log_of(table.lines)
+        pid = _codes(table.column("pid")) + 1
+        process = log * (int(pid.max()) + 1) + pid
+
+        # Other marks are asked first, since a mapping may give a part of a server its own name.
+        of_marks = np.where(is_mark, known, -1)
+        server = known
+        for witnesses, scope in ((of_marks, process), (known, process), (known, log)):
+            nearest = nearest_server(witnesses, scope, table.lines, time)
+            server = np.where(server < 0, nearest, server)
+
+        unnamed = unique(log[is_mark & (server < 0)]).tolist()
+        is_only = len(unnamed) == 1
+        for number, unnamed_log in enumerate(unnamed, len(names) + 1):
+            rows = log == unnamed_log
+            server[rows] = len(names)
+            names.append(self._name_piece(table.lines[rows][0], number, names, is_only=is_only))
+
+        row_of_server = np.full(len(names) + 1, -1)
+        row_of_server[server[~is_mark]] = np.arange(len(named))
+        server = server[is_mark]
+        for path, values in table.columns.items():
+            if path.startswith("@only."):
+                self.marks.columns[path] = values.take(row_of_server[server])
+        self.marks.columns[SERVER] = Values.of_texts(pa.array(names, pa.string()).take(server))
+        return server
 
     def _no_events(self) -> TracekitError:
         name = self.guesses.mapping.name
@@ -167,20 +260,24 @@ class Servers:
         self.stamp = self.stamp[rows]
         self.piece = self.piece[rows]
 
+    def _stamp_of(self, lines: Int64) -> Int64:
+        """Returns the index in `stamps` of some of the system's own lines."""
+        return np.searchsorted(self.own_lines, lines)
+
+    def _time_of(self, lines: Int64) -> Int64:
+        return self.stamps.ns[self._stamp_of(lines)]
+
+    def _log_of(self, lines: Int64) -> Int64:
+        """Numbers the pasted logs. One starts at each caption, and where the time goes back."""
+        jumps_back = authors.goes_back(self.stamps.ns[:: self.direction], authors.SECOND)
+        log_of_stamp = np.cumsum(jumps_back)[:: self.direction]
+        captions_above = np.searchsorted(list(self.captions), lines)
+        return log_of_stamp[self._stamp_of(lines)] + self.direction * captions_above
+
     def _cut(self) -> None:
-        """Starts a piece at each caption, where the time goes back, and per process id or logger."""
-        steps = np.diff(self.stamps.ns)
-        direction = 1
-
-        # The newest line comes first, as in a search's results.
-        if (steps < 0).sum() > 2 * (steps > 0).sum() + 2:
-            direction = -1
-
-        jumps_back = authors.goes_back(self.stamps.ns[::direction], authors.SECOND)
-        piece_of_stamp = np.cumsum(jumps_back)[::direction]
-        captions_above = np.searchsorted(list(self.captions), self.table.lines)
-        self.piece = piece_of_stamp[self.stamp] + direction * captions_above
-        self._keep(np.arange(len(self.table))[::direction])
+        """Starts a piece for each pasted log, and per process id or logger."""
+        self.piece = self._log_of(self.table.lines)
+        self._keep(np.arange(len(self.table))[:: self.direction])
 
         # Among the lines about elections, a smaller step back already starts a piece.
         meaning = self.table.column(MEANING)
