@@ -1,17 +1,19 @@
 """What each line of Kafka, JRaft, braft, Sentinel and Patroni becomes: the last event's name and
-all its fields.
+all its fields. Marks have their own tests.
 """
 
 from __future__ import annotations
 
 from pathlib import Path
 
+import numpy as np
 import pytest
 
 from tests.inputs.read.mappings.library.system_logs import PATRONI, lines
 from tracekit.inputs.read.language.mapping import LIBRARY
 from tracekit.inputs.read.language.mapping_parser import load_mapping
 from tracekit.inputs.read.mappings.reader import read_with
+from tracekit.vocabulary.server import EVENTS as MARKS
 
 LAYOUTS = {
     "kafka-kraft": "[2024-03-28 TIME,402] INFO TEXT",
@@ -142,7 +144,7 @@ def test_a_line_becomes_its_event(system: str, texts: str, tmp_path: Path) -> No
         lines(LAYOUTS[system], *(f"{at} {text}" for at, text in enumerate(texts.split("|"))))
     )
     trace = read_with(path, load_mapping(LIBRARY / f"{system}.toml"))
-    last = len(trace) - 1
+    last = int(np.flatnonzero(~trace.named(*MARKS))[-1])
     name = trace.columns["name"].at(last) or ""
     names = sorted(
         name for name in trace.columns if name.startswith("raft.") or name == "lock.follows"
