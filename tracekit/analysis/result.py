@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import asdict, field, replace
 from typing import TYPE_CHECKING, Any
 
-from tracekit.analysis.stall import Stall
+from tracekit.analysis.stall import Outage, Stall
 from tracekit.analysis.strength import OperationCount, RuleCount, count_rules
 from tracekit.base.immutable import immutable_value, public_value
 from tracekit.errors import TracekitError, nearest
@@ -122,6 +122,8 @@ class RunResult:
     was split into parts."""
     stall: Stall | None = field(default=None, kw_only=True)
     """Where the run stopped making progress, or seems to. None if nothing suggests that."""
+    outages: tuple[Outage, ...] = field(default=(), kw_only=True)
+    """When a cluster was down, in order, if the run has the logs of its servers."""
     log_summary: LogSummary | None = field(default=None, kw_only=True, compare=False)
     """What the logs say, if the run could not be judged or ended badly."""
     asked: frozenset[str] = field(default=frozenset(), kw_only=True, compare=False)
@@ -217,5 +219,6 @@ class RunResult:
                 "operations": self.operation_count and asdict(self.operation_count),
             },
             "stall": self.stall and self.stall.to_json(),
+            "outages": [outage.to_json() for outage in self.outages],
             "checks": [c.to_json() for c in self.checks],
         }

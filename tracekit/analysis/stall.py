@@ -8,6 +8,10 @@ from typing import Any
 
 from tracekit.base.immutable import immutable_value
 
+MAX_OUTAGES = 1_000
+MAX_TOLD = 3
+"""A result has up to `MAX_OUTAGES` past outages, and shows this many. The longest are chosen."""
+
 
 class State(StrEnum):
     """How sure a finding is. The values appear in the JSON result and never change."""
@@ -111,6 +115,43 @@ class Stall:
     def to_json(self) -> dict[str, Any]:
         """Its part of the JSON contract."""
         return asdict(self, dict_factory=_with_lists) | {"state": str(self.state)}
+
+
+@immutable_value
+class Outage:
+    """A period in which a cluster did not serve, as its servers' logs show it.
+
+    Attributes
+    ----------
+    summary: a few words, such as ``no leader``.
+    from_ns, to_ns: the first sign of it, and its end or else the end of the logs.
+    least_ns: a lower bound, if the cluster may have served for some time after `from_ns`.
+    is_open: whether it lasts to the end of the logs.
+    event, source: where it began.
+    clock_offset_ns: added to a time, it gives the time of day in the log. Only the outages that
+        are shown have one.
+    notes, quotes: how it began and ended, and the lines that say why. A routine one has none.
+    """
+
+    summary: str
+    from_ns: int
+    to_ns: int
+    least_ns: int
+    is_open: bool
+    event: str
+    source: str | None
+    clock_offset_ns: int | None = None
+    notes: tuple[Note, ...] = ()
+    quotes: tuple[Quote, ...] = ()
+
+    @property
+    def duration_ns(self) -> int:
+        """How long it lasted from its first sign."""
+        return self.to_ns - self.from_ns
+
+    def to_json(self) -> dict[str, Any]:
+        """Its part of the JSON contract."""
+        return asdict(self, dict_factory=_with_lists) | {"duration_ns": self.duration_ns}
 
 
 def _with_lists(fields: list[tuple[str, Any]]) -> dict[str, Any]:

@@ -78,6 +78,20 @@ def duration(ns: int) -> str:
     return f"{ns / size:,.0f} {unit}" if abs(ns) >= 1000 * size else f"{ns / size:.4g} {unit}"
 
 
+def duration_between(least_ns: int, most_ns: int) -> str:
+    """A time of which only bounds may be known: ``31.2 s``, ``up to 9 s``, ``2 s to 9 s``."""
+    least, most = (duration(int(float(f"{ns:.3g}"))) for ns in (least_ns, most_ns))
+    if least_ns >= 0.8 * most_ns:
+        return most
+    return f"{least} to {most}" if least_ns > 0 else f"up to {most}"
+
+
+def time_of_day(ns: int) -> str:
+    """A time since midnight or since 1970, as ``07:07:04``."""
+    minutes, second = divmod(ns // 10**9, 60)
+    return f"{minutes // 60 % 24:02}:{minutes % 60:02}:{second:02}"
+
+
 def size(number: float) -> str:
     """An amount of memory as people read it: ``340 MB``, ``1.5 GB``."""
     unit, factor = next(

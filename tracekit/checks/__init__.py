@@ -33,7 +33,7 @@ inside a family follows the family, unless it has an entry of its own.
 """
 
 WORK_FOR = {
-    "leaders.progress": ("raft", "zab"),
+    "leaders.progress": ("raft", "zab", "server"),
     "paxos.progress": ("paxos",),
     "pbft.progress": ("pbft",),
     "raft.progress": ("raft", "smr"),

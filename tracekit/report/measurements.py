@@ -68,9 +68,12 @@ def notable(result: RunResult) -> list[str]:
     ]
 
     has_verdict = any(c.verdict in (Verdict.HOLDS, Verdict.VIOLATED) for c in result.required)
+    said_elsewhere = [STALENESS] if ladder else []
+    if result.outages and not result.operation_count:
+        said_elsewhere += ["timing.leaders", "timing.failover"]
     remarks = []
     for check in result.checks:
-        if not check.remark or (ladder and check.check == STALENESS):
+        if not check.remark or check.check in said_elsewhere:
             continue
         if check.remarkable or (check.required and not has_verdict):
             remarks.append(check.remark)

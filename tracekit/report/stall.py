@@ -6,7 +6,7 @@ from dataclasses import replace
 from itertools import groupby
 
 from tracekit.analysis.result import RunResult
-from tracekit.analysis.stall import Quote, Stall, State
+from tracekit.analysis.stall import Note, Quote, Stall, State
 from tracekit.base.words import clean, listed, shorten_within, wrapped
 from tracekit.report.finding import LABEL, Style
 from tracekit.results import Verdict
@@ -40,22 +40,27 @@ def describe_stall(stall: Stall, width: int, is_required: bool) -> list[str]:
     """The lines of the story, with the place of each observation on the right."""
     lines = wrapped(clean(stall.summary), width)
     for note in stall.notes:
-        lines += _with_place(note.text, note.source or note.event or "", width)
+        lines += describe_note(note, width)
     for heading, quotes in group_quotes(stall):
         lines += wrapped(clean(heading), width)
         for quote in quotes:
-            times = f"{quote.count:,} × " if quote.count > 1 else ""
-            lines += [
-                f"  {line}"
-                for line in _with_place(
-                    times + shorten_within(quote.text, MAX_QUOTED), _span(quote), width - 2
-                )
-            ]
+            lines += [f"  {line}" for line in describe_quote(quote, width - 2)]
     if stall.advice:
         lines += wrapped(clean(stall.advice), width)
     if stall.is_stuck and not is_required:
         lines.append("To fail on this, add --check progress.")
     return lines
+
+
+def describe_note(note: Note, width: int) -> list[str]:
+    """Returns the lines of a note, with its place on the right."""
+    return _with_place(note.text, note.source or note.event or "", width)
+
+
+def describe_quote(quote: Quote, width: int) -> list[str]:
+    """Returns the lines of a quote, with its count on the left and its place on the right."""
+    times = f"{quote.count:,} × " if quote.count > 1 else ""
+    return _with_place(times + shorten_within(quote.text, MAX_QUOTED), _span(quote), width)
 
 
 def group_quotes(stall: Stall) -> list[tuple[str, list[Quote]]]:

@@ -234,7 +234,12 @@ def _finding_blocks(
     unsafe = [check for check in violated if check.check != PROGRESS]
     blocks += _violated_blocks(unsafe, style, width, verbose, brief)
     blocks += _unknown_blocks(unknown, style, width)
-    return [*blocks, _stall_block(result, style, width, brief and bool(unsafe))]
+    is_aside = brief and bool(unsafe)
+    progress = [
+        _stall_block(result, style, width, is_aside),
+        _outage_block(result, style, width, is_aside),
+    ]
+    return [*blocks, "\n".join(filter(None, progress))]
 
 
 def _unknown_blocks(checks: Sequence[CheckResult], style: Style, width: int) -> list[str]:
@@ -260,6 +265,14 @@ def _stall_block(result: RunResult, style: Style, width: int, brief: bool = Fals
     from tracekit.report.stall import describe_progress
 
     return describe_progress(result, style, width, brief)
+
+
+def _outage_block(result: RunResult, style: Style, width: int, brief: bool) -> str:
+    if not result.outages:
+        return ""
+    from tracekit.report.outages import describe_outages
+
+    return describe_outages(result, style, width, brief)
 
 
 def _shortest_healthy(

@@ -16,6 +16,8 @@ SERVING = "server.serving"
 NOT_SERVING = "server.not_serving"
 UNREACHABLE = "server.unreachable"
 PEER = "server.peer"
+SHUTDOWN_NS = 30 * 10**9
+"""A cluster that is stopped server by server may lack a majority for this long."""
 
 EVENTS = {
     STARTED: "A new process of the server begins. It does not serve yet.",

@@ -220,7 +220,7 @@ class StallWatch:
         ]
         is_asked = PROGRESS in (*self.checker.settings.check, *claims)
         others = tuple(check for check in result.checks if check.check != PROGRESS)
-        result = replace(result, checks=others, stall=None, log_summary=None)
+        result = replace(result, checks=others, stall=None, log_summary=None, outages=())
         if not any(log.events for log in self.logs):
             why = Statement(Why.EVENTS_MISSING, "no event was read")
             return without_progress(result, why, is_asked) if is_asked else result

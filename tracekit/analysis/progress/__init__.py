@@ -10,7 +10,10 @@ rounds. Each protocol declares its work (`tracekit.checks.rules.work`).
     evidence.py    the lines that go with a wait
     story.py       tells why the most basic of these waits goes on
     symptoms.py    panics, missed targets, leaders that do not last, and failed tests
-    endings.py     loops of errors, and how much of the summary of its logs a run gets
+    outages/       when the servers' logs show their cluster to be down, and why
+    loops.py       errors that repeat up to the end
+    obstacles.py   what keeps a run that is not stuck from passing
+    endings.py     how much of the summary of its logs a run gets
     search.py      runs these steps
     check.py       the result of ``--check progress``
 """

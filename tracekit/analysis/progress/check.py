@@ -90,7 +90,9 @@ def _search(result: RunResult, execution: Execution, is_asked: bool) -> RunResul
 
 def add_progress(result: RunResult, progress: Progress, is_asked: bool) -> RunResult:
     """Adds the outcome of a search to a result."""
-    result = replace(result, stall=progress.stall, log_summary=progress.summary)
+    result = replace(
+        result, stall=progress.stall, log_summary=progress.summary, outages=progress.outages
+    )
     if not is_asked:
         return result
     check = _judge(progress)
@@ -152,22 +154,8 @@ def _judge(progress: Progress) -> CheckResult:
             Why.EVENTS_MISSING, "the run may be stuck, but the recording does not prove it"
         )
         return replace(result, reasons=(why,), suspected=(_as_violation(stall),))
-    if progress.unseen:
-        sentence = f"the log of {progress.unseen} ends before the others, while it still owes work"
-        step = "read its last lines; if the test stopped it, describe that line (=> crash)"
-        return replace(result, reasons=(Statement(Why.EVENTS_MISSING, sentence),), tried=(step,))
-    if progress.untimed_candidate:
-        sentence = (
-            f"the log of {progress.untimed_candidate} ends during an election, and without times "
-            "the other logs cannot show that a leader was elected afterward"
-        )
-        step = "read its last lines, and have the servers log timestamps"
-        return replace(result, reasons=(Statement(Why.EVENTS_MISSING, sentence),), tried=(step,))
-    if progress.lacks_lines:
-        why = Statement(
-            Why.INPUT_SKIPPED, "the lines that gave no events could show a stall or a panic"
-        )
-        return replace(result, reasons=(why,), tried=("analyze the original logs",))
+    if progress.obstacle:
+        return replace(result, reasons=(progress.obstacle.why,), tried=(progress.obstacle.step,))
     if not progress.finished:
         why = Statement(
             Why.NOTHING_EXAMINED, "the run shows no work that was begun and finished", asked=True

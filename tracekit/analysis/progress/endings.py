@@ -8,40 +8,20 @@ a lasting loop of errors                  those errors
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-import numpy as np
-
-from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.lines.logs import Log, Logs
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
-from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.stall import Quote, Stall, State
-from tracekit.analysis.summary import words
 from tracekit.analysis.summary.model import TROUBLE, Citation, LogSummary, Part
 from tracekit.base.arrays import Int64, unique
 from tracekit.base.words import shorten_within
-from tracekit.checks.rules.work import MIN_RETRIES
 from tracekit.inputs.lines.files import MAX_QUOTED, LogFiles, looks_like_log
 from tracekit.inputs.lines.texts import Text
 from tracekit.trace.accounts import DRAFTED
-from tracekit.trace.columns import matching
-from tracekit.trace.trace import Trace
 
-SOUNDS_BAD = rf"(?i)\b(?:erro|severe|critical|reject|abort)|{words.FAILURE}"
-LASTING_NS = 10 * 10**9
-LASTING_COUNT = 100
-"""Without times, a loop needs this many rounds."""
-SLICES = 10
-MIN_SLICES = 4
-"""A loop occurs in this many tenths of its time, even if it backs off. Two bursts do not."""
 MAX_QUOTES = 4
-
-
-def is_of_real_servers(trace: Trace) -> bool:
-    """Whether the logs show a known server's elections, but not whether it gets any work done."""
-    return bool(trace.run.system) and not trace.run.is_described and "f" not in trace
 
 
 def summarize_unjudged(logs: Logs, has_failed: bool) -> LogSummary:
@@ -66,9 +46,8 @@ def summarize_last_errors(logs: Logs) -> LogSummary:
     )
 
 
-def summarize_error_loop(logs: Logs) -> LogSummary | None:
-    """Returns the errors that are repeated from the last event up to the end, if any."""
-    shapes = {shape for name in logs.texts for shape in _find_loops(logs.named(name))}
+def summarize_loops(logs: Logs, shapes: set[str]) -> LogSummary | None:
+    """Returns the errors that have some shapes, if there are any."""
     if not shapes:
         return None
     from tracekit.analysis.summary.choosing import summarize_shapes
@@ -93,66 +72,6 @@ def _own_texts(logs: Logs) -> dict[str, Text]:
         if log.text and (len(log.rows) or log.name not in paths or looks_like_log(paths[log.name])):
             texts[log.name] = log.text
     return texts
-
-
-def _find_loops(log: Log) -> Iterator[str]:
-    """Yields the shapes of the errors that begin to repeat after the last event."""
-    if log.text is None or not len(log.rows):
-        return
-    is_real = is_of_real_servers(log.trace)
-    numbers, texts = log.text.ending
-    after = int(np.searchsorted(numbers, log.numbers[-1], "right"))
-    if (
-        len(numbers) - after < MIN_RETRIES
-        or matching(texts[after:], SOUNDS_BAD).sum() < MIN_RETRIES
-    ):
-        return  # That is much cheaper than finding shapes.
-    faults = log.execution.derive(Faults)
-    if not is_real and (faults.stopped or faults.lasting):
-        return  # The test has asked for these errors.
-
-    # One real server's election says nothing about the health of another.
-    last_event = log.rows[-1] if is_real else log.order.last(np.arange(len(log.trace)))
-    stretch, start = log.since(int(last_event))
-    assert stretch.table is not None, "the log has text"
-    heads = start + np.flatnonzero(stretch.table.is_head[start:])
-    signals = heads[stretch.search(f"{words.SIGNAL}|{words.CTRL_C}")[heads]]
-    heads = heads[heads < _find_shutdown(stretch, signals)]
-    least_ns = 0 if is_real else LASTING_NS
-    if len(signals):
-        least_ns = words.SHUTDOWN_NS
-
-    codes = stretch.shapes.codes
-    errors = heads[words.find_complaints(stretch.table.texts.take(heads), SOUNDS_BAD)]
-    errors = errors[stretch.rows[errors] < 0]
-    for code in np.flatnonzero(np.bincount(codes[errors]) >= MIN_RETRIES):
-        own = errors[codes[errors] == code]
-        was_usual = 2 * (codes[:start] == code).sum() * len(heads) > len(own) * start
-        if not was_usual and _goes_on(own, heads) and _lasts(stretch, own, heads[-1], least_ns):
-            yield stretch.shapes.labels[code]
-
-
-def _find_shutdown(stretch: Stretch, signals: Int64) -> int:
-    """The position of the signal that ends a log, or else its length."""
-    if stretch.times is not None:
-        signals = signals[stretch.times[-1] - stretch.times[signals] < words.SHUTDOWN_NS]
-    return int(signals.min(initial=len(stretch)))
-
-
-def _goes_on(own: Int64, heads: Int64) -> bool:
-    """Whether not many more entries follow the last round than lie between two rounds."""
-    rounds = np.searchsorted(heads, own)
-    return bool(len(heads) - rounds[-1] <= MIN_RETRIES + 2 * np.median(np.diff(rounds)))
-
-
-def _lasts(stretch: Stretch, own: Int64, end: int, least_ns: int) -> bool:
-    if stretch.times is None:
-        return not least_ns or len(own) >= LASTING_COUNT
-    elapsed = stretch.times[own] - stretch.times[own[0]]
-    length = int(stretch.times[end] - stretch.times[own[0]])
-    if length < LASTING_NS:
-        return not least_ns
-    return length >= least_ns and len(unique(elapsed // (length // SLICES + 1))) >= MIN_SLICES
 
 
 def remark_on(summary: LogSummary | None, logs: Logs | None = None) -> Stall | None:

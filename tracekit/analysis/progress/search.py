@@ -6,20 +6,30 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from importlib import import_module
-from itertools import starmap
 
 import numpy as np
 
 from tracekit.analysis.progress.endings import (
-    is_of_real_servers,
     remark_on,
-    summarize_error_loop,
     summarize_last_errors,
+    summarize_loops,
     summarize_unjudged,
 )
 from tracekit.analysis.progress.faults import find_shutdown
 from tracekit.analysis.progress.lines.logs import Logs
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
+from tracekit.analysis.progress.loops import (
+    find_blocking_loops,
+    find_final_loops,
+    is_of_real_servers,
+)
+from tracekit.analysis.progress.obstacles import (
+    ERROR_LOOP,
+    OF_SERVICE,
+    Health,
+    Obstacle,
+    find_missing_evidence,
+)
 from tracekit.analysis.progress.overdue import Overdue, find_overdue
 from tracekit.analysis.progress.story import Doubt, as_notes, find_doubt, tell_story
 from tracekit.analysis.progress.symptoms import (
@@ -30,7 +40,7 @@ from tracekit.analysis.progress.symptoms import (
     quote_failed_test,
     quote_silent_servers,
 )
-from tracekit.analysis.stall import Note, Quote, Stall, State
+from tracekit.analysis.stall import Note, Outage, Quote, Stall, State
 from tracekit.analysis.summary.model import LogSummary
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable
@@ -54,19 +64,16 @@ class Progress:
     ----------
     finished: how many pieces of work were done, by their name.
     undescribed: the lines that would show whether other work was done.
-    lacks_lines: whether the run was converted from logs whose other lines are not at hand.
-    unseen: a process that owes work where its log ends, long before the others.
-    untimed_candidate: a server whose log ends in an election, if nothing orders the logs.
+    obstacle: what else keeps the run from passing, if that was asked for.
     summary: what the logs say, as far as the run needs that.
     """
 
     stall: Stall | None
     finished: Mapping[str, int]
     undescribed: Sequence[str]
-    lacks_lines: bool = False
-    unseen: str = ""
-    untimed_candidate: str = ""
+    obstacle: Obstacle | None = None
     summary: LogSummary | None = None
+    outages: tuple[Outage, ...] = ()
 
 
 def search(
@@ -90,28 +97,27 @@ def search(
     needs_lead = bool(whole.texts) and (bool(failed_test) or not is_judged)
     death = find_death(whole, with_events=True)
     logs = _cut_at_end(whole, death)
-    progress, waits = _survey(logs, needs_lead, is_asked)
+    works = [one for one in find_work(logs.execution) if is_asked or not one.may_be_abandoned]
+    waits = _measure_waits(works, logs, needs_lead)
+    health = _find_health(logs, waits)
 
-    def is_told(doubt: Doubt, overdue: Overdue) -> bool:
-        if doubt <= Doubt.SILENT or failed_test:
-            return True
-        if overdue.is_long:
-            return is_asked or not is_judged
-        if doubt is Doubt.SHORT and overdue.retries >= MIN_RETRIES:
-            return True
-        return not is_judged and doubt is Doubt.SHORT and overdue.rounds >= MIN_REPEATS
-
-    seems_stuck = any(starmap(is_told, waits))
+    told = [one for doubt, one in waits if failed_test or _is_told(doubt, one, is_asked, is_judged)]
+    undescribed = _list_undescribed(works, waits)
     waits = [(doubt, one) for doubt, one in waits if not _is_unknown_to_draft(one.work, logs.trace)]
-    stall = tell_story(waits, logs) if any(starmap(is_told, waits)) else None
-    has_failed = bool(failed_test) or (seems_stuck and stall is None)
+    is_claimed = any(not _is_unknown_to_draft(one.work, logs.trace) for one in told)
+    stall = health.retell(tell_story(waits, logs)) if is_claimed else None
+    has_failed = bool(failed_test) or (bool(told) and not is_claimed)
+
+    death = health.death or death
     if death is None and (stall or needs_lead):
         death = find_death(logs, with_events=False)
     stall = _combine(stall, death)
     stall = _combine(stall, find_missed_target(execution))
-    waits = [(doubt, one) for doubt, one in waits if stall or one.work.kind == "election"]
-    if summary is None:
-        summary = _summarize(whole, stall, waits, is_judged, has_failed)
+
+    loops = _find_loops_since_work(whole, logs, works, waits) if is_asked else set()
+    waits = [(doubt, one) for doubt, one in waits if stall or one.work.kind in OF_SERVICE]
+    if summary is None and not health.has_quotes:
+        summary = _summarize(whole, stall, waits, loops, is_judged, has_failed)
     if stall is None or stall.state is State.NOTED:
         stall = find_churn(logs) or _add_errors(stall, remark_on(summary, whole), waits, logs)
     if failed_test:
@@ -121,43 +127,42 @@ def search(
         if stall.is_stuck:
             stall = replace(stall, state=State.SUSPECTED, advice=MAY_BE_INTENDED)
         stall = stall if is_asked else None
-    lacks_lines = not whole.texts and has_other_lines(execution.trace.accounts)
-    unseen = _find_unseen(logs) if is_asked else ""
-    candidate = _find_untimed_candidate(logs.execution) if is_asked else ""
-    return replace(
-        progress,
-        stall=stall,
-        summary=summary,
-        lacks_lines=lacks_lines,
-        unseen=unseen,
-        untimed_candidate=candidate,
-    )
+
+    obstacle = health.obstacle or (ERROR_LOOP if loops else None)
+    if is_asked and obstacle is None:
+        obstacle = next(find_missing_evidence(logs, works), None)
+    return Progress(stall, _count_finished(works), undescribed, obstacle, summary, health.outages)
 
 
-def _find_untimed_candidate(execution: Execution) -> str:
-    """Without times, a leader in another log may have been elected before this candidacy."""
-    if execution.derive(chronology_of).is_shared:
-        return ""
-    from tracekit.checks.leaders.progress import find_last_candidates
+def _is_told(doubt: Doubt, overdue: Overdue, is_asked: bool, is_judged: bool) -> bool:
+    """Whether a wait is worth a story."""
+    if doubt <= Doubt.SILENT:
+        return True
+    if overdue.is_long:
+        return is_asked or not is_judged
+    if doubt is Doubt.SHORT and overdue.retries >= MIN_RETRIES:
+        return True
+    return not is_judged and doubt is Doubt.SHORT and overdue.rounds >= MIN_REPEATS
 
-    return min(find_last_candidates(execution), default="")
+
+def _find_health(logs: Logs, waits: Waits) -> Health:
+    trace = logs.trace
+    topics = logs.execution.topics
+    is_server_log = is_of_real_servers(trace) and has_other_lines(trace.accounts)
+    if "server" not in topics and (not is_server_log or topics.isdisjoint(("raft", "zab", "lock"))):
+        return Health()
+    from tracekit.analysis.progress.outages.finding import find_health
+
+    return find_health(logs, [(doubt, one) for doubt, one in waits if one.work.kind in OF_SERVICE])
 
 
-def _find_unseen(logs: Logs) -> str:
-    """Such a process may hang, or its log may be cut. That is neither a stall nor a pass."""
-    if len(logs.trace.accounts) < 2:
-        return ""
-    ends = {}
-    for log in logs.with_events():
-        if (times := log.around(log.length).times) is not None:
-            ends[log] = int(times[-1])
-    last = max(ends.values(), default=0)
-    for work in find_work(logs.execution):
-        for overdue in find_overdue(work, logs, with_short=True):
-            unseen_ns = last - ends.get(overdue.log, last)
-            if unseen_ns > work.patience_ns and not overdue.wait.has_lapsed:
-                return overdue.owner
-    return ""
+def _find_loops_since_work(whole: Logs, logs: Logs, works: list[Work], waits: Waits) -> set[str]:
+    """Returns the shapes of the errors that keep a run from passing."""
+    if not works or not logs.texts or has_passed_test(whole):
+        return set()
+    closed = np.concatenate([work.closed for work in works])
+    cut_off = {name for doubt, one in waits if doubt is Doubt.CUT_OFF for name in one.wait.waiting}
+    return find_blocking_loops(logs, logs.execution.derive(chronology_of).last(closed), cut_off)
 
 
 def _has_unused_template(trace: Trace) -> bool:
@@ -181,22 +186,28 @@ def _cut_at_end(whole: Logs, death: Stall | None) -> Logs:
     return logs
 
 
-def _survey(logs: Logs, needs_lead: bool, is_asked: bool) -> tuple[Progress, Waits]:
-    """Counts the finished work, and measures the open work."""
-    finished: Counter[str] = Counter()
-    undescribed = []
+def _measure_waits(works: list[Work], logs: Logs, needs_lead: bool) -> Waits:
     waits: Waits = []
-    for work in find_work(logs.execution):
-        if work.may_be_abandoned and not is_asked:
-            continue
-        if work.undescribed and (work.closed == OPEN).any():
-            undescribed.append(work.undescribed)
-        finished |= Counter({work.pieces: int((work.closed != OPEN).sum())})
-        with_short = needs_lead or (work.kind == "election" and bool(logs.texts))
+    has_lines = bool(logs.texts) or "server" in logs.execution.topics
+    for work in works:
+        with_short = needs_lead or (work.kind in OF_SERVICE and has_lines)
         waits += [(find_doubt(one, logs), one) for one in find_overdue(work, logs, with_short)]
+    return waits
+
+
+def _count_finished(works: list[Work]) -> Counter[str]:
+    finished: Counter[str] = Counter()
+    for work in works:
+        finished |= Counter({work.pieces: int((work.closed != OPEN).sum())})
+    return finished
+
+
+def _list_undescribed(works: list[Work], waits: Waits) -> list[str]:
+    """Returns the lines that would show whether open work was done."""
+    lines = [work.undescribed for work in works if work.undescribed and OPEN in work.closed]
     if any(doubt is Doubt.UNREACHED for doubt, _ in waits):
-        undescribed.append("the test cuts off a server (=> disconnect), or a server gets a message")
-    return Progress(None, finished, list(dict.fromkeys(undescribed))), waits
+        lines.append("the test cuts off a server (=> disconnect), or a server gets a message")
+    return list(dict.fromkeys(lines))
 
 
 def _is_unknown_to_draft(work: Work, trace: Trace) -> bool:
@@ -206,16 +217,21 @@ def _is_unknown_to_draft(work: Work, trace: Trace) -> bool:
 
 
 def _summarize(
-    logs: Logs, stall: Stall | None, waits: Waits, is_judged: bool, has_failed: bool
+    logs: Logs,
+    stall: Stall | None,
+    waits: Waits,
+    loops: set[str],
+    is_judged: bool,
+    has_failed: bool,
 ) -> LogSummary | None:
     """What the logs say, unless the story of a stall has chosen its own lines."""
     if not logs.texts or (stall and stall.quotes and stall.state is not State.NOTED):
         return None
     if has_failed or not is_judged:
         return summarize_unjudged(logs, has_failed)
-    if is_of_real_servers(logs.trace) and waits:
+    if is_of_real_servers(logs.trace) and waits and not loops:
         return summarize_last_errors(logs)
-    return summarize_error_loop(logs)
+    return summarize_loops(logs, loops or find_final_loops(logs))
 
 
 def _add_errors(

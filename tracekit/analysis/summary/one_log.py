@@ -25,6 +25,7 @@ from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.lines.times import in_order
 from tracekit.trace.columns import numbers_of
+from tracekit.vocabulary.server import SHUTDOWN_NS
 
 NEAR_END = 200
 """Shapes are compared by how many of these last entries they have."""
@@ -91,7 +92,7 @@ class CountedLog:
         ending = self.tally.ending
         *_, moments = self.find_moments()
         is_signal = ending.search(f"{words.SIGNAL}|{words.CTRL_C}")
-        is_late = moments[-1] - moments < (words.SHUTDOWN_NS if self.is_timed else RECENT)
+        is_late = moments[-1] - moments < (SHUTDOWN_NS if self.is_timed else RECENT)
         return int(np.flatnonzero(is_signal & is_late).min(initial=len(ending)))
 
     @property

@@ -19,10 +19,15 @@ NO_FAILURE = (
     r"""(?:["'<]?(?:nil|null|none|false|ok|0)\b|""|''|\[\]|[,}])"""
 )
 """Matches such a word where it is denied, as in ``err=<nil>``."""
+NO_CONTACT = (
+    r"(?i)connect(?:ion|ing)?\b.{0,80}\b(?:refused|reset|closed|lost|fail|not be|timed? ?out)"
+    r"|(?:to|not|n't|error|fail\w*) (?:connect|reach|contact|dial|open channel|heartbeat)"
+    r"|unreachable|no route|i/o timeout|deadline exceeded|broken pipe|\bEOF\b|is (?:not up|down)"
+    r"|heartbeat fail|unhealthy status"
+)
+"""Matches a failure that says no more than that a peer does not answer."""
 SIGNAL = r"(?i:(?:received|caught) (?:\w+ )?sig(?:nal|term|int)|graceful\w* shut)"
 CTRL_C = r"^\^C|^signal: interrupt|^KeyboardInterrupt"
-SHUTDOWN_NS = 30 * 10**9
-"""A cluster that is stopped server by server may lack a majority for this long."""
 
 # Panics
 

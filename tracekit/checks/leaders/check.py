@@ -9,19 +9,21 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count, duration, listed
+from tracekit.checks.leaders.availability import Availability, Outages
 from tracekit.checks.leaders.elections import REASON_CODES, REASONS, Candidacies, failed_candidacies
 from tracekit.checks.leaders.reigns import (
+    CRASHED,
     ENDING_CODES,
     ENDINGS,
+    STEPPED_DOWN,
+    STILL_LEADING,
     Reign,
     Reigns,
-    Vacancies,
     reigns_of,
     times_of,
-    vacancies_of,
 )
 from tracekit.checks.leaders.roles import (
     Roles,
@@ -33,11 +35,12 @@ from tracekit.checks.leaders.roles import (
 from tracekit.checks.raft.batches import Batch, Batches
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.check import check
-from tracekit.checks.rules.facts import Groups
+from tracekit.checks.rules.facts import Facts, Groups
 from tracekit.execution import Execution, Options
 from tracekit.order.real_time import physical_clock
 from tracekit.results import CheckResult
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary.server import NOT_SERVING
 
 MAX_ENTRIES = 1_000
 """The most entries of each list in the facts. The totals count all of them."""
@@ -46,6 +49,21 @@ MAX_NAMED = 4
 LONG_VACANCY_NS = 1_000_000_000
 
 Entry = dict[str, Any]
+
+
+@immutable
+class Vacancies(Facts):
+    """The parts of outages in which no leader is known, from the event `at` to the event `until`.
+
+    Attributes
+    ----------
+    certain: whether both ends are recorded, and no process without a log can have led in between.
+    is_noticed: false if the old leader may only have been quiet for most of that time.
+    """
+
+    until: Int64
+    certain: Bool
+    is_noticed: Bool
 
 
 @immutable
@@ -58,6 +76,7 @@ class Leadership:
     roles: those of a view that may hold other groups too. Positions refer to that view.
     trace, rows: the run's trace, and its row at each position.
     lengths: how long each vacancy lasted, in ns.
+    availability, outages: the timeline of the view, and this group's outages in it.
     """
 
     group: str
@@ -68,6 +87,8 @@ class Leadership:
     vacancies: Vacancies
     lengths: Int64
     elections: Groups[Candidacies]
+    availability: Availability
+    outages: Outages
 
     def name(self, process: int) -> str:
         """The name of a process of the view."""
@@ -83,7 +104,7 @@ class Leadership:
         """Yields up to `MAX_ENTRIES` reigns."""
         reigns = self.reigns[:MAX_ENTRIES]
         columns = (column.tolist() for column in reigns.columns.values())
-        for at, leader, term, until, ending in zip(*columns, strict=True):
+        for at, leader, term, _, until, ending in zip(*columns, strict=True):
             yield Reign(
                 leader=self.name(leader),
                 group=self.group,
@@ -113,7 +134,7 @@ class Leadership:
 
     def without_leader(self) -> Iterator[Entry]:
         """Each vacancy as JSON."""
-        for at, until, certain, ns in zip(
+        for at, until, certain, _, ns in zip(
             *self.vacancies.columns.values(), self.lengths, strict=True
         ):
             yield {"duration, ns": int(ns), "certain": bool(certain)} | self._period(at, until)
@@ -157,10 +178,16 @@ class Leadership:
 
 def leaderships(execution: Execution) -> list[Leadership]:
     """Returns the groups that have had a leader or an election."""
+    groups = measure_groups(execution)
+    return [group for group in groups if len(group.reigns) or len(group.elections)]
+
+
+def measure_groups(execution: Execution) -> list[Leadership]:
+    """Returns all groups of a run."""
     groups = _raft_groups(execution) if has_raft_roles(execution.trace) else []
     for roles in other_roles(execution):
         groups += _measure(roles, [roles.group], execution.trace, roles.view.rows)
-    return [group for group in groups if len(group.reigns) or len(group.elections)]
+    return groups
 
 
 def _raft_groups(execution: Execution) -> list[Leadership]:
@@ -193,27 +220,65 @@ def _measure(roles: Roles, names: Sequence[str], trace: Trace, rows: Int64) -> l
     time = times_of(roles.view)
     reigns = reigns_of(roles, time)
     failed = failed_candidacies(roles, reigns)
-    vacancies = vacancies_of(roles, reigns, failed.at, time)
+    availability = Availability(roles, reigns, time)
+    outages = availability.outages
+    vacancies = _find_vacancies(availability, failed.at)
     lengths = time[vacancies.until] - time[vacancies.at]
     elections = failed[order_by(failed.reason)].per("election")
     election_at = elections.facts.at[elections.bounds[:-1]]
-    slices = (sections.slices(at) for at in (reigns.at, vacancies.at, election_at))
+    slices = (sections.slices(at) for at in (reigns.at, vacancies.at, election_at, outages.at))
     groups = []
-    for name, led, vacant, lost in zip(names, *slices, strict=True):
+    for name, led, vacant, lost, down in zip(names, *slices, strict=True):
         own_elections = elections.between(lost) if len(elections) else elections
         groups.append(
             Leadership(
-                name,
-                roles,
-                trace,
-                rows,
-                reigns[led],
-                vacancies[vacant],
-                lengths[vacant],
-                own_elections,
+                group=name,
+                roles=roles,
+                trace=trace,
+                rows=rows,
+                reigns=reigns[led],
+                vacancies=vacancies[vacant],
+                lengths=lengths[vacant],
+                elections=own_elections,
+                availability=availability,
+                outages=outages[down],
             )
         )
     return groups
+
+
+def _find_vacancies(availability: Availability, failed: Int64) -> Vacancies:
+    """Returns the parts of the outages in which the old leader did not act as one.
+
+    failed: the candidacies that failed. A run normally begins with an election, and may end in
+        one, so those count only if an attempt failed in them.
+    """
+    view = availability.view
+    time = availability.time
+    reigns = availability.reigns
+    outages = availability.outages
+    gaps = availability.gaps[outages.gap]
+    ending = np.append(reigns.ending, -1)[gaps.old]
+    reign_ended = np.append(time[reigns.until], -1)[gaps.old]
+
+    is_noticed = outages.latest != outages.until
+    last_known = np.where(time[outages.last_seen] > time[outages.at], outages.last_seen, outages.at)
+    at = np.where(is_noticed | (outages.last_seen < 0), outages.latest, last_known)
+    last_event = view.sections.lowest(np.arange(len(time)), ~time)[view.sections.of(at)]
+    until = np.where(gaps.is_open, last_event, outages.until)
+
+    signs = availability.signs.at
+    failures = np.append(0, np.cumsum(isin(signs, failed) | view.named(NOT_SERVING)[signs]))
+    has_failed = failures[gaps.stop] > failures[gaps.first]
+    is_change = (gaps.old >= 0) & (gaps.new >= 0)
+    is_vacant = (ending != STILL_LEADING) & (reign_ended <= time[at]) & (time[at] < time[until])
+
+    # Nobody else can have led between two consecutive terms.
+    terms = np.append(reigns.term, -1)
+    is_next = (terms[gaps.old] >= 0) & (terms[gaps.new] == terms[gaps.old] + 1)
+    is_recorded = isin(ending, (-1, CRASHED, STEPPED_DOWN))
+    certain = is_recorded & (is_next | availability.roles.all_recorded)
+    return Vacancies(at, until, certain, is_noticed)[is_vacant & (is_change | has_failed)]
 
 
 @check("timing.leaders", applies=has_leaders, measured=True, only_measures=lambda execution: True)
@@ -239,10 +304,9 @@ def leaders(execution: Execution, options: Options) -> CheckResult:
         "failed elections": _first(entry for group in groups for entry in group.failed_elections()),
         "totals": totals,
     }
-    certain = all(group.vacancies.certain.all() for group in groups)
     phrases = (
         _describe_leaders(groups),
-        _describe_vacancies(lengths, certain),
+        _describe_vacancies(lengths, groups),
         _describe_failures(reasons, groups[0]),
     )
     changed = any(len(group.reigns) > 1 for group in groups)
@@ -285,10 +349,12 @@ def _describe_leaders(groups: Sequence[Leadership]) -> str:
     return f"led by {listed(reigns) if are_rivals else ', then '.join(reigns)}"
 
 
-def _describe_vacancies(lengths: Int64, certain: bool) -> str:
+def _describe_vacancies(lengths: Int64, groups: Sequence[Leadership]) -> str:
     if not len(lengths):
         return ""
-    total = f"no {'leader' if certain else 'known leader'} for {duration(sum(lengths.tolist()))}"
+    leader = "leader" if all(group.vacancies.certain.all() for group in groups) else "known leader"
+    bound = "" if all(group.vacancies.is_noticed.all() for group in groups) else "up to "
+    total = f"no {leader} for {bound}{duration(sum(lengths.tolist()))}"
     if len(lengths) == 1:
         return total
     return f"{total} in {len(lengths):,} periods (longest {duration(lengths.max())})"

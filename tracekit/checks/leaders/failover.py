@@ -9,11 +9,13 @@ import numpy as np
 
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
-from tracekit.base.words import count, duration, listed
-from tracekit.checks.leaders.reigns import next_stop
+from tracekit.base.words import count, duration, duration_between, listed
+from tracekit.checks.leaders.availability import Availability
+from tracekit.checks.leaders.reigns import reigns_of
+from tracekit.checks.leaders.roles import raft_roles
 from tracekit.checks.raft.batches import Batch, Batches
 from tracekit.checks.raft.view import Raft
-from tracekit.checks.rules.facts import Facts, expand_ranges
+from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
@@ -33,10 +35,14 @@ class Changes(Facts):
     """Changes of leader.
 
     `at` is the election of the new leader, and `last_seen` the old one's last event before it.
+    The change took between `least_ns` and `duration_ns`.
     """
 
     last_seen: Int64
+    old: Int64
+    new: Int64
     term: Int64
+    least_ns: Int64
     duration_ns: Int64
 
 
@@ -86,63 +92,72 @@ def _describe_change(change: dict[str, Any]) -> str:
     old = change["from"]
     new = change["to"]
     what = f"re-election of {new}" if old == new else f"failover from {old} to {new}"
-    took = duration(change["duration, ns"])
-    return f"{what} (term {change['term']}) took {took} from {old}'s last event"
+    took = duration_between(change["at least, ns"], change["duration, ns"])
+    return f"{what} (term {change['term']}) took {took}"
 
 
 def _changes_in_all_groups(whole: Raft) -> list[dict[str, Any]]:
     """The changes of leader, group by group."""
     batches = whole.execution.derive(Batches)
     if not batches.groups:
-        return list(_describe(whole.trace, leader_changes(whole), whole.rows_at))
+        return list(_describe(whole.trace, whole, leader_changes(whole), whole.rows_at))
 
     def describe_batch(batch: Batch) -> list[tuple[int, dict[str, Any]]]:
         changes = leader_changes(batch.raft)
         numbers = batch.numbers[batch.sections.of(changes.at)].tolist()
-        return list(zip(numbers, _describe(whole.trace, changes, batch.rows_in_run), strict=True))
+        described = _describe(whole.trace, batch.raft, changes, batch.rows_in_run)
+        return list(zip(numbers, described, strict=True))
 
     numbered = [pair for _, pairs in batches.map(describe_batch) for pair in pairs]
     return [change for _, change in sorted(numbered, key=lambda pair: pair[0])]
 
 
 def leader_changes(raft: Raft) -> Changes:
-    """Each interval from a leader's last event to the election of its successor. O(n)."""
+    """Returns the outages that end with the election of a leader's successor. O(n)."""
     time = raft.numbers("time_ns")
-    leaders = raft.leaders.by("group", "term")
-    old = leaders[:-1]
-    new = leaders[1:]
+    roles = raft_roles(raft)
+    availability = Availability(roles, reigns_of(roles, time), time)
+    gaps = availability.gaps[availability.outages.gap]
+    is_change = (gaps.new >= 0) & (availability.outages.last_seen >= 0)
+    down = availability.outages[is_change]
+    old = availability.reigns[gaps.old[is_change]]
+    new = availability.reigns[gaps.new[is_change]]
+
+    # The followers' timeout is part of a failover. It began after the old leader's last event.
+    last_service = np.maximum(time[down.last_seen], time[gaps.served[is_change]])
+    began = np.where(down.is_dated, time[down.at], np.minimum(time[down.at], last_service))
+    changes = Changes(
+        at=new.at,
+        last_seen=down.last_seen,
+        old=old.leader,
+        new=new.leader,
+        term=new.term,
+        least_ns=time[new.at] - time[down.latest],
+        duration_ns=time[new.at] - began,
+    )
 
     # If terms were skipped, another may have led in between, unless every member has times.
     untimed_members = raft.members[~raft.shows(time >= 0)[raft.members]]
-    all_timed = raft.count_by_section(untimed_members) == 0
+    all_timed = (raft.count_by_section(untimed_members) == 0)[raft.sections.of(new.at)]
     terms_apart = new.term - old.term
-    is_next = (terms_apart == 1) | ((terms_apart > 1) & all_timed[new.group])
-    succeeds = (old.group == new.group) & is_next
-    old = old[succeeds]
-    new = new[succeeds]
-
-    # Find the old leader's last event as leader that is not later than the election.
-    change, in_reign = expand_ranges(old.at, next_stop(raft.still_leads, old.at))
-    is_alive = (time[in_reign] >= 0) & (time[in_reign] <= time[new.at[change]])
-    last_seen = np.full(len(new), -1)
-    np.maximum.at(last_seen, change[is_alive], in_reign[is_alive])
-    changes = Changes(new.at, last_seen, new.term, time[new.at] - time[last_seen])
-    return changes[last_seen >= 0]
+    return changes[(terms_apart == 1) | ((terms_apart > 1) & all_timed)]
 
 
 def _describe(
-    trace: Trace, changes: Changes, rows_at: Callable[[Int64], Int64]
+    trace: Trace, raft: Raft, changes: Changes, rows_at: Callable[[Int64], Int64]
 ) -> Iterator[dict[str, Any]]:
-    """Each change as JSON. `rows_at` turns positions into rows of the trace."""
-    columns = (rows_at(changes.last_seen), rows_at(changes.at), changes.term, changes.duration_ns)
-    for old, new, term, duration_ns in zip(*(column.tolist() for column in columns), strict=True):
+    """Each change as JSON. `rows_at` turns positions of the view into rows of the trace."""
+    last_seen = rows_at(changes.last_seen).tolist()
+    elected = rows_at(changes.at).tolist()
+    for k in range(len(changes)):
         yield {
-            "from": trace.processes[trace.process[old]],
-            "to": trace.processes[trace.process[new]],
-            "term": term,
-            "last seen": trace.event(old),
-            "elected": trace.event(new),
-            "duration, ns": duration_ns,
+            "from": raft.sections.own_name(raft.names[changes.old[k]]),
+            "to": raft.sections.own_name(raft.names[changes.new[k]]),
+            "term": int(changes.term[k]),
+            "last seen": trace.event(last_seen[k]),
+            "elected": trace.event(elected[k]),
+            "duration, ns": int(changes.duration_ns[k]),
+            "at least, ns": int(changes.least_ns[k]),
         }
 
 

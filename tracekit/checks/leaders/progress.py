@@ -1,19 +1,18 @@
-"""The work of elections: a candidacy is owed a leader that lasts."""
+"""The work of elections: a server that waits for a leader, or cannot serve, is owed service."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, difference, isin, unique
+from tracekit.base.arrays import Int64, difference, isin, unique
 from tracekit.base.words import count, listed
 from tracekit.checks.leaders.elections import REQUESTS, RESPONSES
-from tracekit.checks.leaders.reigns import STEPPED_DOWN, next_stop, reigns_of, times_of
-from tracekit.checks.leaders.roles import Roles, has_raft_roles, raft_roles, zab_roles
-from tracekit.checks.raft.state import ServerStates
-from tracekit.checks.raft.unsettled import Cluster, unsettled_clusters
-from tracekit.checks.rules.timeline import Timeline
+from tracekit.checks.leaders.ending import Ending, endings_of
+from tracekit.checks.leaders.reigns import STEPPED_DOWN
+from tracekit.checks.leaders.signs import ELECTION_NS, State
 from tracekit.checks.rules.work import (
     MIN_RETRIES,
     NO_EVENT,
@@ -24,45 +23,33 @@ from tracekit.checks.rules.work import (
     Work,
     lacks_line,
 )
-from tracekit.execution import Execution, transient
+from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary.server import NOT_SERVING, SERVING, STARTED
 
-LASTING = 10
-"""A leader has lasted if nobody campaigns for this many times as long as a candidacy takes."""
-ELECTION_NS = 20 * 10**9
-"""Some systems wait half this long before they try again."""
+ELECTION = "election"
+OUTAGE = "outage"
+"""The kinds of work. An outage is one in which nobody campaigns."""
 SHORT_REIGN_NS = 60 * 10**9
 
 
 def find_work(execution: Execution) -> Iterator[Work]:
-    """Yields the elections of each group."""
-    return (elections.as_work() for elections in execution.derive(_elections_of))
+    """Yields the elections or recoveries of each group."""
+    return (_Elections(ending).as_work() for ending in execution.derive(endings_of))
 
 
 def find_short_reigns(execution: Execution) -> Int64:
     """The elections of the last leaders, as far back as most were soon deposed while running."""
-    series = (elections.find_short_reigns() for elections in execution.derive(_elections_of))
+    series = (_Elections(ending).find_short_reigns() for ending in execution.derive(endings_of))
     return max(series, key=len, default=NO_ROWS)
 
 
-def find_last_candidates(execution: Execution) -> list[str]:
-    """The servers whose logs end in an election that no leader's term shows to be over."""
-    groups = execution.derive(_elections_of)
-    return [name for elections in groups for name in elections.find_last_candidates()]
-
-
-@transient
-def _elections_of(execution: Execution) -> list[_Elections]:
-    groups = []
-    if has_raft_roles(execution.trace):
-        for cluster in execution.derive(unsettled_clusters):
-            assert isinstance(cluster.view, ServerStates)
-            groups.append(_Elections(cluster, raft_roles(cluster.view)))
-    if "zab.look" in execution.trace.names:
-        view = execution.derive(Timeline)
-        groups.append(_Elections(Cluster(execution, view, view.rows), zab_roles(view)))
-    return groups
+def find_last_candidates(execution: Execution) -> Iterator[str]:
+    """Yields the servers whose logs end in a wait that no leader's term shows to be over."""
+    for ending in execution.derive(endings_of):
+        waits = ending.last.at[ending.last.state == State.WAITING]
+        yield from map(ending.view.name, waits[ending.may_outrank_leaders(waits)])
 
 
 def _is_server_log(trace: Trace) -> bool:
@@ -72,131 +59,116 @@ def _is_server_log(trace: Trace) -> bool:
 
 
 class _Elections:
-    """The candidacies and leaders of one group."""
+    """The gaps in one group's service, as pieces of work."""
 
-    def __init__(self, cluster: Cluster, roles: Roles) -> None:
-        self.cluster = cluster
-        self.roles = roles
-        self.view = view = roles.view
-        self.rows = cluster.rows
-        self.order = cluster.order
-        self.reigns = reigns_of(roles, times_of(view))
-
-        stands = roles.stands
-        if not view.trace.run.protocol and "raft.observed" not in view.trace:
-            # In a server's log, a line that repeats a pre-candidate's state is another attempt.
-            stands = stands | (
-                roles.tentative & view.named("raft.state") & view.present("raft.role")
-            )
-        self.candidacies = cluster.sort(np.flatnonzero(stands))
-        self.candidates = view.process[cluster.ends[roles.campaigns[cluster.ends]]]
+    def __init__(self, ending: Ending) -> None:
+        self.ending = ending
+        self.cluster = ending.cluster
+        self.roles = ending.roles
+        self.view = ending.view
+        self.rows = ending.cluster.rows
+        self.order = ending.cluster.order
+        self.reigns = ending.reigns
 
     def as_work(self) -> Work:
-        """Candidacies are owed a leader only while some server is still campaigning."""
-        at = self.candidacies
-        signs = self._find_signs_of_leaders()
-        closed = self.order.first_after(self.rows[at], signs)
-        is_owed = (closed == OPEN) & bool(len(self.candidates))
-        if len(self.view.trace.accounts) > 1:  # Terms order them better than several clocks.
-            is_owed &= self._may_outrank_leaders(at)
-        owed = at[is_owed]
-        owner = self.cluster.owners(at)
-        still_standing = owed[isin(self.view.process[owed], self.candidates)]
-        if len(still_standing):
-            owner[is_owed] = self.cluster.owners(still_standing)[-1]
-        is_first = np.diff(closed, prepend=OPEN) != 0
-        counts = np.where(closed == OPEN, is_owed & bool(len(still_standing)), is_first)
-
-        elected = self.rows[self.reigns.at]
-        verbs = ("leader", "raft.become_leader")
-        trace = self.cluster.execution.trace
-        undescribed = lacks_line(trace, elected, "a server becomes leader", *verbs)
+        """Returns a piece for each gap. The last one is owed while a server waits in it."""
+        ending = self.ending
+        gaps = ending.availability.gaps
+        began = gaps.attempt
+        if not (began >= 0).any():  # Coming up is then the only work that servers show.
+            first_signs = ending.availability.signs.at[gaps.first]
+            began = np.where(self.view.named(STARTED)[first_signs], first_signs, -1)
+        is_finished = (began >= 0) & ~gaps.is_open
+        if len(self.reigns) > 1 or (gaps.new[is_finished] >= 0).any():
+            is_finished &= gaps.new >= 0  # A follower that rejoins sets no pace for elections.
+        opened = began[is_finished]
+        closed = self.rows[gaps.at[is_finished]]
+        owners = opened
+        is_election = bool(len(self.reigns))
+        if len(ending.waiting):
+            attempts = ending.attempts
+            opened = np.append(opened, attempts.at[0])
+            closed = np.append(closed, OPEN)
+            owners = np.append(owners, attempts.at[isin(attempts.server, ending.waiting)][-1])
+            is_election = bool(len(self._candidacies))
         return Work(
-            "election",
-            "an election",
-            self.rows[at[counts]],
-            closed[counts],
-            owner[counts],
-            lambda piece: self._describe(owed),
+            kind=ELECTION if is_election else OUTAGE,
+            piece="an election" if is_election or len(self.reigns) else "a recovery",
+            opened=self.rows[opened],
+            closed=closed,
+            owner=self.cluster.owners(owners),
+            describe=lambda piece: self._describe(),
             measure=self._terms_led(),
-            undescribed="" if _is_server_log(trace) else undescribed,
+            undescribed=self._find_undescribed(is_election),
             patience_ns=ELECTION_NS,
         )
 
-    def find_last_candidates(self) -> list[str]:
-        """The servers that still campaign, for an unknown term or one above every leader's."""
-        ends = self.cluster.ends[self.roles.campaigns[self.cluster.ends]]
-        return [self.view.name(int(end)) for end in ends[self._may_outrank_leaders(ends)]]
+    @cached_property
+    def _candidacies(self) -> Int64:
+        attempts = self.ending.attempts.at
+        return attempts[~self.view.named(NOT_SERVING)[attempts]]
 
-    def _may_outrank_leaders(self, at: Int64) -> Bool:
-        term = self.roles.term[at]
-        is_higher: Bool = term + self.roles.tentative[at] > self.reigns.term.max(initial=-1)
-        return (term < 0) | is_higher
+    def _find_undescribed(self, is_election: bool) -> str:
+        trace = self.cluster.execution.trace
+        if _is_server_log(trace):
+            return ""
+        if is_election:
+            verbs = ("leader", "raft.become_leader")
+            return lacks_line(trace, self.reigns.at, "a server becomes leader", *verbs)
+        serving = np.flatnonzero(self.view.named(SERVING))
+        return lacks_line(trace, serving, "a server serves again", "serving", SERVING, "leader")
 
     def _terms_led(self) -> Measure:
         led = self.reigns[self.reigns.term >= 0]
         return Measure(f"last {self.roles.word} with a leader", self.rows[led.at], led.term)
 
-    def _find_signs_of_leaders(self) -> Int64:
-        """The rows that show a leader, which need not have a log of its own."""
-        view = self.view
-        hears = np.flatnonzero(view.named("raft.learn_leader", "raft.commit"))
-        signs: Int64 = np.concatenate([self.reigns.at, hears, self._find_lasting_retreats()])
-        return self.rows[signs]
+    def _describe(self) -> Wait:
+        ending = self.ending
+        names = self._name_all(ending.attempts.at)
+        retries = self._find_attempts(ending.attempts.at)
+        unanswering, request = self._find_unanswering(int(ending.attempts.at[0]))
+        notes = list(self._describe_candidacies(unanswering, request))
 
-    def _find_lasting_retreats(self) -> Int64:
-        """Where a candidate becomes a follower, and nobody campaigns for a long time."""
-        view = self.view
-        at = self.candidacies
-        stop = next_stop(self.roles.campaigns & ~self.roles.stands & ~view.first, at)
-        stop = np.minimum(stop, len(self.rows) - 1)
-        has_ended = view.process[stop] == view.process[at]
-        if self.order.time is None or not has_ended.any():
-            return at[:0]
-        lengths = self.order.between(self.rows[at], self.rows[stop])[has_ended]
-        quiet = self.order.between(self.rows[stop[:-1]], self.rows[at[1:]])
-        is_long = quiet > max(LASTING * int(np.median(lengths)), ELECTION_NS)
-        has_retreated = has_ended & ~self.roles.campaigns[stop]
-        return stop[np.flatnonzero(has_retreated[:-1] & is_long)]
-
-    def _describe(self, owed: Int64) -> Wait:
-        view = self.view
-        candidates = sorted(view.names[code] for code in unique(view.process[owed]))
-        attempts = self._find_attempts(owed)
-        elections = count(len(attempts), "election")
-        stood = f"{listed(candidates)} stood in {elections} without winning."
-        if len(attempts) == 1:
-            stood = f"{listed(candidates)} began one election, and had not won it by the end."
-        notes = [(stood, int(self.rows[owed[0]]))]
-
-        unanswering, request = self._find_unanswering(int(owed[0]))
-        if unanswering:
-            notes.append((f"Requests for votes to {listed(unanswering)} got no response.", request))
-        elif self._stand_together(owed):
-            notes.append(
-                ("They always stood in the same term, so each voted for itself.", NO_EVENT)
+        is_partial = bool(ending.others) or 2 * len(self.cluster.ends) <= max(ending.size, 2)
+        if not len(self._candidacies):
+            missing = (
+                f"{listed(names)} could not serve" if is_partial else "The cluster did not serve"
             )
-
-        servers = len(view.members) if isinstance(view, ServerStates) else len(self.cluster.ends)
-        lead = self.cluster.find_leader(self.roles.leads, self.roles.term)
-        old_leader = [view.name(lead)] if lead >= 0 else []
-        is_minority = lead >= 0 and 2 * len(candidates) <= servers
-        if is_minority or 2 * len(self.cluster.ends) <= max(servers, 2):
-            missing = f"{listed(candidates)} found no leader"
         else:
-            missing = "No leader was elected"
+            missing = f"{listed(names)} found no leader" if is_partial else "No leader was elected"
+        old_leader = [self.view.name(ending.leader)] if ending.leader >= 0 else []
         return Wait(
             missing + self.cluster.where,
             notes,
-            candidates,
-            unanswering or old_leader,
-            self.rows[attempts],
-            done_by=view.name(lead) if is_minority else "",
-            bystanders=[] if is_minority else old_leader,
+            waiting=names,
+            waits_for=unanswering or old_leader,
+            retries=self.rows[retries],
+            done_by=next(iter(ending.others), ""),
+            bystanders=[] if ending.others else old_leader,
         )
 
+    def _name_all(self, at: Int64) -> list[str]:
+        return sorted(self.view.names[code] for code in unique(self.view.process[at]))
+
+    def _describe_candidacies(
+        self, unanswering: list[str], request: int
+    ) -> Iterator[tuple[str, int]]:
+        owed = self._candidacies
+        if not len(owed):
+            return
+        candidates = listed(self._name_all(owed))
+        elections = len(self._find_attempts(owed))
+        stood = f"{candidates} stood in {count(elections, 'election')} without winning."
+        if elections == 1:
+            stood = f"{candidates} began one election, and had not won it by the end."
+        yield stood, int(self.rows[owed[0]])
+        if unanswering:
+            yield f"Requests for votes to {listed(unanswering)} got no response.", request
+        elif self._stand_together(owed):
+            yield "They always stood in the same term, so each voted for itself.", NO_EVENT
+
     def _find_attempts(self, owed: Int64) -> Int64:
-        """One candidacy of each term, or all of the busiest candidate's if those are more."""
+        """One attempt of each term, or all of the busiest server's if those are more."""
         by_term = owed[np.unique(self.roles.term[owed], return_index=True)[1]]
         process = self.view.process[owed]
         busiest: Int64 = owed[process == np.argmax(np.bincount(process))]

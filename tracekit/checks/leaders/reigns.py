@@ -1,4 +1,4 @@
-"""The periods in which each leader led, and those between them."""
+"""The periods in which each leader led."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.order.real_time import physical_clock
 from tracekit.trace.schema import Kind
+from tracekit.vocabulary import server
 
 ENDINGS = ("unknown", "crashed", "stepped down", "still leading")
 ENDING_CODES = ("unknown", "crashed", "stepped-down", "still-leading")
@@ -26,12 +27,14 @@ class Reigns(Facts):
 
     Attributes
     ----------
-    until: the event that ended it. If none is recorded, the last one that shows it.
+    last: the last event that shows it.
+    until: the event that ended it. If none is recorded, that is `last`.
     ending: an index into `ENDINGS`.
     """
 
     leader: Int64
     term: Int64
+    last: Int64
     until: Int64
     ending: Int64
 
@@ -74,19 +77,6 @@ class Reign:
         return self.ending != STILL_LEADING and self.to_ns is not None and self.to_ns < time_ns
 
 
-@immutable
-class Vacancies(Facts):
-    """Periods without a known leader, from the event `at` to the event `until`.
-
-    Attributes
-    ----------
-    certain: whether both ends are recorded, and no process without a log can have led in between.
-    """
-
-    until: Int64
-    certain: Bool
-
-
 def times_of(view: Timeline) -> Int64:
     """The time of each event by that clock; -1 where it is absent."""
     return view.numbers(physical_clock(view.trace))
@@ -127,17 +117,17 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
 
     # These events show that the process has lost the lead, but not when.
     noticed_late = view.named("raft.restart", "raft.init", "zab.start", "lock.lack")
-    noticed_late = noticed_late | view.kind(Kind.RESTART)
-    crashed = (view.kind(Kind.CRASH) | view.named("raft.crash"))[following]
+    noticed_late = noticed_late | view.kind(Kind.RESTART) | view.named(server.STARTED)
+    crashed = (view.kind(Kind.CRASH) | view.named("raft.crash", server.FATAL))[following]
     ending = np.select(
         [log_ends | noticed_late[following], crashed], [UNKNOWN, CRASHED], STEPPED_DOWN
     )
     until = np.where(ending == UNKNOWN, last, following)
-    reigns = Reigns(at, view.process[at], roles.term[last], until, ending)
+    reigns = Reigns(at, view.process[at], roles.term[last], last, until, ending)
     named = roles.named
     if named is not None:
         reigns += Reigns(
-            named.at, named.process, named.term, named.at, np.full(len(named), UNKNOWN)
+            named.at, named.process, named.term, named.at, named.at, np.full(len(named), UNKNOWN)
         )
 
     section = view.sections.of(reigns.at)
@@ -150,9 +140,10 @@ def reigns_of(roles: Roles, time: Int64) -> Reigns:
     latest = order[_ends_section(section[order]) & is_from_own_log]
     latest = latest[log_ends[latest]]
 
-    # A log also ends when its process is killed. A later election suggests that.
-    last_election = view.sections.maximum(np.flatnonzero(roles.stands), time[roles.stands])
-    is_challenged = (last_election[section[latest]] > time[last[latest]]) & (not roles.all_recorded)
+    # A log also ends when its process is killed. Later trouble suggests that.
+    troubles = np.flatnonzero(roles.stands | view.named(server.NOT_SERVING))
+    last_trouble = view.sections.maximum(troubles, time[troubles])
+    is_challenged = (last_trouble[section[latest]] > time[last[latest]]) & (not roles.all_recorded)
     reigns.ending[latest] = np.where(is_challenged, UNKNOWN, STILL_LEADING)
     return _with_kills(view, reigns[order], time)
 
@@ -168,7 +159,7 @@ def _with_kills(view: Timeline, reigns: Reigns, time: Int64) -> Reigns:
     began = time[reigns.at]
     is_last = _ends_section(view.sections.of(reigns.at))
     next_began = np.where(is_last, np.iinfo(np.int64).max, np.roll(began, -1))
-    first_kill = _first_from(victims, time[kills], reigns.leader, began, "left")
+    first_kill = first_from(victims, time[kills], reigns.leader, began, "left")
     is_killed = (began >= 0) & (first_kill >= 0) & (time[kills[first_kill]] <= next_began)
     is_open = (reigns.ending == UNKNOWN) | (reigns.ending == STILL_LEADING)
     hit = is_open & is_killed
@@ -177,7 +168,7 @@ def _with_kills(view: Timeline, reigns: Reigns, time: Int64) -> Reigns:
     return reigns
 
 
-def _first_from(
+def first_from(
     owners: Int64, times: Int64, owner: Int64, since: Int64, side: Literal["left", "right"]
 ) -> Int64:
     """For each `owner`, the index of its first event from the time `since` on; -1 if there is none.
@@ -195,56 +186,3 @@ def _first_from(
     first = np.append(order, -1)[position]
     is_own = np.append(owners, -1)[first] == owner
     return np.where(is_own, first, -1)
-
-
-def vacancies_of(roles: Roles, reigns: Reigns, failed: Int64, time: Int64) -> Vacancies:
-    """The periods without a known leader, in order within each section. O(n).
-
-    A leader may log nothing for hours. So if its end is not recorded, the period begins with the
-    next election. The periods before the first leader and after the last one count only if
-    elections failed in them.
-
-    failed: the events at which the failed elections began.
-    """
-    sections = roles.view.sections
-    last_event = sections.lowest(np.arange(len(time)), ~time)
-    failed = failed[time[failed] >= 0]
-
-    # Before a section's first reign, the period begins with the first failed election.
-    first_failure = sections.lowest(failed, time[failed])
-    first_reign = sections.lowest(reigns.at, np.arange(len(reigns)))
-    until = np.where(first_reign >= 0, first_reign, last_event)
-    before_first = Vacancies(first_failure, until, np.full(len(sections), roles.all_recorded))
-    before_first = before_first[first_failure >= 0]
-
-    vacancies = before_first + _vacancies_after(roles, reigns, failed, time, last_event)
-    vacancies = vacancies[order_by(sections.of(vacancies.at))]
-    return vacancies[time[vacancies.at] < time[vacancies.until]]
-
-
-def _vacancies_after(
-    roles: Roles, reigns: Reigns, failed: Int64, time: Int64, last_event: Int64
-) -> Vacancies:
-    """The period after each reign, up to the next reign or the section's `last_event`."""
-    sections = roles.view.sections
-    section = sections.of(reigns.at)
-    is_last = _ends_section(section)
-    ends = np.where(is_last, last_event[section], np.roll(reigns.at, -1))
-
-    # If the end of the reign is not recorded, the period begins with the next election.
-    end_is_recorded = (reigns.ending == CRASHED) | (reigns.ending == STEPPED_DOWN)
-    reign_ended = time[reigns.until]
-    elections = np.flatnonzero(roles.stands & (time >= 0))
-    following = _first_from(sections.of(elections), time[elections], section, reign_ended, "right")
-    election = np.append(elections, -1)[following]
-    has_election = (election >= 0) & (time[election] <= time[ends])
-    begins = np.where(~end_is_recorded & has_election, election, reigns.until)
-
-    # Nobody else can have led between two consecutive terms.
-    consecutive = ~is_last & (np.roll(reigns.term, -1) == reigns.term + 1) & (reigns.term >= 0)
-    certain = end_is_recorded & (consecutive | roles.all_recorded)
-
-    elections_failed_later = sections.maximum(failed, time[failed])[section] >= reign_ended
-    ends_leaderless = elections_failed_later & (reigns.ending != STILL_LEADING)
-    counts = (reign_ended >= 0) & (~is_last | ends_leaderless)
-    return Vacancies(begins, ends, certain)[counts]

@@ -16,8 +16,10 @@ from tracekit.checks.raft.hearsay import known_leaders
 from tracekit.checks.raft.state import CANDIDATE, LEADER, PRE_CANDIDATE, Leaders, ServerStates
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
+from tracekit.trace.run import LEADERS_SERVE
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary import server
 
 LEAD = (
     "raft.become_leader",
@@ -30,6 +32,7 @@ LEAD = (
 """The events that show that a run has leaders."""
 HOLDS_LEASE = ("lock.grant", "lock.keep", "lock.extend", "lock.acquire", "lock.renew")
 LOSES_LEASE = ("lock.release", "lock.expire", "lock.leave", "lock.lapse", "lock.lack")
+ENDS_ROLE = (server.STARTED, server.STOPPING, server.FATAL)
 
 
 @immutable
@@ -58,6 +61,16 @@ class Roles:
     named: Leaders | None = field(default=None, repr=False)
     all_recorded: bool = False
 
+    @property
+    def leaders_serve(self) -> bool:
+        """Whether the cluster needs its leader to serve clients; see `LEADERS_SERVE`."""
+        return self.view.trace.run.other.get(LEADERS_SERVE) is not False
+
+
+def has_marks(trace: Trace) -> bool:
+    """Whether servers say when they start, stop or serve."""
+    return not trace.names.isdisjoint(server.EVENTS)
+
 
 def has_leaders(execution: Execution) -> bool:
     """Whether the run records leaders or elections."""
@@ -67,15 +80,21 @@ def has_leaders(execution: Execution) -> bool:
 
 
 def has_raft_roles(trace: Trace) -> bool:
-    """Whether the run records leaders or elections of Raft."""
+    """Whether the run records leaders or elections of Raft, or marks by Raft group."""
+    if "raft.group" in trace and has_marks(trace):
+        return True
     return "raft.role" in trace or "raft.leader" in trace or not trace.names.isdisjoint(LEAD[:2])
 
 
 def other_roles(execution: Execution) -> Iterator[Roles]:
     """The roles in each cluster or lease of the run, except for those of Raft."""
     trace = execution.trace
+    has_zab = not trace.names.isdisjoint(("zab.lead", "zab.look"))
+    if has_zab:
+        yield zab_roles(execution.derive(Timeline))
+    elif has_marks(trace) and not has_leaders(execution) and not has_raft_roles(trace):
+        yield _without_roles(execution.derive(Timeline))
     for event, read in (
-        ("zab.lead", zab_roles),
         ("paxos.lead", _paxos),
         ("pbft.pre_prepare", _pbft),
         ("lock.lead", _locks),
@@ -89,8 +108,11 @@ def other_roles(execution: Execution) -> Iterator[Roles]:
 
 def raft_roles(raft: ServerStates) -> Roles:
     """The roles in a view of one or more Raft groups."""
-    campaigns = isin(raft.role, (PRE_CANDIDATE, CANDIDATE))
-    changed = (raft.role != raft.before(raft.role)) | (raft.term != raft.before(raft.term))
+    role = raft.role
+    if has_marks(raft.trace):
+        role = np.where(_between(raft, raft.states_role, _never(raft)), role, -1)
+    campaigns = isin(role, (PRE_CANDIDATE, CANDIDATE))
+    changed = (role != raft.before(role)) | (raft.term != raft.before(raft.term))
 
     # A pre-vote leaves the state as it is, so only the event's name shows that it is repeated.
     stands = campaigns & ((changed & raft.states_role) | raft.named("raft.become_pre_candidate"))
@@ -101,10 +123,10 @@ def raft_roles(raft: ServerStates) -> Roles:
         raft,
         "term",
         raft.term,
-        raft.role == LEADER,
+        role == LEADER,
         stands,
         campaigns,
-        raft.role == PRE_CANDIDATE,
+        role == PRE_CANDIDATE,
         named=named[~named.among(raft.leaders, "group", "term")].first("group", "term"),
         all_recorded=all_recorded,
     )
@@ -206,6 +228,11 @@ def _lease(view: Timeline, name: str, group: str) -> Roles:
     )
 
 
+def _without_roles(view: Timeline) -> Roles:
+    never = _never(view)
+    return Roles(view, "", np.full(len(never), -1), never, never, never, never)
+
+
 def _leases(trace: Trace) -> list[str]:
     """The locks whose holder is a leader, as the name of the lock or of the system says."""
     names = trace.get("lock.name")
@@ -216,13 +243,9 @@ def _leases(trace: Trace) -> list[str]:
 
 
 def _between(view: Timeline, begins: Bool, ends: Bool) -> Bool:
-    """Whether a state holds after each event. A crash or a restart ends it too."""
-    inside: Bool = (
-        view.carry_forward(
-            begins.astype(np.int8), begins | ends | view.kind(Kind.CRASH, Kind.RESTART)
-        )
-        == 1
-    )
+    """Whether a state holds after each event. It also ends with its process."""
+    ends = ends | view.kind(Kind.CRASH, Kind.RESTART) | view.named(*ENDS_ROLE)
+    inside: Bool = view.carry_forward(begins.astype(np.int8), begins | ends) == 1
     return inside
 
 

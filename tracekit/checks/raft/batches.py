@@ -30,6 +30,7 @@ from tracekit.checks.rules.sections import Sections, SectionsDiffer, name_in_sec
 from tracekit.execution import Execution, Options
 from tracekit.history.empty_columns import is_empty
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
+from tracekit.trace.run import LEADERS_SERVE
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -38,9 +39,10 @@ T = TypeVar("T")
 MAX_CELLS = 4_000_000
 """The most rows times processes of a batch. Vector clocks and quorums have a cell for every process
 of a trace."""
-SHARED_FIELDS = ("name", "message", "peer", "index", "time_ns", "true_time_ns", "fault.process")
+VICTIM_FIELDS = ("fault.process", "server.peer")
+SHARED_FIELDS = ("name", "message", "peer", "index", "time_ns", "true_time_ns", *VICTIM_FIELDS)
 """The fields that rules read besides Raft's own."""
-PROCESS_FIELDS = (*Raft.names_from, "fault.process")
+PROCESS_FIELDS = (*Raft.names_from, *VICTIM_FIELDS)
 """The fields whose strings are names of processes."""
 CONFIGURATIONS = "raft.entry_configurations"
 NAME_IN_CONFIGURATION = re.compile(r"[^\s/]+")
@@ -326,13 +328,14 @@ def _side_by_side(trace: Trace, sections: Sections) -> Trace:
         name: _in_sections(name, column, section)
         for name, column in _fields_of_rules(trace).items()
     }
+    shared = {key: value for key, value in trace.run.other.items() if key == LEADERS_SERVE}
     together = replace(
         trace,
         processes=processes,
         components=0,
         process=process.astype(np.int32),
         columns=columns,
-        run=replace(trace.run, other={}),
+        run=replace(trace.run, other=shared),
     )
     return with_coverage_renamed(
         together, ((sections.own_name(name), name) for name in _all_names(together))

@@ -28,6 +28,7 @@ from tracekit.checks.raft.state import STATE
 from tracekit.execution import Execution, transient
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, having
+from tracekit.vocabulary import server
 
 GROUP = "raft.group"
 OF_ELECTIONS = {
@@ -226,7 +227,7 @@ def _rows_by_generation(trace: Trace, rows: Int64, is_wipe: Bool, term: Int64) -
 
 
 def _concerns_server(trace: Trace) -> Bool:
-    by_name = trace.named("raft.init", "raft.restart", "raft.crash")
+    by_name = trace.named("raft.init", "raft.restart", "raft.crash", *server.EVENTS)
     stops = trace.is_kind(Kind.CRASH, Kind.RESTART, Kind.FAULT) | by_name
     return (stops | having(trace, CLUSTER)) & ~having(trace, *STATE)
 

@@ -8,11 +8,13 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.checks.raft.batches import Batch, Batches
+from tracekit.checks.raft.groups import Group
 from tracekit.checks.raft.state import CANDIDATE, LEADER, PRE_CANDIDATE
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution, transient
+from tracekit.vocabulary.server import NOT_SERVING
 
 
 class Cluster:
@@ -24,12 +26,15 @@ class Cluster:
     where: the words that name the group in a sentence, such as `` in group 7``.
     """
 
-    def __init__(self, execution: Execution, view: Timeline, rows: Int64, title: str = "") -> None:
+    def __init__(
+        self, execution: Execution, view: Timeline, rows: Int64, group: Group | None = None
+    ) -> None:
         self.execution = execution
         self.view = view
         self.rows = rows
         self.order = execution.derive(chronology_of)
-        self.where = f" in {title}" if title else ""
+        self.name = group.name if group else ""
+        self.where = f" in {group.title}" if group and group.title else ""
 
     @cached_property
     def ends(self) -> Int64:
@@ -82,8 +87,8 @@ def unsettled_clusters(execution: Execution) -> list[Cluster]:
         is_chosen = (is_unsettled & isin(batch.numbers, current)) | (batch.numbers == by_end[-1])
         for alone in batch.take_each(np.flatnonzero(is_chosen)):
             rows = alone.rows_in_run(np.arange(len(alone.trace)))
-            title = batches.groups[alone.numbers[0]].title
-            clusters.append(Cluster(execution, alone.raft, rows, title))
+            group = batches.groups[alone.numbers[0]]
+            clusters.append(Cluster(execution, alone.raft, rows, group))
     return clusters
 
 
@@ -92,7 +97,7 @@ def _find_ends(view: Timeline) -> Int64:
 
 
 def _find_unsettled(batch: Batch) -> Bool:
-    """Which groups end with a candidate, an uncommitted entry, or a server that is behind."""
+    """Which groups may end in an outage, with an uncommitted entry or a server that is behind."""
     raft = batch.raft
     ends = _find_ends(raft)
     role = raft.role[ends]
@@ -104,4 +109,5 @@ def _find_unsettled(batch: Batch) -> Bool:
     is_behind = ((commit >= 0) & (commit < goal)) | ((applied >= 0) & (applied < goal))
     has_uncommitted = (role == LEADER) & (written > goal)
     campaigns = isin(role, (PRE_CANDIDATE, CANDIDATE))
-    return raft.sections.having(ends[campaigns | has_uncommitted | is_behind])
+    has_complained = raft.sections.having(raft.named(NOT_SERVING))
+    return has_complained | raft.sections.having(ends[campaigns | has_uncommitted | is_behind])

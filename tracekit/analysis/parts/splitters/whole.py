@@ -37,6 +37,7 @@ _of_elections = columns(
     "zab.epoch",
     "lock.*",
     "fault.process",
+    "server.peer",
 )
 
 

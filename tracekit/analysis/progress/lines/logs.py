@@ -8,11 +8,14 @@ from functools import cached_property
 import numpy as np
 
 from tracekit.analysis.progress.lines.stretch import Stretch
-from tracekit.analysis.summary.words import SHUTDOWN_NS, SIGNAL
+from tracekit.analysis.summary.words import SIGNAL
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
 from tracekit.inputs.lines.texts import REACH, Text
+from tracekit.inputs.parse.times.rollovers import DAY
+from tracekit.trace.schema import Kind
+from tracekit.vocabulary.server import SHUTDOWN_NS, STARTED
 
 
 class Log:
@@ -74,13 +77,36 @@ class Log:
         return max(int(stretch.times[-1] - self.order.time[row]), 0)
 
     def is_shut_down(self, row: int) -> bool:
-        """Whether a real server is told to stop at about the time of an event, and soon does."""
+        """Whether a real server is told to stop at about the time of an event, and soon does.
+
+        This stands in for the mark `stopping` in the formats that have none.
+        """
         stretch, _ = self.since(row)
         time = self.order.time
         if self.trace.run.is_described or stretch.times is None or time is None:
             return False
-        signals = stretch.times[stretch.search(SIGNAL)]
+        is_start = self.trace.named(STARTED) | self.trace.is_kind(Kind.RESTART)
+        is_running = stretch.numbers > self.numbers[is_start[self.rows]].max(initial=0)
+        signals = stretch.times[stretch.search(SIGNAL) & is_running]
         return bool(len(signals) and stretch.times[-1] - min(signals[-1], time[row]) < SHUTDOWN_NS)
+
+    def find_last_time(self) -> int:
+        """Returns the time of its last line, or -1."""
+        times = self.around(self.length).times
+        return -1 if times is None else int(times[-1])
+
+    def find_clock_offset(self, row: int) -> int:
+        """Returns what turns the time of one of its events into the time of day in that line."""
+        if self.text is None or self.order.time is None:
+            return 0
+        line = int(self.numbers[self.rows == row][0])
+        written = int(self.text.between(line, line + 1).whole().times.local.sum())
+        if not written:
+            return 0
+        offset = written - int(self.order.time[row])
+        if abs(offset) > DAY:  # The line has no year, or no date.
+            offset = (offset + DAY // 2) % DAY - DAY // 2
+        return round(offset, -9)
 
     def around(self, line: int) -> Stretch:
         """The lines near a line number, and the last ones."""
@@ -159,4 +185,8 @@ class Logs:
         """The log with the last event of a process, if it has one."""
         rows = np.flatnonzero(self.trace.process == self.trace.process_code(process))
         row = self.execution.derive(chronology_of).last(rows)
-        return self.named(self._names[self._codes[row]]) if row >= 0 else None
+        return self.having(row) if row >= 0 else None
+
+    def having(self, row: int) -> Log:
+        """The log that has an event."""
+        return self.named(self._names[self._codes[row]])

@@ -1,0 +1,138 @@
+"""Finds errors that begin to repeat at some point of a run, and go on to the end of their log."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator
+from typing import NamedTuple
+
+import numpy as np
+
+from tracekit.analysis.progress.faults import Faults
+from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.analysis.progress.lines.stretch import Stretch
+from tracekit.analysis.summary import words
+from tracekit.base.arrays import Int64, unique
+from tracekit.trace.columns import matching
+from tracekit.trace.trace import Trace
+from tracekit.vocabulary import server
+
+SOUNDS_BAD = rf"(?i)\b(?:erro|severe|critical|reject|abort)|{words.FAILURE}"
+ADDRESS = r"[\w.-]*[A-Za-z.][\w.-]*:\d{4,5}\b"
+MIN_LINES = 6
+LASTING_NS = 10 * 10**9
+LASTING_COUNT = 100
+"""Without times, a loop needs this many rounds."""
+SLICES = 10
+MIN_SLICES = 4
+"""A loop occurs in this many tenths of its time, even if it backs off. Two bursts do not."""
+SAMPLE = 20
+"""Peers are looked for in this many of a loop's last lines."""
+
+
+class Loop(NamedTuple):
+    """Errors of one shape, and the last few of them."""
+
+    shape: str
+    examples: list[str]
+
+
+def is_of_real_servers(trace: Trace) -> bool:
+    """Whether the logs show a known server's elections, but not whether it gets any work done."""
+    return bool(trace.run.system) and not trace.run.is_described and "f" not in trace
+
+
+def find_final_loops(logs: Logs) -> set[str]:
+    """Returns the shapes of the errors that begin to repeat after the last event."""
+    trace = logs.trace
+    is_real = is_of_real_servers(trace)
+    is_step = ~trace.named(server.UNREACHABLE, server.STOPPING)
+    shapes: set[str] = set()
+    for log in map(logs.named, logs.texts):
+        # One real server's election says nothing about the health of another.
+        steps = log.rows[is_step[log.rows]] if is_real else np.flatnonzero(is_step)
+        loops = _find_loops(log, log.order.last(steps), 0 if is_real else LASTING_NS)
+        shapes.update(loop.shape for loop in loops)
+    return shapes
+
+
+def find_blocking_loops(logs: Logs, finished: int, cut_off: Collection[str]) -> set[str]:
+    """Returns the shapes of the lasting errors that may be why no more work is finished.
+
+    finished: the event that closed the last work.
+    cut_off: a minority whose own errors do not count.
+    """
+    excused = {logs.of(name) for name in cut_off} if len(logs.texts) > 1 else set()
+    shapes: set[str] = set()
+    for log in set(map(logs.named, logs.texts)) - excused:
+        loops = _find_loops(log, finished, LASTING_NS)
+        shapes.update(loop.shape for loop in loops if not _is_about_minority(loop, logs.trace))
+    return shapes
+
+
+def _is_about_minority(loop: Loop, trace: Trace) -> bool:
+    """Whether errors only say that fewer than half of the servers do not answer."""
+    if not all(re.search(words.NO_CONTACT, line) for line in loop.examples):
+        return False
+    is_real = is_of_real_servers(trace)
+    names = (re.sub(r"\d+$", r"\\d+", re.escape(name)) for name in trace.processes)
+    any_peer = ADDRESS if is_real else rf"\b(?:{'|'.join(dict.fromkeys(names))})\b"
+    # A line names its writer first, if at all.
+    peers = {peer for line in loop.examples for peer in re.findall(any_peer, line)[-1:]}
+    if not is_real and (not peers or peers == set(trace.processes)):
+        return False  # It may be about a database, say.
+    return 2 * len(peers) < max(len(trace.processes), 3)
+
+
+def _find_loops(log: Log, since: int, least_ns: int) -> Iterator[Loop]:
+    """Yields the loops that begin after an event of the run, and last for some time."""
+    if log.text is None or not len(log.rows) or since < 0:
+        return
+    numbers, texts = log.text.ending
+    after = int(np.searchsorted(numbers, log.locate(np.array([since]))[0], "right"))
+    if len(numbers) - after < MIN_LINES or matching(texts[after:], SOUNDS_BAD).sum() < MIN_LINES:
+        return  # That is much cheaper than finding shapes.
+    faults = log.execution.derive(Faults)
+    if not is_of_real_servers(log.trace) and (faults.stopped or faults.lasting):
+        return  # The test has asked for these errors.
+
+    stretch, start = log.since(since)
+    assert stretch.table is not None, "the log has text"
+    heads = start + np.flatnonzero(stretch.table.is_head[start:])
+    signals = heads[stretch.search(f"{words.SIGNAL}|{words.CTRL_C}")[heads]]
+    heads = heads[heads < _find_shutdown(stretch, signals)]
+    if len(signals):
+        least_ns = server.SHUTDOWN_NS
+
+    codes = stretch.shapes.codes
+    errors = heads[words.find_complaints(stretch.table.texts.take(heads), SOUNDS_BAD)]
+    errors = errors[stretch.rows[errors] < 0]
+    for code in np.flatnonzero(np.bincount(codes[errors]) >= MIN_LINES):
+        own = errors[codes[errors] == code]
+        was_usual = 2 * (codes[:start] == code).sum() * len(heads) > len(own) * start
+        if not was_usual and _goes_on(own, heads) and _lasts(stretch, own, heads[-1], least_ns):
+            examples = [stretch.table.message(at) for at in own[-SAMPLE:].tolist()]
+            yield Loop(stretch.shapes.labels[code], examples)
+
+
+def _find_shutdown(stretch: Stretch, signals: Int64) -> int:
+    """The position of the signal that ends a log, or else its length."""
+    if stretch.times is not None:
+        signals = signals[stretch.times[-1] - stretch.times[signals] < server.SHUTDOWN_NS]
+    return int(signals.min(initial=len(stretch)))
+
+
+def _goes_on(own: Int64, heads: Int64) -> bool:
+    """Whether not many more entries follow the last round than lie between two rounds."""
+    rounds = np.searchsorted(heads, own)
+    return bool(len(heads) - rounds[-1] <= MIN_LINES + 2 * np.median(np.diff(rounds)))
+
+
+def _lasts(stretch: Stretch, own: Int64, end: int, least_ns: int) -> bool:
+    if stretch.times is None:
+        return not least_ns or len(own) >= LASTING_COUNT
+    elapsed = stretch.times[own] - stretch.times[own[0]]
+    length = int(stretch.times[end] - stretch.times[own[0]])
+    if length < LASTING_NS:
+        return not least_ns
+    return length >= least_ns and len(unique(elapsed // (length // SLICES + 1))) >= MIN_SLICES

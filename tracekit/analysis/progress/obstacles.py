@@ -1,0 +1,112 @@
+"""What keeps a run that is not stuck from passing ``--check progress``."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from typing import NamedTuple
+
+from tracekit.analysis.progress.lines.logs import Logs
+from tracekit.analysis.progress.overdue import find_overdue
+from tracekit.analysis.stall import Outage, Stall, State
+from tracekit.base.statements import Statement, Why
+from tracekit.base.words import listed
+from tracekit.checks.rules.work import Work, chronology_of
+from tracekit.trace.accounts import has_other_lines
+
+
+class Obstacle(NamedTuple):
+    """Why the check is unknown, and what the user can do."""
+
+    why: Statement
+    step: str
+
+    @classmethod
+    def of(cls, sentence: str, step: str) -> Obstacle:
+        """Returns one that more events would remove."""
+        return cls(Statement(Why.EVENTS_MISSING, sentence), step)
+
+
+MORE_LOGS = "give the logs of all servers, up to a later time"
+OPEN_OUTAGE = Obstacle.of("the logs end during an outage", MORE_LOGS)
+ERROR_LOOP = Obstacle.of(
+    "errors repeat up to the end, and no work has finished since they began",
+    "read the errors below; if they are harmless, add lines or a history that show work being done",
+)
+LOST_LINES = Obstacle(
+    Statement(Why.INPUT_SKIPPED, "the lines that gave no events could show a stall or a panic"),
+    "analyze the original logs",
+)
+
+
+OF_SERVICE = ("election", "outage")
+"""The kinds of work that the servers' timeline gives."""
+
+
+class Health(NamedTuple):
+    """What servers' logs say about their cluster. Other runs have the default.
+
+    Attributes
+    ----------
+    death: the servers that have exited with a fatal error.
+    may_go_on: the servers that outlived the start of the open outage without noticing it.
+    """
+
+    outages: tuple[Outage, ...] = ()
+    death: Stall | None = None
+    obstacle: Obstacle | None = None
+    may_go_on: tuple[str, ...] = ()
+
+    @property
+    def has_quotes(self) -> bool:
+        """Whether an open outage shows how the logs end."""
+        return any(outage.is_open and outage.quotes for outage in self.outages)
+
+    def retell(self, stall: Stall) -> Stall:
+        """Adds what the timeline knows to the story of a wait for service."""
+        if stall.kind not in OF_SERVICE:
+            return stall
+        if self.may_go_on and stall.state is not State.NOTED:
+            names = listed(self.may_go_on)
+            advice = f"This may be a minority that is cut off: {names} logged no outage."
+            return replace(stall, state=State.SUSPECTED, advice=advice)
+        current = [outage for outage in self.outages if outage.is_open]
+        if len(current) != 1:
+            return stall
+        last_lines = [line for line in stall.quotes if line.role == "last"]
+        quotes = (*last_lines, *current[0].quotes) if current[0].quotes else stall.quotes
+        return replace(stall, notes=(*current[0].notes, *stall.notes), quotes=quotes)
+
+
+def find_missing_evidence(logs: Logs, works: Iterable[Work]) -> Iterator[Obstacle]:
+    """Yields the reasons why the logs could not show a stall."""
+    if unseen := _find_unseen(logs, works):
+        yield Obstacle.of(
+            f"the log of {unseen} ends before the others, while it still owes work",
+            "read its last lines; if the test stopped it, describe that line (=> crash)",
+        )
+    if not logs.execution.derive(chronology_of).is_shared:
+        from tracekit.checks.leaders.progress import find_last_candidates
+
+        for candidate in sorted(find_last_candidates(logs.execution)):
+            yield Obstacle.of(
+                f"the log of {candidate} ends during an election, and without times "
+                "the other logs cannot show that a leader was elected afterward",
+                "read its last lines, and have the servers log timestamps",
+            )
+    if not logs.texts and has_other_lines(logs.trace.accounts):
+        yield LOST_LINES
+
+
+def _find_unseen(logs: Logs, works: Iterable[Work]) -> str:
+    """Returns a process that owes work where its log ends early. It may hang, or its log is cut."""
+    if len(logs.trace.accounts) < 2:
+        return ""
+    for work in works:
+        for overdue in find_overdue(work, logs, with_short=True):
+            own_end = overdue.log.find_last_time()
+            last_end = max(log.find_last_time() for log in logs.with_events())
+            is_early = own_end >= 0 and last_end - own_end > work.patience_ns
+            if is_early and not overdue.wait.has_lapsed:
+                return overdue.owner
+    return ""

@@ -1,0 +1,86 @@
+"""Words the outages of a run: a long one in a few lines, and a routine one in one."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from datetime import UTC, datetime
+
+from tracekit.analysis.result import RunResult
+from tracekit.analysis.stall import MAX_OUTAGES, Outage, Stall
+from tracekit.base.words import clean, count, duration_between, time_of_day, wrapped
+from tracekit.report.finding import LABEL, Style
+from tracekit.report.stall import describe_note, describe_quote
+from tracekit.results import Verdict
+
+HEADING = "OUTAGE"
+
+
+def describe_outages(result: RunResult, style: Style, width: int, brief: bool) -> str:
+    """Returns the block about outages. Only the last open one, or else the longest, is told."""
+    shown = choose_shown(result.outages)
+    main = choose_main(shown)
+    lines = []
+    for outage in [main] if brief else shown:
+        first, *rest = wrapped(clean(state_outage(outage, shown)), width - LABEL)
+        if outage is main and not brief:
+            rest += _tell(outage, result.stall, width - LABEL)
+        heading = style(HEADING, Verdict.UNKNOWN) if outage.notes or outage.is_open else HEADING
+        lines.append(heading + " " * (LABEL - len(HEADING)) + first)
+        lines += [" " * LABEL + line for line in rest]
+    if others := count_others(result.outages, 1 if brief else len(shown)):
+        lines.append(" " * LABEL + others)
+    return "\n".join(lines)
+
+
+def choose_shown(outages: Sequence[Outage]) -> list[Outage]:
+    """Returns the longest outages and the open ones, in order."""
+    return [outage for outage in outages if outage.clock_offset_ns is not None]
+
+
+def choose_main(outages: Sequence[Outage]) -> Outage:
+    """Returns the outage whose story matters most."""
+    return max(
+        outages, key=lambda one: (bool(one.notes or one.quotes), one.is_open, one.duration_ns)
+    )
+
+
+def count_others(outages: Sequence[Outage], shown: int) -> str:
+    """Says how many outages are not shown, if any."""
+    if len(outages) == shown:
+        return ""
+    bound = "at least " if len(outages) >= MAX_OUTAGES else ""
+    return f"and {bound}{count(len(outages) - shown, 'other outage')}; --format json lists them"
+
+
+def state_outage(outage: Outage, shown: Sequence[Outage]) -> str:
+    """Returns ``07:07:04 to 07:07:34 (30 s): no leader``, with dates if the `shown` need them."""
+    has_dates = len({_spell_day(ns) for one in shown for ns in _local_times(one)}) > 1
+    began, ended = (
+        f"{_spell_day(ns)} {time_of_day(ns)}" if has_dates else time_of_day(ns)
+        for ns in _local_times(outage)
+    )
+    period = began if began == ended else f"{began} to {ended}"
+    length = duration_between(outage.least_ns, outage.duration_ns)
+    if not outage.is_open:
+        return f"{period} ({length}): {outage.summary}"
+    if began == ended:
+        return f"from {began}, where the logs end: {outage.summary}"
+    return f"{period} ({length}), where the logs end: {outage.summary}"
+
+
+def _local_times(outage: Outage) -> tuple[int, int]:
+    offset_ns = outage.clock_offset_ns or 0
+    return outage.from_ns + offset_ns, outage.to_ns + offset_ns
+
+
+def _spell_day(ns: int) -> str:
+    day = datetime.fromtimestamp(max(ns, 0) // 10**9, UTC)
+    return f"{day:%b} {day.day}"
+
+
+def _tell(outage: Outage, stall: Stall | None, width: int) -> list[str]:
+    """Returns how it began, its quotes and then the rest, apart from what a stall has said."""
+    said = (*stall.notes, *stall.quotes) if stall else ()
+    notes = [describe_note(note, width) for note in outage.notes if note not in said]
+    quotes = [describe_quote(quote, width) for quote in outage.quotes if quote not in said]
+    return [line for lines in (*notes[:1], *quotes, *notes[1:]) for line in lines]
