@@ -23,6 +23,7 @@ from tracekit.order.real_time import axis_clock, readings_in_order
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, having
+from tracekit.vocabulary.server import EVENTS as MARKS
 
 CLUSTER = "raft.cluster"
 MEMBERS = "raft.members"
@@ -59,7 +60,7 @@ class Life:
     members: the servers in its configurations.
     contacts: the servers that it votes for, follows or exchanges messages with.
     first_term, last_term: the first and the last term above 0; 0 if it has none.
-    born: the time of its first event.
+    born: the time of its first event, apart from what the server says about itself.
     since, until: the times of its first and last event in a term above 0.
     chooses_at: the first time at which it leads, names a leader or votes for another server;
         otherwise `NEVER`.
@@ -163,9 +164,10 @@ def lives_of(trace: Trace) -> list[Life]:
     term = terms_of(trace)
     time = times_of(trace)
     is_bootstrap = trace.named(BOOTSTRAP)
+    is_mark = trace.named(*MARKS)
     acts = having(trace, *OF_SERVERS) | trace.named(BOOTSTRAP, *ROLE_EVENTS, *MESSAGES)
     if has_several(trace, CLUSTER):  # An observer's id then says whom it observes.
-        acts |= having(trace, CLUSTER)
+        acts |= having(trace, CLUSTER) & ~is_mark
     is_server = isin(trace.process, trace.process[acts])
     has_members = having(trace, *CONFIGURATIONS)
     spans = [
@@ -191,7 +193,7 @@ def lives_of(trace: Trace) -> list[Life]:
         is_empty = (term[opening] == 0) | is_bootstrap[opening]
 
         times = time[rows]
-        known_times = times[times >= 0]
+        known_times = times[(times >= 0) & ~is_mark[rows]]
         born = int(known_times[0]) if len(known_times) else -1
         first_term = last_term = 0
         since = until = born

@@ -112,22 +112,27 @@ def _combine(fragments: Sequence[Trace], others: Sequence[Trace]) -> list[Trace]
 
 
 def _servers(files: Sequence[File]) -> Trace:
-    logs = sorted(
-        (f for f in files if isinstance(f, ServerLog)), key=lambda log: log.steps[0].time_ns or 0
-    )
+    names = _names(files)
+    all_logs = [_with_id(file, names) for file in files if isinstance(file, ServerLog)]
+    all_logs.sort(key=lambda log: (log.steps or log.marks)[0].time_ns or 0)
+    logs = [log for log in all_logs if log.steps]
     segments = sorted(
         (f for f in files if isinstance(f, Segment)), key=lambda segment: segment.path.name
     )
     _require_one_cluster(files)
     _require_no_overlap(logs, segments)
     with collector_paused():
-        elections = Elections(logs, _names(files))
-        members = sorted({file.member for file in files}, key=elections.name)
+        elections = Elections(all_logs, names)
+        members = sorted(
+            {*elections.steps, *elections.marks, *(s.member for s in segments)}, key=elections.name
+        )
         wals = {member: Wal([s for s in segments if s.member == member]) for member in members}
         trace = join([_member(member, elections, wal) for member, wal in wals.items()])
 
     coverage = {
-        member: _coverage(member, elections, wal, bool(logs)) for member, wal in wals.items()
+        member: _coverage(member, elections, wal, bool(logs))
+        for member, wal in wals.items()
+        if member in elections.steps or any(s.member == member for s in segments)
     }
     coverage |= {member: {"start": False, "end": False} for member in elections.incomplete}
     is_excerpt = (
@@ -142,7 +147,7 @@ def _servers(files: Sequence[File]) -> Trace:
         undecidable += NEED_WHOLE
     run = Run(
         system="etcd",
-        n=len(coverage),
+        n=len(coverage) or None,
         coverage={
             elections.name(member): ends
             for member, ends in sorted(coverage.items())
@@ -163,10 +168,16 @@ def _servers(files: Sequence[File]) -> Trace:
     )
 
 
+def _with_id(log: ServerLog, names: Mapping[str, str]) -> ServerLog:
+    """Gives a log that has only its member's name the id that other files have for it."""
+    ids = {name: member for member, name in names.items()}
+    return log if log.steps else replace(log, member=ids.get(log.member, log.member))
+
+
 def _member(member: str, elections: Elections, wal: Wal) -> Trace:
     """Returns one member's events in program order."""
     name = elections.name(member)
-    steps = elections.steps.get(member, [])
+    steps = list(elections.steps_and_marks(member))
     builder = TraceBuilder()
     sizes = []
     for step in steps:

@@ -7,12 +7,15 @@ from __future__ import annotations
 
 from bisect import bisect_right
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from itertools import zip_longest
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from heapq import merge
+from itertools import pairwise, zip_longest
 from typing import Any, NamedTuple
 
+from tracekit.inputs.read.formats.etcd.marks import ALARM, DISARMED, EVENTS
 from tracekit.inputs.read.formats.etcd.server_log import ServerLog, Step
 from tracekit.trace.trace import SetAside
+from tracekit.vocabulary.server import PEER, SERVING
 
 Event = dict[str, Any]
 
@@ -39,13 +42,15 @@ class Elections:
 
     Attributes
     ----------
-    steps: each member's steps, by id.
+    steps, marks: those of each member that has any, by id.
+    alarms: the time of each line about an alarm, and whether it says that one stands; sorted.
     set_aside: steps that may never have taken effect.
     """
 
     def __init__(self, logs: Sequence[ServerLog], names: Mapping[str, str]) -> None:
         self.names = names
         self.steps: dict[str, list[Step]] = {}
+        self.marks: dict[str, list[Step]] = {}
         self.set_aside: list[SetAside] = []
         wins = sorted(
             (s.term, s.time_ns)
@@ -54,7 +59,16 @@ class Elections:
             if s.what == "leader" and s.time_ns
         )
         for log in logs:
-            self.steps.setdefault(log.member, []).extend(_with_last_lines(log, wins))
+            if log.steps:
+                self.steps.setdefault(log.member, []).extend(_with_last_lines(log, wins))
+            if log.marks:
+                self.marks.setdefault(log.member, []).extend(log.marks)
+        self.alarms = sorted(
+            (mark.time_ns, mark.what == ALARM)
+            for log in logs
+            for mark in log.marks
+            if mark.what in (ALARM, DISARMED) and mark.time_ns
+        )
 
         received = {key for kind, key in self._ends() if kind == "receive"}
         self.steps = {member: self._without_unsaved(member, received) for member in self.steps}
@@ -67,6 +81,37 @@ class Elections:
     def name(self, member: str) -> str:
         """Returns a member's name, or its id if the name is unknown."""
         return self.names.get(member, member)
+
+    def steps_and_marks(self, member: str) -> Iterator[Step]:
+        """Yields all that a member logged, in order.
+
+        An alarm outlasts elections and restarts, so it is repeated after each new leader.
+        """
+        for step in self._merge(self.steps.get(member, []), self.marks.get(member, [])):
+            seems_to_serve = step.what in (SERVING, "leader", "learns", "learned")
+            if not seems_to_serve or not self._has_alarm(step.time_ns or 0):
+                yield step
+            elif step.what != SERVING:
+                yield step
+                yield Step(ALARM, step.path, step.line, step.offset, step.time_ns)
+
+    def _merge(self, steps: list[Step], marks: list[Step]) -> Iterable[Step]:
+        """Puts marks among steps by their lines, or by time if excerpts were pasted out of order."""
+        files = {path: number for number, path in enumerate(self.sources)}
+
+        def position(step: Step) -> tuple[int, int]:
+            return files[step.path], step.line
+
+        def time(step: Step) -> int:
+            return step.time_ns or 0
+
+        if all(first <= second for first, second in pairwise(map(position, steps))):
+            return merge(steps, marks, key=position)
+        return merge(steps, sorted(marks, key=time), key=time)
+
+    def _has_alarm(self, time_ns: int) -> bool:
+        earlier = bisect_right(self.alarms, (time_ns, True))
+        return earlier > 0 and self.alarms[earlier - 1][1]
 
     def _ends(self) -> Iterator[tuple[str, Message]]:
         return (
@@ -141,6 +186,9 @@ class Elections:
             "line": step.line,
             **{f"raft.{field}": value for field in state if (value := getattr(step, field)) >= 0},
         }
+        if step.what in EVENTS:
+            peer = {PEER: self.name(step.peer)} if step.peer else {}
+            return [event | {"name": EVENTS[step.what], **peer}]
         if step.voters:
             voters, outgoing = (
                 [self.name(voter) for voter in group] for group in step.configuration

@@ -15,6 +15,7 @@ from collections.abc import Sequence
 import numpy as np
 
 from tracekit.base.arrays import Int64, isin
+from tracekit.inputs.read.formats.etcd.marks import EVENTS
 from tracekit.inputs.read.formats.etcd.server_log import Step
 from tracekit.inputs.read.formats.etcd.wal import Wal
 from tracekit.kernels.etcd_wal import ENTRY, STATE
@@ -47,8 +48,9 @@ def records_before(steps: Sequence[Step], wal: Wal) -> Int64:
     ends = last_index >= 0
     latest[ends] = _while_log_ends_with(wal, last_term[ends], last_index[ends], latest[ends])
     latest = np.minimum.accumulate(latest[::-1])[::-1]
-    # No record shows when a configuration was applied, so it stays with the preceding line.
-    return np.maximum.accumulate(np.where(what == "configuration", 0, latest))
+    # No record shows when a configuration was applied, so it stays with the preceding line. So does
+    # a mark.
+    return np.maximum.accumulate(np.where(isin(what, ("configuration", *EVENTS)), 0, latest))
 
 
 def _while_log_ends_with(wal: Wal, terms: Int64, indexes: Int64, latest: Int64) -> Int64:

@@ -1,6 +1,6 @@
-"""The lines that the Raft library wrote to an etcd server's log.
+"""The lines of an etcd server's log that the Raft library wrote, and its marks.
 
-One scan finds them, and no other line is parsed.
+No other line is parsed.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from tracekit.base.arrays import order_by
+from tracekit.base.arrays import Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.text import first_line, read_text
@@ -22,9 +22,12 @@ from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.parse.times.dates import iso_time, scale
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
-from tracekit.inputs.read.authors import PROSE, SECOND, goes_back, in_time_order
+from tracekit.inputs.read.authors import PROSE, SECOND, goes_back, in_time_order, name_of_file
+from tracekit.inputs.read.formats.etcd import marks
+from tracekit.inputs.read.marks import find_marks
 from tracekit.trace.accounts import Account
 from tracekit.trace.trace import TORN, SetAsides
+from tracekit.vocabulary.server import FATAL, STARTED, UNREACHABLE
 
 ID = "[0-9a-f]{1,16}"
 NUMBER = "[0-9]{1,18}"
@@ -78,9 +81,13 @@ CLUSTER = re.compile(rf'(?:"cluster-id": ?"|starting member {ID} in cluster )({I
 PUBLISHED = re.compile(
     rf'"local-member-id": ?"({ID})", ?"local-member-attributes": ?"\{{Name:([\w.-]{{1,64}}) '.encode()
 )
-LAUNCHED = re.compile(
-    rb'"msg": ?"(?:Running: |server has been already initialized|configuring peer listeners)| etcdmain: '
+WRITER = re.compile(
+    rf'"local-member-id": ?"({ID})"|[" \t]({ID}) (?:lost leader|no leader at|stepped down)'.encode()
 )
+LOST_PEER = re.compile(rf'(?:"peer-id": ?"|: peer )({ID})\b'.encode())
+OWN_NAME = re.compile(rb'"(?:--name=|--name", ?"|name": ?")([\w.-]{1,64})"')
+SAME_START_NS = 5 * SECOND
+"""A process writes its opening lines within this time."""
 
 
 class Step(NamedTuple):
@@ -90,7 +97,7 @@ class Step(NamedTuple):
     ----------
     what: a key of `SENTENCES`, or "alive" for a line that matters only for its time, or "bootstrap"
         for the start of a new cluster, or "learned" if a restart has undone the term in which a
-        leader was learned.
+        leader was learned. For a mark, it is a key of `marks.MESSAGES`.
     offset: the line's position in the file, in bytes.
     last_term, last_index: the last entry of the member's log.
     peer_term, peer_index: the last entry of the candidate's log.
@@ -124,13 +131,19 @@ class Step(NamedTuple):
 class ServerLog:
     """What one member logged in one file.
 
-    `data` is the file's contents, or empty if other members wrote to it too.
+    Attributes
+    ----------
+    member: its id, or a name if the file does not have the id.
+    steps, marks: what the Raft library logged, and what the server said about itself. One of them
+        may be empty.
+    data: the file's contents, or empty if other members wrote to it too.
     """
 
     path: Path
     member: str
     cluster: str
     steps: list[Step]
+    marks: list[Step]
     names: Mapping[str, str]
     set_aside: SetAsides
     data: bytes
@@ -139,12 +152,18 @@ class ServerLog:
     def last_line(self, after: Step, before: Step | None, time_ns: int) -> Step | None:
         """Returns the last line between two steps that is older than `time_ns`.
 
-        It must have been written before any relaunch.
+        It must have been written before the process died or a new one began.
         """
         data = self.data
         end = before.offset if before else len(self.data)
-        if launched := LAUNCHED.search(data, after.offset, end):
-            end = data.rfind(b"\n", 0, launched.start()) + 1
+        first, last = (
+            bisect_left(self.marks, offset, key=lambda mark: mark.offset)
+            for offset in (after.offset, end)
+        )
+        if exits := [mark for mark in self.marks[first:last] if mark.what in (STARTED, FATAL)]:
+            end = exits[0].offset
+        elif before and before.what in ("start", "bootstrap"):
+            return None  # Any of these lines may be from the new process.
         offsets = range(after.offset, end)
         older = bisect_left(
             offsets, time_ns, key=lambda offset: _time(data, offset, end) or time_ns
@@ -163,15 +182,18 @@ def read_logs(path: Path) -> list[ServerLog]:
 
     Raises
     ------
-    TracekitError: TK233 if no line is about Raft.
+    TracekitError: TK233 if no line is about Raft or is a mark.
     """
     data = read_text(path)
     rejects = Ledger(path.name, "etcd-server-log", data)
     members: dict[str, list[Step]] = {}
-    for member, step in _in_time_order(list(_steps(path, data, rejects))):
+    starts = np.concatenate([[0], offsets_of(b"\n", rejects.data) + 1, [len(data) + 1]])
+    for member, step in _in_time_order(list(_steps(path, data, starts, rejects))):
         _append(members.setdefault(member, []), step)
 
-    if not members:
+    writers = list(members) or _find_writers(path, data)
+    marked = _marks_by_member(path, starts, rejects, writers)
+    if not members and not marked:
         raise TracekitError(
             "TK233",
             "the log has no line about a start, a term or a vote",
@@ -183,7 +205,7 @@ def read_logs(path: Path) -> list[ServerLog]:
     match = CLUSTER.search(data)
     cluster = match[1].decode() if match else ""
     names = {member.decode(): name.decode() for member, name in PUBLISHED.findall(data)}
-    own = data if len(members) == 1 else b""
+    own = data if len(writers) == 1 else b""
     is_text = not IN_JSON.search(data)
     rejects.ignore(rejects.unexplained("" if is_text else OTHER_MESSAGE, unless=ELECTION))
     if all(step.time_ns for steps in members.values() for step in steps):
@@ -193,24 +215,76 @@ def read_logs(path: Path) -> list[ServerLog]:
 
     account, set_aside = rejects.settle(Clues(suspect=ELECTION, may_be_torn=True))
     first, *others = (
-        ServerLog(path, member, cluster, steps, names, SetAsides(), own)
-        for member, steps in members.items()
+        ServerLog(
+            path,
+            member,
+            cluster,
+            members.get(member, []),
+            marked.get(member, []),
+            names,
+            SetAsides(),
+            own,
+        )
+        for member in members or marked
     )
     return [replace(first, set_aside=set_aside, accounts=(account,)), *others]
 
 
-def _messages(data: bytes, ledger: Ledger) -> Iterator[tuple[int, int, bytes, re.Match[bytes]]]:
+def _find_writers(path: Path, data: bytes) -> list[str]:
+    """Returns who wrote a log that has no steps: their ids, or else one name."""
+    if ids := {b"".join(groups).decode() for groups in WRITER.findall(data)}:
+        return sorted(ids)
+    name = OWN_NAME.search(data)
+    return [name[1].decode() if name else name_of_file(path)]
+
+
+def _marks_by_member(
+    path: Path, starts: Int64, ledger: Ledger, writers: list[str]
+) -> dict[str, list[Step]]:
+    """Returns the marks. If a file has several writers, only lines that name theirs count."""
+    data = ledger.data
+    only_writer = writers[0] if len(writers) == 1 else ""
+    marked: dict[str, list[Step]] = {}
+    for row, what in find_marks(ledger.texts, marks.PATTERNS, unless=ELECTION):
+        start, end = starts[row : row + 2].tolist()
+        writer = WRITER.search(data, start, end)
+        member = (writer[1] or writer[2]).decode() if writer else only_writer
+        if member not in writers:
+            continue
+
+        time_ns = _time(data, start, end)
+        if time_ns is None and what == FATAL and row:  # Go prints a panic without a time.
+            time_ns = _time(data, starts[row - 1], start)
+        peer = LOST_PEER.search(data, start, end) if what == UNREACHABLE else None
+        mark = Step(what, path, row + 1, start, time_ns, peer=peer[1].decode() if peer else "")
+        own = marked.setdefault(member, [])
+        if not own or not _continues(own[-1], mark):
+            own.append(mark)
+
+    ledger.use([mark.line for own in marked.values() for mark in own])
+    return marked
+
+
+def _continues(previous: Step, mark: Step) -> bool:
+    """Whether a mark is one more line about the same start or the same fatal error."""
+    if mark.what != previous.what or mark.what not in (STARTED, FATAL):
+        return False
+    return abs((mark.time_ns or 0) - (previous.time_ns or 0)) < SAME_START_NS
+
+
+def _messages(
+    data: bytes, starts: Int64, ledger: Ledger
+) -> Iterator[tuple[int, int, bytes, re.Match[bytes]]]:
     """Yields each message of the Raft library with its line's number, offset and text."""
-    starts = np.concatenate([[0], offsets_of(b"\n", ledger.data) + 1, [len(data) + 1]])
     for line in ledger.unexplained(rf"[0-9a-f] (?:{VERBS})").tolist():
         text = data[starts[line - 1] : starts[line] - 1].rstrip()
         for hit in (IN_JSON if b'"msg"' in text else IN_TEXT).finditer(text):
             yield line, int(starts[line - 1]), text, hit
 
 
-def _steps(path: Path, data: bytes, rejects: Ledger) -> Iterator[tuple[str, Step]]:
+def _steps(path: Path, data: bytes, starts: Int64, rejects: Ledger) -> Iterator[tuple[str, Step]]:
     seen = set()
-    for line, start, whole, hit in _messages(data, rejects):
+    for line, start, whole, hit in _messages(data, starts, rejects):
         member = hit[1].decode()
         text = REMARK.sub("", hit[2].decode("utf-8", "replace"))
         what, match = _classify(text)

@@ -25,10 +25,12 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues, Rejects
 from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.zookeeper.ensemble import SERVER, as_fragment
+from tracekit.inputs.read.marks import find_marks
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import Guess
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary.server import FATAL, NOT_SERVING, PEER, SERVING, STARTED, UNREACHABLE
 
 Row = dict[str, Any]
 
@@ -45,6 +47,23 @@ MESSAGES = (
     ("zab.install", None, "Getting a snapshot from leader", rf"(?: {ZXID})?"),
     ("zab.truncate", None, "Truncating log to get in sync with the leader", rf" {ZXID}"),
 )
+REFUSES = "refuses"
+MARKS = {
+    STARTED: ("Reading configuration from: ",),
+    FATAL: (r"[\w ]+, exiting abnormally", "Exiting JVM with code [1-9]"),
+    SERVING: (r"Peer state changed: \w+ - broadcast",),
+    NOT_SERVING: ("Notification time out: ", "Shutdown called"),
+    REFUSES: (r"Exception causing close of session \w+[\w .:]*: ZooKeeperServer not running",),
+    UNREACHABLE: (
+        "Connection broken for id ",
+        "Exception when (?:following|observing) the leader",
+        r"\*+ GOODBYE ",
+    ),
+}
+"""How the messages begin in which a server says how it is, by meaning."""
+REFUSAL_BELOW = r"^java\.io\.IOException: ZooKeeperServer not running"
+"""Newer versions give this reason on a line of its own."""
+HAS_LEADER = (SERVING, "zab.lead", "zab.diff", "zab.install", "zab.truncate")
 LAYOUT = r"\b(?:TRACE|DEBUG|INFO|WARN|ERROR) +(?:\[.*?\] - |[\w.$]+ - )?"
 """Matches the prefix of a message. Clients choose the paths that get logged, so a phrase counts
 only right after it."""
@@ -64,6 +83,9 @@ SIGNATURE = (
     rb"(?:QuorumPeer(?:\[myid=|Config|Main)|ZooKeeperServer@|(?:org\.apache\.zookeeper\.server|o\.a\.z\.s)\.)"
 )
 MY_ID = r"(?:\[myid[=:]|peer, myid=|My id = +)(?P<id>\d{1,18})"
+LOST_PEER = r"Connection broken for id (\d{1,18})"
+STANDALONE = re.compile(rb"ZooKeeperServerMain|in standalone mode")
+"""A server without an ensemble never says that it serves, so its marks would mislead."""
 TIME = r"20\d\d-\d\d-\d\d[ T]\d\d:\d\d:\d\d[.,]\d{3}"
 MAX_LINE = 2000
 """Only this many bytes of a line are examined."""
@@ -76,7 +98,7 @@ def can_read(path: Path, head: bytes) -> bool:
 
 
 def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
-    """Reads the lines about Zab, and passes over all others. O(bytes).
+    """Reads the lines about Zab and the marks, and passes over all others. O(bytes).
 
     reading: who gets the lines whose server is in doubt, if the file holds the logs of several.
 
@@ -92,6 +114,9 @@ def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
         raise wrong_format(path, NAME, first_line(data), f"lines such as  {EXAMPLE}")
 
     rows, guesses = _with_servers(rows, rejects, path, reading)
+    zab_rows = rows
+    marks = _marks(rejects, {row["process"] for row in rows}, path)
+    rows = list(_without_echoes(sorted([*rows, *marks], key=lambda row: row["line"])))
     timed = [row for row in rows if row["time_ns"]]
     local = np.array([row["time_ns"] for row in timed], np.int64)
     for row, time in zip(
@@ -102,13 +127,75 @@ def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
     started = set()
     for row in rows:
         restart = row["name"] == "zab.start" and row["process"] in started
-        started.add(row["process"])
+        if row["name"] not in MARKS:
+            started.add(row["process"])
         builder.add({**row, "kind": "restart" if restart else "internal", "source": path.name})
 
-    times = [row["time_ns"] or 0 for row in rows] or [0]
+    times = [row["time_ns"] or 0 for row in zab_rows or rows] or [0]
     rejects.ignore(rejects.unexplained(LAYOUT, unless=ABOUT_ZAB))
     trace = rejects.close(builder.build(at=str(path), path=str(path)), CLUES)
     return [as_fragment(replace(trace, inferred=(*trace.inferred, *guesses)), times[0], times[-1])]
+
+
+def _marks(ledger: Ledger, servers: set[str], path: Path) -> Iterator[Row]:
+    """Yields the marks. If a file has several servers, only lines that name theirs count.
+
+    servers: those that wrote the file's lines about Zab.
+    """
+    if not servers and STANDALONE.search(ledger.data):
+        return
+    lines = ledger.texts
+    if not servers:
+        ids = unique(_ids(lines))
+        servers = {SERVER.format(number) for number in ids[ids >= 0].tolist()} or {str(path)}
+    only_server = min(servers) if len(servers) == 1 else None
+
+    messages = {name: "|".join(starts) for name, starts in MARKS.items()}
+    patterns = {name: f"{LAYOUT}(?:{message})" for name, message in messages.items()}
+    patterns[REFUSES] += f"|{REFUSAL_BELOW}"
+    for at, name in find_marks(lines, patterns, unless=ABOUT_ZAB):
+        text = _text(lines, at)
+        layout = re.search(LAYOUT, text)
+        if at and re.match(REFUSAL_BELOW, text):
+            text = _text(lines, at - 1)
+        elif layout is None or not re.match(messages[name], text[layout.end() :]):
+            continue
+
+        my_id = re.search(MY_ID, text)
+        server = SERVER.format(my_id[1]) if my_id else only_server
+        row = {"process": server, "name": name, "line": at + 1, "time_ns": _time(text)}
+        if peer := re.search(LOST_PEER, text):
+            row[PEER] = SERVER.format(peer[1])
+        if server in servers:
+            yield row
+
+
+def _without_echoes(rows: list[Row]) -> Iterator[Row]:
+    """Drops the marks that only follow from their server's previous line.
+
+    A server that has found its leader refuses clients until it has caught up, and before version
+    3.6 no line says when that is. A fatal error is followed by a line about the exit.
+    """
+    previous: dict[str, str] = {}
+    for row in rows:
+        name = row["name"]
+        before = previous.get(row["process"])
+        is_catching_up = name == REFUSES and before in HAS_LEADER
+        if is_catching_up or name == before == FATAL:
+            continue
+        if name != UNREACHABLE:
+            previous[row["process"]] = name
+        yield row | {"name": NOT_SERVING} if name == REFUSES else row
+
+
+def _text(lines: pa.Array, at: int) -> str:
+    return bytes(lines[at].as_buffer())[:MAX_LINE].decode("utf-8", "replace")
+
+
+def _ids(lines: pa.Array) -> Int64:
+    """Returns the `myid` of each line; -1 if it has none."""
+    ids = pc.struct_field(extract_groups(lines, MY_ID), [0])
+    return numbers_of(ids.cast(pa.int64()).fill_null(-1))
 
 
 def _with_servers(
@@ -122,10 +209,9 @@ def _with_servers(
         return rows, []
 
     lines = ledger.texts
-    ids = pc.struct_field(extract_groups(lines, MY_ID), [0]).cast(pa.int64()).fill_null(-1)
     time = find_stamps(lines).ns
     piece_of_line = _pieces(rows, lines, time)
-    writers = authors.find_authors(numbers_of(ids), piece_of_line, time)
+    writers = authors.find_authors(_ids(lines), piece_of_line, time)
 
     at = np.array([row["line"] - 1 for row in rows])
     servers = writers.under(reading)[at]
