@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, field, replace
+from itertools import pairwise
 from typing import Any
 
 from tracekit.base.immutable import immutable_value
@@ -21,6 +23,8 @@ NEAR_MISS = 2.0
 UNMATCHED = "unmatched"
 """The fact of a note or guess about a value in a mapping that matches no line: the mapping, the
 option, the value."""
+MEANING_WORD = r""";|(?:"[^"]*"|'[^']*'|\{[^{}]*\}|[^\s;])+"""
+"""Matches a word or a semicolon after a template's arrow. Quotes and braces hold a word together."""
 
 
 @immutable_value
@@ -72,6 +76,24 @@ class TemplateUse:
     place: str = ""
     example: str = ""
     understood: str = ""
+
+    @property
+    def verbs(self) -> tuple[str, ...]:
+        """The names of its verbs, in lower case."""
+        return tuple(verb.removesuffix("?") for verb in self._written_verbs)
+
+    @property
+    def is_optional(self) -> bool:
+        """Whether the logs may lack such a line."""
+        is_marked = any(verb.endswith("?") for verb in self._written_verbs)
+        return is_marked or self.verbs in ((), ("ignore",))
+
+    @property
+    def _written_verbs(self) -> list[str]:
+        """The first word of each clause. They come from `line`, since only that is stored."""
+        words = re.findall(MEANING_WORD, self.line.rpartition("=>")[2].lower())
+        firsts = [word for before, word in pairwise([";", *words]) if before == ";"]
+        return [word.strip("\"'") for word in firsts if word != ";" and "=" not in word]
 
 
 @immutable_value
@@ -198,10 +220,7 @@ def _use_from_json(entry: Any) -> TemplateUse:
 
 
 def _shape_from_json(entry: Any) -> Shape:
-    """Leaves out the line that dismisses a shape.
-
-    The converted file is read without the mapping.
-    """
+    """Reads a stored shape. It has no `dismiss`, since a converted file needs no mapping."""
     return Shape(
         str(entry["example"]),
         str(entry["place"]),

@@ -7,7 +7,6 @@ of the trace.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 from dataclasses import field
 
@@ -122,13 +121,8 @@ def chronology_of(execution: Execution) -> Chronology:
 
 def is_described(trace: Trace, *verbs: str) -> bool:
     """Whether one of the user's templates has one of these verbs, even if no line matches it."""
-    meanings = [
-        use.line.rpartition("=>")[2]
-        for account in trace.accounts
-        if account.is_described
-        for use in account.templates
-    ]
-    used = {verb for meaning in meanings for verb in re.findall(r"(?:^|;)\s*([\w.-]+)", meaning)}
+    described = [account for account in trace.accounts if account.is_described]
+    used = {verb for account in described for use in account.templates for verb in use.verbs}
     return not used.isdisjoint(verbs)
 
 

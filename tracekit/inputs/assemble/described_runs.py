@@ -210,6 +210,4 @@ def _doubt_numbering(logs: Origins) -> Origins:
 
 
 def _count_starts(account: Account) -> int:
-    return sum(
-        use.count for use in account.templates if NEW_RUN in use.line.rpartition("=>")[2].lower()
-    )
+    return sum(use.count for use in account.templates if NEW_RUN in use.verbs)

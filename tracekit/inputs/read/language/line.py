@@ -20,6 +20,7 @@ from tracekit.inputs.read.language.verbs import (
     find_verb,
     verb_names,
 )
+from tracekit.trace.accounts import MEANING_WORD
 from tracekit.vocabulary.verbs import Verb
 
 ARROW = "=>"
@@ -143,7 +144,7 @@ def invalid_line(
 def _split_clauses(meaning: str, at: str) -> list[list[str]]:
     """Returns the words of each clause. Quotes and braces protect blanks and semicolons."""
     clauses: list[list[str]] = [[]]
-    for word in re.findall(r""";|(?:"[^"]*"|'[^']*'|\{[^{}]*\}|[^\s;])+""", meaning):
+    for word in re.findall(MEANING_WORD, meaning):
         if word == ";":
             clauses.append([])
             continue
