@@ -8,6 +8,8 @@ from typing import Any
 
 from tracekit.base.immutable import immutable_value
 
+LONG_OUTAGE_NS = 10 * 10**9
+"""A shorter outage is routine, and needs no story."""
 MAX_OUTAGES = 1_000
 MAX_TOLD = 3
 """A result has up to `MAX_OUTAGES` past outages, and shows this many. The longest are chosen."""

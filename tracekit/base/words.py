@@ -92,6 +92,11 @@ def time_of_day(ns: int) -> str:
     return f"{minutes // 60 % 24:02}:{minutes % 60:02}:{second:02}"
 
 
+def short_id(name: str) -> str:
+    """Cuts a name of 40 hexadecimal digits, as Redis gives its servers, to the first eight."""
+    return name[:8] if re.fullmatch("[0-9a-f]{40}", name) else name
+
+
 def size(number: float) -> str:
     """An amount of memory as people read it: ``340 MB``, ``1.5 GB``."""
     unit, factor = next(

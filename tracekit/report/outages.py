@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 
 from tracekit.analysis.result import RunResult
-from tracekit.analysis.stall import MAX_OUTAGES, Outage, Stall
+from tracekit.analysis.stall import LONG_OUTAGE_NS, MAX_OUTAGES, Outage, Stall
 from tracekit.base.words import clean, count, duration_between, time_of_day, wrapped
 from tracekit.report.finding import LABEL, Style
 from tracekit.report.stall import describe_note, describe_quote
@@ -24,8 +24,10 @@ def describe_outages(result: RunResult, style: Style, width: int, brief: bool) -
         first, *rest = wrapped(clean(state_outage(outage, shown)), width - LABEL)
         if outage is main and not brief:
             rest += _tell(outage, result.stall, width - LABEL)
-        heading = style(HEADING, Verdict.UNKNOWN) if outage.notes or outage.is_open else HEADING
-        lines.append(heading + " " * (LABEL - len(HEADING)) + first)
+        if outage.notes or outage.is_open or outage.least_ns >= LONG_OUTAGE_NS:
+            lines.append(style(HEADING, Verdict.UNKNOWN) + " " * (LABEL - len(HEADING)) + first)
+        else:
+            lines.append("NOTABLE".ljust(LABEL) + first)
         lines += [" " * LABEL + line for line in rest]
     if others := count_others(result.outages, 1 if brief else len(shown)):
         lines.append(" " * LABEL + others)

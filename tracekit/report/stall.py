@@ -7,7 +7,7 @@ from itertools import groupby
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Note, Quote, Stall, State
-from tracekit.base.words import clean, listed, shorten_within, wrapped
+from tracekit.base.words import clean, listed, short_id, shorten_within, wrapped
 from tracekit.report.finding import LABEL, Style
 from tracekit.results import Verdict
 from tracekit.trace.run import PROGRESS
@@ -72,7 +72,7 @@ def group_quotes(stall: Stall) -> list[tuple[str, list[Quote]]]:
 def _introduce(quotes: list[Quote], stall: Stall) -> str:
     names = sorted({name for quote in quotes for name in quote.processes})
     is_named = all(quote.processes for quote in quotes) and len(names) <= MAX_NAMED
-    by = f" by {listed(names)}" if is_named else ""
+    by = f" by {listed(list(map(short_id, names)))}" if is_named else ""
     has_point = bool(stall.waiting)
     return {
         "last": f"No more lines{by} were found after:",

@@ -26,6 +26,7 @@ from tracekit.analysis.follow.state import Mode
 from tracekit.analysis.parts.rows import with_columns, without_columns
 from tracekit.analysis.progress.check import add_progress, without_progress
 from tracekit.analysis.progress.faults import Faults
+from tracekit.analysis.progress.obstacles import OF_SERVICE
 from tracekit.analysis.progress.search import Progress, find_work, search
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
@@ -124,7 +125,8 @@ class _View:
         return int(later[0]) if len(later) else NO_EVENT
 
     def _find_stalled(self, stall: Stall) -> list[Work]:
-        return [work for work in find_work(self.execution) if work.kind == stall.kind]
+        kinds = OF_SERVICE if stall.kind in OF_SERVICE else (stall.kind,)
+        return [work for work in find_work(self.execution) if work.kind in kinds]
 
     def _find_steps(self, work: Work, stall: Stall) -> Int64:
         is_awaited = self._are_among(work.owner, stall.waiting) | (work.queue is None)

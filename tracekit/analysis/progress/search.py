@@ -167,7 +167,7 @@ def _find_loops_since_work(whole: Logs, logs: Logs, works: list[Work], waits: Wa
 
 def _has_unused_template(trace: Trace) -> bool:
     uses = joint_uses(account for account in trace.accounts if account.is_described)
-    return any(not use.count and "?" not in use.line.rpartition("=>")[2] for use in uses)
+    return any(not use.count and not use.is_optional for use in uses)
 
 
 def _cut_at_end(whole: Logs, death: Stall | None) -> Logs:

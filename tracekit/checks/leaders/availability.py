@@ -33,6 +33,7 @@ DETECTION_NS = 15 * 10**9
 """The followers of most systems all notice within this time that their leader is gone."""
 TAKEOVER_NS = 2 * 10**9
 """A follower may log that it has a new leader this much earlier than the leader itself does."""
+RESTARTING = (State.STOPPED, State.DEAD, State.STARTING)
 
 
 @immutable
@@ -181,8 +182,10 @@ class Availability:
         old = np.where(gaps.is_open | (gaps.new >= 0), gaps.old, -1)
         last_seen = self._find_last_seen(old, gaps.at)
         ended = self._find_recorded_end(old, gaps)
-        missed = self._find_lost_contact(old, gaps, np.where(trouble >= 0, trouble, gaps.at))
-        noticed = self._earliest(trouble, ended, missed)
+        noticed = self._earliest(self._find_first(self._is_surprise, gaps.first, gaps.stop), ended)
+        noticed = np.where(noticed >= 0, noticed, trouble)
+        missed = self._find_lost_contact(old, gaps, np.where(noticed >= 0, noticed, gaps.at))
+        noticed = self._earliest(noticed, missed)
 
         latest = self._find_latest_start(gaps, noticed, last_seen, ended)
         last_service = np.where(last_seen >= 0, self._latest(last_seen, gaps.served), -1)
@@ -205,19 +208,27 @@ class Availability:
         is_trouble: Bool = (signs.shows == State.WAITING) | (is_gone & is_alone[self._section])
         return is_trouble
 
+    @cached_property
+    def _dropouts(self) -> _SignsInGaps:
+        """For each gap and server, the first sign that the server is not serving."""
+        gap, sign = expand_ranges(self.gaps.first, self.gaps.stop)
+        is_out = isin(self.signs.shows[sign], (State.WAITING, *RESTARTING))
+        return _SignsInGaps(sign, gap, self.signs.server[sign])[is_out].first("gap", "server")
+
+    @cached_property
+    def _is_surprise(self) -> Bool:
+        """Which signs begin the trouble of a server that was not just restarted."""
+        return self._is_trouble & isin(np.arange(len(self.signs)), self._dropouts.at)
+
     def _affects_most(self) -> Bool:
         """In which gaps most servers did not serve, and not only because they were restarted."""
         gaps = self.gaps
-        gap, sign = expand_ranges(gaps.first, gaps.stop)
-        counts = ~isin(self.signs.shows[sign], (State.SERVING, State.UNSURE))
-        pairs = _SignsInGaps(sign, gap, self.signs.server[sign])[counts].first("gap", "server")
-        affected = np.bincount(pairs.gap, minlength=len(gaps))
-        surprised = np.bincount(pairs.gap[self._is_trouble[pairs.at]], minlength=len(gaps))
-
+        affected = np.bincount(self._dropouts.gap, minlength=len(gaps))
+        has_surprise = self._find_first(self._is_surprise, gaps.first, gaps.stop) >= 0
         servers = self._server_counts[self._section[gaps.first]]
         # In a tie, the other half has a leader that saw no reason to resign.
         is_most = np.where(gaps.old >= 0, 2 * affected > servers, 2 * affected >= servers)
-        affects_most: Bool = is_most & (surprised > 0)
+        affects_most: Bool = is_most & has_surprise
         return affects_most
 
     def _find_last_seen(self, old: Int64, until: Int64) -> Int64:
@@ -245,6 +256,10 @@ class Availability:
         """Returns where a server lost contact with each old leader, shortly before `noticed`."""
         view = self.view
         at = np.flatnonzero(view.named(server.UNREACHABLE) & (self.time >= 0))
+        if len(at):  # A server that stops or starts loses contact with everybody.
+            states = np.full(len(self.time), -1)
+            states[self.signs.at] = self.signs.state
+            at = at[~isin(view.carry_forward(states, states >= 0)[at], RESTARTING)]
         peers = view.texts(server.PEER, lambda name: view.codes.get(name, -1), at)
         leader = np.append(self.reigns.leader, -1)[old]
         since = np.maximum(self._time_of(gaps.served), self.time[noticed] - DETECTION_NS)

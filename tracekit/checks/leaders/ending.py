@@ -164,5 +164,6 @@ def endings_of(execution: Execution) -> list[Ending]:
     # Paxos and PBFT declare their own work.
     if "zab.look" in trace.names or has_marks(trace):
         for roles in other_roles(execution):
-            endings.append(Ending(Cluster(execution, roles.view, roles.view.rows), roles))
+            cluster = Cluster(execution, roles.view, roles.view.rows)
+            endings.append(Ending(cluster, roles))
     return endings

@@ -7,7 +7,7 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, difference, isin, unique
+from tracekit.base.arrays import Int64, combine_codes, difference, isin, unique
 from tracekit.base.words import count, listed
 from tracekit.checks.leaders.elections import REQUESTS, RESPONSES
 from tracekit.checks.leaders.ending import Ending, endings_of
@@ -15,6 +15,7 @@ from tracekit.checks.leaders.reigns import STEPPED_DOWN
 from tracekit.checks.leaders.signs import ELECTION_NS, State
 from tracekit.checks.rules.work import (
     MIN_RETRIES,
+    MIN_WAIT_NS,
     NO_EVENT,
     NO_ROWS,
     OPEN,
@@ -26,7 +27,7 @@ from tracekit.checks.rules.work import (
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary.server import NOT_SERVING, SERVING, STARTED
+from tracekit.vocabulary.server import NOT_SERVING, SERVING, STARTED, UNREACHABLE
 
 ELECTION = "election"
 OUTAGE = "outage"
@@ -73,21 +74,14 @@ class _Elections:
     def as_work(self) -> Work:
         """Returns a piece for each gap. The last one is owed while a server waits in it."""
         ending = self.ending
-        gaps = ending.availability.gaps
-        began = gaps.attempt
-        if not (began >= 0).any():  # Coming up is then the only work that servers show.
-            first_signs = ending.availability.signs.at[gaps.first]
-            began = np.where(self.view.named(STARTED)[first_signs], first_signs, -1)
-        is_finished = (began >= 0) & ~gaps.is_open
-        if len(self.reigns) > 1 or (gaps.new[is_finished] >= 0).any():
-            is_finished &= gaps.new >= 0  # A follower that rejoins sets no pace for elections.
-        opened = began[is_finished]
-        closed = self.rows[gaps.at[is_finished]]
+        opened, closed = self._find_finished()
         owners = opened
         is_election = bool(len(self.reigns))
         if len(ending.waiting):
             attempts = ending.attempts
-            opened = np.append(opened, attempts.at[0])
+            began = ending.availability.outages.at[-1]
+            is_dated = self.view.named(UNREACHABLE)[began]
+            opened = np.append(opened, began if is_dated else attempts.at[0])
             closed = np.append(closed, OPEN)
             owners = np.append(owners, attempts.at[isin(attempts.server, ending.waiting)][-1])
             is_election = bool(len(self._candidacies))
@@ -102,6 +96,29 @@ class _Elections:
             undescribed=self._find_undescribed(is_election),
             patience_ns=ELECTION_NS,
         )
+
+    def _find_finished(self) -> tuple[Int64, Int64]:
+        """Returns the position at which each past wait began, and the row that ended it."""
+        availability = self.ending.availability
+        gaps = availability.gaps
+        began = np.where(gaps.is_open, -1, gaps.attempt)
+        if not (began >= 0).any():  # Coming up is then the only work that servers show.
+            first_signs = availability.signs.at[gaps.first]
+            began = np.where(self.view.named(STARTED)[first_signs] & ~gaps.is_open, first_signs, -1)
+        # A follower that rejoins sets no pace for the cluster, if there is anything else.
+        is_outage = (began >= 0) & isin(np.arange(len(gaps)), availability.outages.gap)
+        counts = is_outage if is_outage.any() else began >= 0
+        return began[counts], self.rows[gaps.at[counts]]
+
+    def _find_retries(self) -> Int64:
+        """Returns the elections, or else one attempt for each second, since lines come in bursts."""
+        attempts = self.ending.attempts.at
+        if self.order.time is not None:
+            seconds = (self.ending.time[attempts] - self.ending.time[attempts[0]]) // MIN_WAIT_NS
+            bursts = combine_codes(self.view.process[attempts], seconds)
+            attempts = attempts[np.unique(bursts, return_index=True)[1]]
+        choices = (some for some in (self._candidacies, attempts) if len(some))
+        return max(map(self._find_attempts, choices), key=len)
 
     @cached_property
     def _candidacies(self) -> Int64:
@@ -125,7 +142,6 @@ class _Elections:
     def _describe(self) -> Wait:
         ending = self.ending
         names = self._name_all(ending.attempts.at)
-        retries = self._find_attempts(ending.attempts.at)
         unanswering, request = self._find_unanswering(int(ending.attempts.at[0]))
         notes = list(self._describe_candidacies(unanswering, request))
 
@@ -142,7 +158,7 @@ class _Elections:
             notes,
             waiting=names,
             waits_for=unanswering or old_leader,
-            retries=self.rows[retries],
+            retries=self.rows[self._find_retries()],
             done_by=next(iter(ending.others), ""),
             bystanders=[] if ending.others else old_leader,
         )

@@ -59,6 +59,7 @@ from tracekit.trace.schema import Kind
 
 if TYPE_CHECKING:
     from tracekit.analysis.causes.around import Nearby
+    from tracekit.analysis.stall import Outage
     from tracekit.report.divergence import Divergence
     from tracekit.report.html.log_summary import Section
 
@@ -249,7 +250,33 @@ class Report:
     @property
     def opens_with_run(self) -> bool:
         """Whether the run precedes its checks: no required check is violated or unknown."""
-        return not self.having(Verdict.VIOLATED) and not self.having(Verdict.UNKNOWN)
+        unknown = {article.check.check for article in self.having(Verdict.UNKNOWN)}
+        if self.timeline and self.result.outages:
+            unknown.discard(PROGRESS)  # The timeline shows why.
+        return not self.having(Verdict.VIOLATED) and not unknown
+
+    @cached_property
+    def timeline(self) -> dict[str, Any] | None:
+        """The picture of the servers' states, if the run has their logs."""
+        if not self.result.outages and "server" not in self.execution.topics:
+            return None
+        from tracekit.report.html.servers import draw_servers
+
+        return draw_servers(self.execution, self.result.outages)
+
+    @cached_property
+    def outages(self) -> list[tuple[str, Outage]]:
+        """The longest outages with their headings, without the lines that the page may not have."""
+        if not self.result.outages:
+            return []
+        from tracekit.report.outages import choose_shown, state_outage
+
+        shown = choose_shown(self.result.outages)
+        trace = self.execution.trace
+        return [
+            (state_outage(one, shown), withhold_quotes(one, trace, self.which_lines))
+            for one in shown
+        ]
 
     @cached_property
     def advice(self) -> overview.Advice | None:
@@ -436,7 +463,7 @@ class Report:
         findings[f"{self.prefix}run"] = self._overview(columns)
         if stall := self.stall:
             findings[stall.id] = _drawn(
-                "unknown", stall.is_warning, stall.steps, stall.picture, columns
+                "unknown", stall.is_warning, stall.steps, self.timeline or stall.picture, columns
             )
         if self.compared:
             findings[f"{self.prefix}diff"] = _difference(*self.compared, columns)
@@ -446,14 +473,11 @@ class Report:
 
     def _overview(self, columns: Columns) -> dict[str, Any]:
         """The whole run, in the form of a finding: its leaders, snapshot or clocks."""
-        if self.leaders:
-            return _drawn(
-                "holds",
-                False,
-                [],
-                leaders_picture(self.leaders.check.facts, self.execution),
-                columns,
+        if self.timeline or self.leaders:
+            picture = (
+                leaders_picture(self.leaders.check.facts, self.execution) if self.leaders else {}
             )
+            return _drawn("holds", False, [], picture | (self.timeline or {}), columns)
         if self.snapshot:
             return _finding(self.snapshot, columns)
         clock = choose_clock(self.result.checks, columns.trace)

@@ -11,9 +11,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import replace
+from typing import TypeVar
 
 from tracekit.analysis.result import RunResult, TraceSummary
-from tracekit.analysis.stall import Stall, State
+from tracekit.analysis.stall import Outage, Stall, State
 from tracekit.base.arrays import Bool
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
@@ -23,6 +24,8 @@ from tracekit.report.html.axis import Numbering
 from tracekit.results import Verdict
 from tracekit.trace.accounts import DRAFTED, TemplateUse
 from tracekit.trace.trace import SkipKind, Trace, having, skip_kind
+
+Story = TypeVar("Story", Stall, Outage)
 
 CHOICES = ("used", "all", "none")
 WITHHELD = "(left out; --report-lines all shows it)"
@@ -53,20 +56,21 @@ def find_guessed_events(drawn: Execution, checked: int, quoted: Iterable[str]) -
     return is_guessed
 
 
-def withhold_quotes(stall: Stall, trace: Trace, choice: str) -> Stall:
+def withhold_quotes(story: Story, trace: Trace, choice: str) -> Story:
     """Removes the text of the quotes that the page may not have. Places and counts stay.
 
     By default, a line that gave no event is left out of a mere remark. It is also left out if the
     user may have ignored it: a trace records only how many lines were ignored, not which.
     """
     if choice == "all":
-        return stall
-    shows_unused = stall.state is not State.NOTED and not _user_ignores_lines(trace)
+        return story
+    is_remark = isinstance(story, Stall) and story.state is State.NOTED
+    shows_unused = not is_remark and not _user_ignores_lines(trace)
     quotes = []
-    for quote in stall.quotes:
+    for quote in story.quotes:
         is_shown = choice == "used" and (shows_unused or trace.find(quote.source) is not None)
         quotes.append(quote if is_shown else replace(quote, text=WITHHELD))
-    return replace(stall, quotes=tuple(quotes))
+    return replace(story, quotes=tuple(quotes))
 
 
 def may_quote_logs(result: RunResult, trace: Trace, choice: str) -> bool:

@@ -9,10 +9,18 @@ import numpy as np
 from tracekit.analysis.progress.lines.logs import Logs
 from tracekit.analysis.progress.lines.quotes import quote
 from tracekit.analysis.progress.obstacles import MORE_LOGS, OPEN_OUTAGE, Health, Obstacle
-from tracekit.analysis.progress.outages.telling import LONG_NS, Period, describe, tell
+from tracekit.analysis.progress.outages.telling import Period, describe, tell
 from tracekit.analysis.progress.overdue import Overdue
 from tracekit.analysis.progress.story import Doubt
-from tracekit.analysis.stall import MAX_OUTAGES, MAX_TOLD, Note, Outage, Stall, State
+from tracekit.analysis.stall import (
+    LONG_OUTAGE_NS,
+    MAX_OUTAGES,
+    MAX_TOLD,
+    Note,
+    Outage,
+    Stall,
+    State,
+)
 from tracekit.analysis.summary.panics import read_stack
 from tracekit.base.arrays import isin
 from tracekit.base.words import count, listed, with_subjects
@@ -75,7 +83,7 @@ def _find_past_outages(logs: Logs) -> list[Outage]:
     """Returns the outages that are over, in order. Only the longest have a story."""
     periods = [one for group in measure_groups(logs.execution) for one in _list_past(group)]
     if "f" in logs.trace:  # The clients' own view says more about a short one.
-        periods = [period for period in periods if period.least_ns >= LONG_NS]
+        periods = [period for period in periods if period.least_ns >= LONG_OUTAGE_NS]
     periods.sort(key=lambda period: -period.weight)
     outages = [tell(period, logs) for period in periods[:MAX_TOLD]]
     outages += [describe(period, logs.trace) for period in periods[MAX_TOLD:MAX_OUTAGES]]
@@ -89,7 +97,7 @@ def _list_past(group: Leadership) -> Iterator[Period]:
         period = Period(availability, group.outages[number : number + 1], group.rows, group.group)
         # A cluster that is starting is not down. But an excerpt may begin during an outage.
         is_starting = period.is_first and period.signs.shows[0] == signs.State.STARTING
-        if not period.is_first or (period.least_ns >= LONG_NS and not is_starting):
+        if not period.is_first or (period.least_ns >= LONG_OUTAGE_NS and not is_starting):
             yield period
 
 

@@ -32,6 +32,8 @@ from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.vocabulary import server
 
 MAX_LOGS = 7
+ALIKE = 0.75
+REASON = r"(?i)\berr(?:or)?[=:]|exception|caused by"
 LEAD_IN_NS = 30 * 10**9
 """A cause may show this long before the outage, so the healthy time ends there."""
 
@@ -48,9 +50,20 @@ def choose_quotes(logs: Logs, troubles: Int64, from_ns: int, to_ns: int) -> list
     states = [lead for lead in leads if lead.is_event]
     if failures:  # A single "lost leader" would only repeat the story.
         states = [lead for lead in states if lead.quote.count > 1 or lead.gravity >= FAILURE]
-    chosen = choose(states, 1 if failures else 2)
-    chosen += choose(failures, MAX_REPEATED - 1)
+    chosen = _choose_distinct(states)[: 1 if failures else 2]
+    chosen += _choose_distinct(failures)[: MAX_REPEATED - 1]
     return [lead.quote for lead in chosen]
+
+
+def _choose_distinct(leads: list[Lead]) -> list[Lead]:
+    """Returns the best leads, without those that differ from a better one in a word or two."""
+    chosen: list[Lead] = []
+    for lead in choose(leads, MAX_COMPARED):
+        words = set(lead.shape.split())
+        others = (set(other.shape.split()) for other in chosen)
+        if all(len(words & other) < ALIKE * len(words | other) for other in others):
+            chosen.append(lead)
+    return chosen
 
 
 def _find_leads(log: Log, row: int, marks: Int64, from_ns: int, to_ns: int) -> Iterator[Lead]:
@@ -81,5 +94,6 @@ def _find_leads(log: Log, row: int, marks: Int64, from_ns: int, to_ns: int) -> I
         is_new = not is_usual[code]
         lasts = bool(3 * (times[own[-1]] - times[own[0]]) >= to_ns - from_ns)
         says_more = not re.search(NO_CONTACT, first.text)
-        merit = (is_new, gravity, lasts, says_more, len(own))
+        gives_reason = bool(re.search(REASON, first.text))
+        merit = (is_new, gravity, lasts, gives_reason, says_more, len(own))
         yield Lead(quoted, shape, gravity, is_new, bool(has_mark[code]), merit)

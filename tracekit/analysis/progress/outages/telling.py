@@ -10,17 +10,15 @@ import numpy as np
 from tracekit.analysis.progress.lines.logs import Logs
 from tracekit.analysis.progress.outages.quoting import choose_quotes
 from tracekit.analysis.progress.story import as_notes
-from tracekit.analysis.stall import Outage
+from tracekit.analysis.stall import LONG_OUTAGE_NS, Outage
 from tracekit.base.arrays import Int64, isin, unique
-from tracekit.base.words import listed, time_of_day
+from tracekit.base.words import listed, short_id, time_of_day
 from tracekit.checks.leaders.availability import DETECTION_NS, Availability, Outages
 from tracekit.checks.leaders.signs import State
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import server
 
-LONG_NS = 10 * 10**9
-"""A shorter outage is routine, and needs no story."""
 Sentence = tuple[str, int]
 """Some text, and the position of the event that shows it."""
 
@@ -72,7 +70,7 @@ class Period:
 
     def name(self, code: int) -> str:
         """Returns the name of a server."""
-        return self.view.sections.own_name(self.view.names[code])
+        return short_id(self.view.sections.own_name(self.view.names[code]))
 
     def writer(self, at: int) -> str:
         """Returns the name of the server that has an event."""
@@ -107,7 +105,7 @@ def describe(period: Period, trace: Trace) -> Outage:
 def _summarize(period: Period) -> str:
     old = period.leader(period.old)
     new = period.leader(period.new)
-    if old and new and period.weight < LONG_NS:
+    if old and new and period.weight < LONG_OUTAGE_NS:
         change = f"re-election of {new}" if old == new else f"failover from {old} to {new}"
         return f"{change} ({period.new_term})" if period.new_term else change
     what = "no leader" if period.lacks_leader else "not serving"
@@ -120,11 +118,11 @@ def tell(period: Period, logs: Logs) -> Outage:
     row = int(period.rows[period.began])
     offset_ns = logs.having(row).find_clock_offset(row)
     outage = replace(describe(period, trace), clock_offset_ns=offset_ns)
-    if not period.is_open and (period.weight < LONG_NS or period.is_first):
+    if not period.is_open and (period.weight < LONG_OUTAGE_NS or period.is_first):
         return outage
 
     sentences = [] if period.is_first else [_tell_beginning(period)]
-    if period.time[period.latest] - period.from_ns >= LONG_NS:
+    if period.time[period.latest] - period.from_ns >= LONG_OUTAGE_NS:
         when = time_of_day(int(period.time[period.latest]) + offset_ns)
         sentences.append((f"The others may have had a leader until {when}.", period.latest))
     sentences += _tell_recovery(period, offset_ns)
@@ -154,7 +152,7 @@ def _tell_beginning(period: Period) -> Sentence:
     elif period.lacks_leader:
         text = f"{subject} stepped down"
     else:
-        text = f"{subject} stopped serving"
+        text = f"{subject} reported the outage first"
     return (f"{text}, and could not reach {listed(sorted(peers))}." if peers else f"{text}."), at
 
 
@@ -166,7 +164,7 @@ def _find_unreachable(period: Period, witness: int) -> set[str]:
     at = np.flatnonzero(view.named(server.UNREACHABLE) & is_own & is_near)
     peers = view.trace.get(server.PEER)
     names = {peers.at(row) for row in view.rows[at].tolist()} if peers else set()
-    return {view.sections.own_name(str(name)) for name in names if name}
+    return {short_id(view.sections.own_name(str(name))) for name in names if name}
 
 
 def _tell_recovery(period: Period, offset_ns: int) -> Iterator[Sentence]:
