@@ -49,11 +49,23 @@ def group_into_runs(logs: Sequence[Trace], *, mapped: bool = False) -> list[list
 
     anonymous = [is_anonymous(number) for number in range(len(logs))]
 
+    has_one_system = len(set(systems) - {""}) == 1
+
+    # A server that dies at its start never names its cluster.
+    def may_be_member(number: int, sibling: int) -> bool:
+        if not (has_one_system and anonymous[number] and systems[sibling]):
+            return False
+        log = logs[number]
+        has_only_marks = all(name.startswith("server.") for name in log.names)
+        return has_only_marks and log.run.system == logs[sibling].run.system
+
     def are_related(one: int, other: int) -> bool:
         if systems[one] and systems[one] == systems[other]:
             return True
         if mentioned[one] & recorded[other] or mentioned[other] & recorded[one]:
             return True
+        if may_be_member(one, other) or may_be_member(other, one):
+            return _are_contemporary(logs[one], logs[other])
         return anonymous[one] and anonymous[other] and _are_contemporary(logs[one], logs[other])
 
     # Many runs of one test record the same processes. Groups are filed by these, so that they are

@@ -97,7 +97,8 @@ SIGNATURES: Mapping[str, Signature] = {
         "etcd.robustness", _contains(b'"ClientId":', b'"Responses":'), ("client-*",)
     ),
     "etcd-server-log": Signature(
-        "etcd.readers", _contains(b'"caller":', b'"local-member-id"', b" at term ")
+        "etcd.readers",
+        _contains(b'"caller":', b'"local-member-id"', b" at term ", b" | etcd", b" | rafthttp: "),
     ),
     "etcd-wal": Signature(
         "etcd.readers", _contains(b"\x08\x04\x10"), ("member", "wal", "*.wal", "*.wal.gz")

@@ -143,6 +143,8 @@ class ZooKeeperCluster(Cluster):
             program("java", "zookeeper"),
             *("-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"),
             *("-Djava.net.preferIPv4Stack=true", "-Dzookeeper.jmx.log4j.disable=true"),
+            "-Dorg.slf4j.simpleLogger.showDateTime=true",
+            "-Dorg.slf4j.simpleLogger.dateTimeFormat=yyyy-MM-dd HH:mm:ss,SSS",
             *("-cp", classpath(), "org.apache.zookeeper.server.quorum.QuorumPeerMain", "./zoo.cfg"),
         ]
 

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import re
+from itertools import chain
 from pathlib import Path
 
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.etcd.cluster import as_fragment
+from tracekit.inputs.read.formats.etcd.marks import MESSAGES
 from tracekit.inputs.read.formats.etcd.server_log import read_logs
 from tracekit.inputs.read.formats.etcd.wal import SEGMENT_START, read_segment
 from tracekit.trace.trace import Trace
@@ -18,11 +20,15 @@ TEXT_LINE = (
 )
 """Short member ids count only after the library's own prefix, since many programs have copied its
 sentences."""
+PACKAGES = (" | etcdmain: ", " | etcdserver: ", " | rafthttp: ")
+TEXT_MARK = rf"(?:{'|'.join(map(re.escape, PACKAGES))})(?:{'|'.join(chain(*MESSAGES.values()))})"
 
 
 def is_server_log(path: Path, head: bytes) -> bool:
     """Whether an etcd package wrote a line, and the file is not the Raft library's state trace."""
     is_etcd = re.search(LOG_LINE, head) or (b" at term " in head and re.search(TEXT_LINE, head))
+    if not is_etcd and any(package.encode() in head for package in PACKAGES):
+        is_etcd = re.search(TEXT_MARK.encode(), head)
     return b"\0" not in head[:16] and bool(is_etcd) and not re.search(rb'"tag": ?"trace"', head)
 
 
@@ -37,7 +43,7 @@ def segments_in(folder: Path) -> list[Path]:
 def read_server_log(path: Path) -> list[Trace]:
     """The elections that a server logged.
 
-    Raises TracekitError TK233 if there is no line about Raft.
+    Raises TracekitError TK233 if there is no line about Raft or the state of the server.
     """
 
     return [as_fragment(path, read_logs(path))]
@@ -62,7 +68,7 @@ FORMATS = (
         '"msg":"8e9e05c52164694d became leader at term 2"}',
         refines="kubernetes-leader-election",  # k3s writes both into one log
         scattered=True,
-        phrases=('"caller":', '"local-member-id"', " at term "),
+        phrases=('"caller":', '"local-member-id"', " at term ", *PACKAGES),
     ),
     Format(
         name="etcd-wal",

@@ -80,7 +80,7 @@ CLUES = Clues(
 PHRASES = ("QuorumPeer", "ZooKeeperServer", ".zookeeper.", "o.a.z.s")
 SIGNATURE = (
     rb"(?m)^[^{\n]{0,200}?\b(?:DEBUG|INFO|WARN) .{0,300}?"
-    rb"(?:QuorumPeer(?:\[myid=|Config|Main)|ZooKeeperServer@|(?:org\.apache\.zookeeper\.server|o\.a\.z\.s)\.)"
+    rb"(?:QuorumPeer(?:\[myid=|Config|Main)|ZooKeeperServer@|NIOServerCnxn@|(?:org\.apache\.zookeeper\.server|o\.a\.z\.s)\.)"
 )
 MY_ID = r"(?:\[myid[=:]|peer, myid=|My id = +)(?P<id>\d{1,18})"
 LOST_PEER = r"Connection broken for id (\d{1,18})"

@@ -1,0 +1,1 @@
+"""Breaks real clusters, and compares the outages in their logs with what clients saw."""
