@@ -23,7 +23,7 @@ def print_table(folders: list[Path]) -> int:
         for view, truth, finding, miss in judge(folder):
             seen = f"{truth.down_s:.1f} s{', open' if truth.is_open else ''}"
             shown = f"{finding.most_s:.1f} s"
-            if finding.least_s < finding.most_s:
+            if round(finding.least_s, 1) < round(finding.most_s, 1):
                 shown = f"{finding.least_s:.1f} to {shown}"
             print(COLUMNS.format(folder.name, view, seen, shown, finding.verdict, miss).rstrip())
             misses += bool(miss)

@@ -30,7 +30,7 @@ class Truth(NamedTuple):
 
 
 class Finding(NamedTuple):
-    """The verdict on progress, and the bounds of the longest outage."""
+    """The verdict on progress or else an error's code, and the bounds of the longest outage."""
 
     verdict: str
     least_s: float = 0
@@ -51,6 +51,8 @@ def find_miss(truth: Truth, finding: Finding, *, is_whole: bool) -> str:
 
     is_whole: whether the logs have all their lines. Otherwise they may lack an outage's start.
     """
+    if finding.verdict.startswith("TK"):
+        return "cannot read the logs"
     is_down = truth.is_open and not truth.is_orderly
     if is_down and truth.down_s >= LONG_S and finding.verdict == "holds":
         return "passes a cluster that is down"

@@ -68,6 +68,12 @@ def test_a_flood_keeps_its_first_and_last_line(tmp_path: Path) -> None:
     assert to_table(etcd_log(tmp_path, *lines))["line"].to_pylist() == [1, 100, 101, 150]
 
 
+def test_only_the_first_failed_probe_of_an_excerpt_is_a_mark(tmp_path: Path) -> None:
+    peer = {"remote-peer-id": "b"}
+    lines = [line(5 * n, "prober detected unhealthy status", **peer) for n in range(3)]
+    assert to_table(etcd_log(tmp_path, *lines))["server.peer"].to_pylist() == ["b"]
+
+
 def test_a_new_process_does_not_show_that_the_leader_ran(tmp_path: Path) -> None:
     old = line(0, "a became leader at term 2") + line(1, "compacted")
     new = line(30, "Running http and grpc server on single port.") + line(30, "Running: ")

@@ -6,6 +6,8 @@ from tracekit.vocabulary.server import FATAL, NOT_SERVING, SERVING, STARTED, STO
 
 ALARM = "alarm"
 DISARMED = "disarmed"
+PROBED = "probed"
+"""A peer is still unreachable. This counts only at the top of an excerpt, which lacks the loss."""
 
 MESSAGE_START = r'(?:"msg": ?"|^[^"]*(?:\w: |\t))'
 """Matches what precedes a message. Keys and values are logged after a quote, so they never do."""
@@ -39,6 +41,7 @@ MESSAGES = {
     ),
     DISARMED: ("alarm disarmed",),
     UNREACHABLE: ("peer (?:[0-9a-f]+ )?became inactive",),
+    PROBED: ("prober detected unhealthy status", "health check for peer [0-9a-f]+ could not"),
     FATAL: ("failed to verify flags", "error verifying flags", 'failed to start["\t]'),
 }
 """How the messages begin, by meaning."""
@@ -48,5 +51,9 @@ FATAL_LEVEL = (
 
 PATTERNS = {what: f"{MESSAGE_START}(?:{'|'.join(starts)})" for what, starts in MESSAGES.items()}
 PATTERNS[FATAL] += f"|{FATAL_LEVEL}"
-EVENTS = {what: what for what in MESSAGES} | {ALARM: NOT_SERVING, DISARMED: SERVING}
+EVENTS = {what: what for what in MESSAGES} | {
+    ALARM: NOT_SERVING,
+    DISARMED: SERVING,
+    PROBED: UNREACHABLE,
+}
 """The name of each meaning's event."""

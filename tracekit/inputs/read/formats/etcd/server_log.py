@@ -84,7 +84,7 @@ PUBLISHED = re.compile(
 WRITER = re.compile(
     rf'"local-member-id": ?"({ID})"|[" \t]({ID}) (?:lost leader|no leader at|stepped down)'.encode()
 )
-LOST_PEER = re.compile(rf'(?:"peer-id": ?"|: peer )({ID})\b'.encode())
+LOST_PEER = re.compile(rf'(?:peer-id": ?"| peer )({ID})\b'.encode())
 OWN_NAME = re.compile(rb'"(?:--name=|--name", ?"|name": ?")([\w.-]{1,64})"')
 SAME_START_NS = 5 * SECOND
 """A process writes its opening lines within this time."""
@@ -255,7 +255,7 @@ def _marks_by_member(
         time_ns = _time(data, start, end)
         if time_ns is None and what == FATAL and row:  # Go prints a panic without a time.
             time_ns = _time(data, starts[row - 1], start)
-        peer = LOST_PEER.search(data, start, end) if what == UNREACHABLE else None
+        peer = LOST_PEER.search(data, start, end) if marks.EVENTS[what] == UNREACHABLE else None
         mark = Step(what, path, row + 1, start, time_ns, peer=peer[1].decode() if peer else "")
         own = marked.setdefault(member, [])
         if not own or not _continues(own[-1], mark):
@@ -266,7 +266,9 @@ def _marks_by_member(
 
 
 def _continues(previous: Step, mark: Step) -> bool:
-    """Whether a mark is one more line about the same start or the same fatal error."""
+    """Whether a mark is one more line about the same start, fatal error or lost peer."""
+    if mark.what == marks.PROBED:
+        return True
     if mark.what != previous.what or mark.what not in (STARTED, FATAL):
         return False
     return abs((mark.time_ns or 0) - (previous.time_ns or 0)) < SAME_START_NS
