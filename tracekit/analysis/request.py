@@ -138,14 +138,22 @@ class Request:
         """Gives each result its name, and says whether it decides and what that rests on."""
         labelled = []
         for name, result in results.items():
-            decides = name in required and (
-                name in self.named or not is_excused(name, result, execution)
-            )
+            decides = name in required and not self._excuses(name, result, execution)
             guesses = self.guesses(name, execution) if decides else ()
             labelled.append(
                 amend(result, check=name, required=decides, rests_on=(*result.rests_on, *guesses))
             )
         return labelled
+
+    def _excuses(self, name: str, result: CheckResult, execution: Execution) -> bool:
+        """Whether a required check is undecided for a reason that must not count against the run."""
+        if name in self.named:
+            return False
+        if self.progress and name == ladder.LINEARIZABLE and name not in self.asked:
+            is_undecided = result.verdict is Verdict.UNKNOWN
+            if is_undecided and _has_calls_without_model(execution):
+                return True  # They were recorded only to see whether they end.
+        return is_excused(name, result, execution)
 
     def guesses(self, name: str, execution: Execution) -> tuple[Guess, ...]:
         """What requiring a check rests on: an isolation level that nobody named is a default."""
@@ -169,6 +177,20 @@ class Request:
         if run.claims is not None and not _keeps_default(run.claims, candidate.name):
             return False
         return not candidate.measured or candidate.declared(execution)
+
+
+def _has_calls_without_model(execution: Execution) -> bool:
+    """Whether no model knows any call, and nobody has named one or claimed linearizability."""
+    from tracekit.history.models import has_known_call
+
+    run = execution.trace.run
+    # Templates for calls make that claim by themselves, but they never claim progress.
+    is_implied = run.is_described and PROGRESS not in (run.claims or ())
+    if run.is_claimed(ladder.LINEARIZABLE) and not is_implied:
+        return False
+    if execution.options.model or run.model:
+        return False
+    return not has_known_call(execution.operations)
 
 
 def _keeps_default(claims: Sequence[str], name: str) -> bool:

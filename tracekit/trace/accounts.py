@@ -198,14 +198,14 @@ def accounts_from_json(entries: Any) -> tuple[Account, ...]:
     try:
         return tuple(
             Account(
-                str(entry["source"]),
-                str(entry["reader"]),
-                str(entry["unit"]),
-                int(entry["total"]),
-                int(entry["used"]),
-                int(entry["ignored"]),
-                tuple(map(_shape_from_json, entry["shapes"])),
-                tuple(map(str, entry["notes"])),
+                source=str(entry["source"]),
+                reader=str(entry["reader"]),
+                unit=str(entry["unit"]),
+                total=int(entry["total"]),
+                used=int(entry["used"]),
+                ignored=int(entry["ignored"]),
+                shapes=tuple(map(_shape_from_json, entry["shapes"])),
+                notes=tuple(map(str, entry["notes"])),
                 templates=tuple(map(_use_from_json, entry.get("templates", ()))),
             )
             for entry in entries

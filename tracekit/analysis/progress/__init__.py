@@ -8,6 +8,7 @@ rounds. Each protocol declares its work (`tracekit.checks.rules.work`).
     overdue.py     decides which open work has waited too long
     chart.py       each process's measure
     evidence.py    the lines that go with a wait
+    near_misses.py whether a line that was not read may have ended a wait
     story.py       tells why the most basic of these waits goes on
     symptoms.py    panics, missed targets, leaders that do not last, and failed tests
     endings.py     loops of errors, and how much of the summary of its logs a run gets

@@ -14,7 +14,7 @@ MAX_CURVES = 9
 
 
 def draw_chart(overdue: Overdue) -> Chart:
-    """Without a measure of its own, the work is measured by how many pieces are finished."""
+    """Returns one curve per process, which goes flat where that process stops making progress."""
     log = overdue.log
     work = overdue.work
     time = log.order.time if overdue.is_timed else None
@@ -22,6 +22,7 @@ def draw_chart(overdue: Overdue) -> Chart:
     def place(rows: Int64) -> Int64:
         return log.locate(rows) if time is None else time[rows] - time.min()
 
+    # Some work has no measure such as a commit index, so count its finished pieces instead.
     rows = work.measure.rows if work.measure else work.closed[work.closed != OPEN]
     in_order = order_by(log.order.rank[rows])
     process = log.trace.process[rows[in_order]]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Sequence
 
 import numpy as np
@@ -21,10 +22,15 @@ from tracekit.analysis.progress.lines.quotes import (
 )
 from tracekit.analysis.progress.overdue import MIN_ROUNDS, Overdue
 from tracekit.analysis.stall import Quote
-from tracekit.base.arrays import isin
+from tracekit.base.arrays import Int64, isin
+from tracekit.checks.rules.pieces import name_processes
+from tracekit.checks.rules.work import NO_EVENT
 
 MAX_SUSPECTS = 9
 MAX_SILENT = 2
+MAX_FAILED = 2
+PEER_LABEL = r"(?i:(?:\b(?:to|from|peer|server|node|follower|s|n)|->|<-)\W{0,3})"
+"""Matches what tells a peer's number from the other numbers in a line."""
 
 
 def is_silent(name: str, overdue: Overdue, logs: Logs) -> bool:
@@ -51,7 +57,9 @@ def choose_quotes(root: Overdue, logs: Logs, bystanders: Collection[str]) -> lis
     wait = root.wait
     if wait.is_certain:
         return []
-    if wait.is_local and is_silent(root.owner, root, logs):
+    if wait.request != NO_EVENT:
+        return _quote_events(np.array([wait.request]), root, logs)
+    if wait.is_local and not root.is_confirmed and is_silent(root.owner, root, logs):
         last_line = _quote_last(root.owner, root, logs)
         return [*filter(None, [last_line]), *_quote_complaints(root)]
 
@@ -59,21 +67,43 @@ def choose_quotes(root: Overdue, logs: Logs, bystanders: Collection[str]) -> lis
     suspects = list(dict.fromkeys(suspects))[:MAX_SUSPECTS]
     own_logs = list(dict.fromkeys(filter(None, [root.log, *map(logs.of, suspects)])))
     silent = []
-    if root.work.kind == "call":  # Clients come and go, and the wait itself names their errors.
+    if wait.is_of_clients:
         own_logs = [log for log in own_logs if log.text]
     elif root.is_long:
         silent = [name for name in suspects if is_silent(name, root, logs)]
     last_lines = [line for name in silent[:MAX_SILENT] if (line := _quote_last(name, root, logs))]
 
-    repeated = [lead for log in own_logs for lead in _find_repeated(root, log, bystanders)]
-    leads = _choose_repeated(repeated, root, logs)
+    def choose_without(spared: Collection[str]) -> list[Lead]:
+        repeated = [
+            lead for log in own_logs for lead in _find_repeated(root, log, bystanders, spared)
+        ]
+        needed = set(wait.waits_for).difference(spared) if spared else ()
+        return _choose_repeated(repeated, root, logs, [*wait.waiting, *needed])
+
+    # A minority that is down cannot stop the work, so the cause lies with those that still run.
+    down = {*silent, *bystanders}.intersection(wait.waits_for)
+    leads = choose_without(down) if 0 < len(down) <= wait.spare else []
+    leads = leads or choose_without(())
     rare = [lead for log in own_logs for lead in _find_rare(root, log)]
     if leads or last_lines:
         least = FAILURE if any(lead.gravity >= FAILURE for lead in leads) else ROUTINE
         rare = [lead for lead in rare if lead.is_new and lead.gravity >= least]
     shown = {line.source for line in last_lines}
     once = choose((lead for lead in rare if lead.quote.source not in shown), 1)
-    return [*last_lines, *(lead.quote for lead in (*once, *leads))]
+    failures = _quote_events(wait.failures, root, logs)
+    return [*last_lines, *(lead.quote for lead in (*once, *leads)), *failures]
+
+
+def _quote_events(rows: Int64, root: Overdue, logs: Logs) -> list[Quote]:
+    """The whole lines of some events of a wait, most frequent first. Templates read only a part."""
+    leads: list[Lead] = []
+    names = name_processes(logs.trace, rows)[:MAX_SUSPECTS]
+    for log in dict.fromkeys(map(logs.of, names)):
+        if log and log.text:
+            stretch, _ = log.since(root.since)
+            tally = Tally(stretch, 0, isin(stretch.rows, rows))
+            leads += tally.find_all("repeated" if len(rows) > 1 else "rare")
+    return [lead.quote for lead in choose(leads, MAX_FAILED)]
 
 
 def _quote_complaints(root: Overdue) -> list[Quote]:
@@ -86,36 +116,63 @@ def _quote_complaints(root: Overdue) -> list[Quote]:
     return [lead.quote for lead in choose(leads, 1) if lead.gravity >= FAILURE]
 
 
-def _find_repeated(root: Overdue, log: Log, bystanders: Collection[str]) -> Iterator[Lead]:
+def _find_repeated(
+    root: Overdue, log: Log, bystanders: Collection[str], spared: Collection[str]
+) -> list[Lead]:
+    """The lines that have become frequent, except those by `bystanders` or about `spared` peers."""
+    wait = root.wait
     stretch, start = log.since(root.since)
-    is_wanted = ~stretch.subjects.among(bystanders) & ~isin(stretch.rows, root.work.opened)
-    if root.wait.is_local:
+    is_wanted = ~stretch.subjects.among(bystanders)
+    is_wanted &= ~isin(stretch.rows, np.append(root.work.opened, wait.failures))
+    for name in spared:
+        before = PEER_LABEL if name.isdigit() else r"(?:^|\W)"
+        is_wanted &= ~stretch.search(rf"{before}{re.escape(name)}(?:\W|$)")
+    if wait.is_local:
         is_wanted &= (
-            stretch.subjects.among([root.owner, *root.wait.waits_for]) | ~stretch.subjects.present
+            stretch.subjects.among([root.owner, *wait.waits_for]) | ~stretch.subjects.present
         )
-    return Tally(stretch, start, is_wanted).find_repeated(root.wait.waiting)
+
+    # The cause may have begun after the last finished work, but long before more was asked for.
+    healthy = start if root.moved == NO_EVENT else _locate_last_progress(root, log)
+    since_healthy = Tally(stretch, start, is_wanted, healthy)
+    if spared:
+        return list(since_healthy.find_repeated(wait.waits_for))
+    # The routine lines of an idle cluster begin there too, so that adds only failures.
+    leads = list(Tally(stretch, start, is_wanted).find_repeated(wait.waiting))
+    known = {lead.shape for lead in leads}
+    earlier = [
+        lead for lead in since_healthy.find_repeated(wait.waiting) if lead.shape not in known
+    ]
+    return [*leads, *(lead for lead in earlier if lead.gravity >= FAILURE)]
 
 
-def _choose_repeated(leads: Sequence[Lead], root: Overdue, logs: Logs) -> list[Lead]:
-    """A routine line counts only if it is new, and comes from a process that waits."""
+def _locate_last_progress(root: Overdue, log: Log) -> int:
+    """The position at which the work last moved, among a log's lines around the wait."""
+    stretch, _ = log.since(root.since)
+    return int(np.searchsorted(stretch.numbers, log.locate(np.array([root.moved]))[0]))
+
+
+def _choose_repeated(
+    leads: Sequence[Lead], root: Overdue, logs: Logs, needed: Collection[str]
+) -> list[Lead]:
+    """The most telling leads. A routine line must be new, and come from a `needed` process."""
     wait = root.wait
     # Peers that never answer outweigh the refusals of those that do.
     has_absent_peers = any(logs.of(name) is None for name in wait.waits_for)
-    # A server that has all that it needs is not held up by its messages.
-    is_own_fault = root.work.kind == "apply" and not wait.waits_for
 
     def is_telling(lead: Lead) -> bool:
-        if is_own_fault:
-            return lead.gravity >= ERROR or (
-                lead.gravity > ROUTINE and "appl" in lead.shape.lower()
-            )
+        if root.is_confirmed and re.search(wait.named_by, lead.quote.text):
+            return True
+        if wait.own_step:  # A server that has all that it needs is not held up by its messages.
+            least = NEGATIVE if re.search(wait.own_step, lead.shape) else ERROR
+            return lead.gravity >= least
         if lead.is_event:
             return lead.gravity >= FAILURE and not has_absent_peers
-        is_by_waiter = set(lead.quote.processes).issubset(wait.waiting)
+        is_by_needed = set(lead.quote.processes).issubset(needed)
         if lead.gravity == NEGATIVE:
             return lead.is_new or lead.quote.count >= MIN_ROUNDS
         if lead.gravity == ROUTINE:
-            return lead.is_new and is_by_waiter and " " in lead.shape and not has_absent_peers
+            return lead.is_new and is_by_needed and " " in lead.shape and not has_absent_peers
         return True
 
     chosen = choose(filter(is_telling, leads), MAX_REPEATED)
@@ -126,7 +183,7 @@ def _choose_repeated(leads: Sequence[Lead], root: Overdue, logs: Logs) -> list[L
 def _find_rare(root: Overdue, log: Log) -> Iterator[Lead]:
     """The lines of the waiting processes between their last progress and the start of the loop."""
     stretch, start = log.since(root.since)
-    moved = int(np.searchsorted(stretch.numbers, log.locate(np.array([root.moved]))[0]))
+    moved = _locate_last_progress(root, log)
     is_by_waiter = stretch.writers.among(root.wait.waiting) | ~stretch.subjects.present
     tally = Tally(stretch, max(start - NEARBY, moved), is_by_waiter & (stretch.rows < 0))
     is_disturbed = root.undisturbed != root.since

@@ -20,6 +20,8 @@ STOPPED = {
 }
 HINDERED = ("slow", "delay")
 """A process with such a fault still owes its work."""
+SIGNS_OF_LIFE = 10
+"""A process with this many events after its crash has restarted without a record of it."""
 SHUTDOWN_LINES = 40
 MAX_FAULTS = 2000
 """Only the last events of this many faults are paired."""
@@ -52,12 +54,13 @@ class Faults:
         self.repairs = order.sort(np.append(self._restarts, _ends(self._paired)))
 
     def _lasts(self, episode: Episode) -> bool:
-        """A process that has many events after its crash has restarted without a record of it."""
+        """Whether a fault is still in force at the end of the run."""
         if episode.end is not None or episode.state not in ("crash", "kill"):
             return episode.end is None
         trace = self.execution.trace
         own = np.flatnonzero(trace.process == trace.process_code(episode.process))
-        return int(self.execution.derive(chronology_of).are_after(own, episode.start).sum()) < 10
+        is_later = self.execution.derive(chronology_of).are_after(own, episode.start)
+        return int(is_later.sum()) < SIGNS_OF_LIFE
 
     def repairs_of(self, process: str) -> Int64:
         """The events at which a process came back."""

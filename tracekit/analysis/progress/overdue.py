@@ -9,7 +9,8 @@ hold:
 - The run has meanwhile gone through many rounds of something, such as heartbeats.
 
 Retries that back off make few rounds. So the first condition alone raises a suspicion, if the
-pauses between some lines keep growing or the wait exceeds `LONG_WAIT_NS`.
+pauses between some lines keep growing or the wait exceeds `LONG_WAIT_NS`. It also does if the
+latest attempts all failed. A repair does not lift that suspicion; only finished work does.
 """
 
 from __future__ import annotations
@@ -21,7 +22,8 @@ import numpy as np
 
 from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.lines.logs import Log, Logs
-from tracekit.base.arrays import Int64, combine_codes, factorize, isin, order_by
+from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
+from tracekit.base.arrays import Int64, combine_codes, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.rules.work import MIN_RETRIES, MIN_WAIT_NS, OPEN, Wait, Work, chronology_of
 
@@ -32,6 +34,10 @@ TIMES_SLOW = 3
 """A wait must be `TIMES_USUAL` the median, and this many times the 90th percentile."""
 LONG_WAIT_NS = 20 * 10**9
 """After this long, fewer retries are enough."""
+MIN_FAILURES = 2
+"""One failed attempt at the end may be a client that crashed."""
+MIN_LINES = 3
+"""In a log without times, a wait of fewer lines never counts."""
 MAX_BATCH = 100
 MAX_WAITS = 16
 """Only this many of the oldest waits of a kind of work are examined."""
@@ -49,7 +55,9 @@ class Overdue:
     undisturbed: the same, or the last repair if that is later.
     waited, usual: in ns, or if it is not `is_timed` in lines of the log.
     is_long: false for a wait that is only shown because the user looks for a lead.
-    lacks_rounds: it is long by the clock alone, which does not prove a stall.
+    lacks_rounds: only the clock or the progress of others shows that it is long, which is no proof.
+    has_only_failed: it counts as long only because the latest attempts all failed.
+    is_confirmed: those that wait keep naming this very piece of work.
     """
 
     work: Work
@@ -66,6 +74,8 @@ class Overdue:
     retries: int
     is_long: bool
     lacks_rounds: bool
+    has_only_failed: bool = False
+    is_confirmed: bool = False
 
 
 def find_overdue(work: Work, logs: Logs, with_short: bool) -> Iterator[Overdue]:
@@ -80,13 +90,29 @@ def find_overdue(work: Work, logs: Logs, with_short: bool) -> Iterator[Overdue]:
 
 
 def _has_retried(retries: int, waited: int, is_timed: bool) -> bool:
-    """A protocol's own attempts are its pace, so enough of them decide by themselves."""
+    """Whether there were so many attempts that the run's pace does not matter."""
     if is_timed and waited > LONG_WAIT_NS:
         return retries > MIN_RETRIES // 2
     return retries >= MIN_RETRIES and (not is_timed or waited > MIN_WAIT_NS)
 
 
+def _count_mentions(wait: Wait, since: int, logs: Logs) -> int:
+    """How often a waiting process repeats a line about its work, if it still does late in the wait."""
+    if not wait.named_by:
+        return 0
+    most = 0
+    for log in set(filter(None, map(logs.of, wait.waiting))):
+        stretch, start = log.since(since)
+        is_mention = stretch.search(wait.named_by) & stretch.subjects.among(wait.waiting)
+        repeats = np.bincount(stretch.groups[start:][is_mention[start:]], minlength=len(stretch))
+        late = stretch.groups[is_mention & stretch.later_half(start)]
+        most = int(repeats[late].max(initial=most))
+    return most
+
+
 class _Judge:
+    """Measures the waits of one kind of work against the pace of its finished pieces."""
+
     def __init__(self, work: Work, logs: Logs) -> None:
         self.work = work
         self.logs = logs
@@ -123,7 +149,7 @@ class _Judge:
         if log is None:
             return None
         undisturbed = self._skip_repairs(since, owner)
-        if not (with_short or self.work.may_deadlock) and self._is_recent(log, undisturbed):
+        if not (with_short or self.work.may_deadlock) and self._is_recent(log, since):
             return None
 
         wait = self.work.describe(piece)
@@ -134,43 +160,62 @@ class _Judge:
             return None
         if log.is_shut_down(since):
             return None
+        mentions = _count_mentions(wait, undisturbed, self.logs)
+        is_confirmed = mentions >= MIN_REPEATS
+        if wait.may_be_done and not is_confirmed:
+            return None
+
         is_timed = stretch.times is not None
         lengths = self._durations if is_timed else self._count_lines(log)
         usual = int(np.median(lengths)) if len(lengths) else None
 
         waited = log.measure_rest(stretch, undisturbed)
-        rounds = retries = int(
-            (self.order.rank[wait.retries] >= self.order.rank[undisturbed]).sum()
-        )
+        rounds = retries = self._count_since(wait.retries, undisturbed)
         is_long = _has_retried(retries, waited, is_timed)
         lacks_rounds = False
         if not is_long:
             echoes = stretch.count_echoes(start, self.work.opened) - self._largest_batch
-            rounds = max(echoes, stretch.count_slices(start, usual or 0), wait.overtaken)
+            rounds = max(echoes, stretch.count_slices(start, usual or 0), wait.overtaken, mentions)
             has_gone_on = rounds >= (MIN_ROUNDS if len(lengths) else 2 * MIN_ROUNDS)
             is_late = waited > self._find_limit(lengths, is_timed, rounds)
             if is_late and is_timed and not has_gone_on:
                 lacks_rounds = waited > LONG_WAIT_NS or stretch.backs_off(start)
+            elif is_late and wait.is_local and not has_gone_on:
+                newer = unique(self.work.opened[self.finished])
+                lacks_rounds = self._count_since(newer, undisturbed) >= 2 * MIN_ROUNDS
             is_long = is_late and (has_gone_on or lacks_rounds)
+        is_long = is_long or wait.is_certain
+
+        owed_for = log.measure_rest(stretch, since)
+        # Each attempt but the last has failed, or there would not be another.
+        failures = max(len(wait.failures), self._count_since(wait.retries, since) - 1)
+        has_failed = failures >= MIN_FAILURES and owed_for > self._find_limit(
+            lengths, is_timed, rounds
+        )
         return Overdue(
-            self.work,
-            wait,
-            owner,
-            log,
-            moved,
-            since,
-            undisturbed,
-            is_timed,
-            log.measure_rest(stretch, since),
-            usual,
-            rounds,
-            retries,
-            (is_long or wait.is_certain) and not wait.has_lapsed,
-            lacks_rounds and not wait.is_certain,
+            work=self.work,
+            wait=wait,
+            owner=owner,
+            log=log,
+            moved=moved,
+            since=since,
+            undisturbed=undisturbed,
+            is_timed=is_timed,
+            waited=owed_for,
+            usual=usual,
+            rounds=rounds,
+            retries=retries,
+            is_long=(is_long or has_failed) and not wait.has_lapsed,
+            lacks_rounds=lacks_rounds and not wait.is_certain,
+            has_only_failed=has_failed and not is_long,
+            is_confirmed=is_confirmed,
         )
 
+    def _count_since(self, rows: Int64, row: int) -> int:
+        return int((self.order.rank[rows] >= self.order.rank[row]).sum())
+
     def _skip_repairs(self, since: int, owner: str) -> int:
-        """A repair starts the wait anew, unless many have come and gone to no effect."""
+        """Returns the repair that starts a wait anew. After very many, only the owner's count."""
         repairs = self.faults.repairs[self.order.are_after(self.faults.repairs, since)]
         if len(repairs) > 2 * MIN_ROUNDS:
             repairs = np.append(repairs[2 * MIN_ROUNDS], self.faults.repairs_of(owner))
@@ -180,11 +225,12 @@ class _Judge:
         """Whether the end is so near that no line needs to be read."""
         time = self.order.time
         if time is None:
-            return bool(log.length - log.locate(np.array([row]))[0] < MIN_RETRIES // 2)
+            return bool(log.length - log.locate(np.array([row]))[0] < MIN_LINES)
         ends_with_event = log.length == log.numbers[-1]
         return bool(ends_with_event and time[log.rows[-1]] - time[row] <= MIN_WAIT_NS)
 
     def _find_limit(self, lengths: Int64, is_timed: bool, rounds: int) -> int:
+        """Returns the longest wait that is normal, given the lengths of the finished ones."""
         floor = self.work.patience_ns if is_timed else 0
         if not len(lengths):
             return floor

@@ -15,16 +15,18 @@ from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
 from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.progress.overdue import MIN_ROUNDS, Overdue
 from tracekit.analysis.stall import Note, Stall, State
-from tracekit.base.arrays import Bool
+from tracekit.base.arrays import Bool, isin
 from tracekit.base.words import count, duration, with_subjects
-from tracekit.checks.rules.work import NO_EVENT
-from tracekit.trace.accounts import DRAFTED
+from tracekit.checks.rules.work import NO_EVENT, OPEN
+from tracekit.trace.accounts import DRAFTED, NEAR_MISS, Account
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 RECEIVES = r"(?i)rec[ie]+v|recv|accept|reject|refuse|match|conflict|handl|reply|\b(?:got|from)\b|<-"
 IN_VAIN = r"(?i)time[d ]*out|connect|\bnot? (?:\w+ )?(?:receiv|heartbeat|reply)"
 CAMPAIGNS = r"(?i)candidate|request.?vote|(?:start|begin|kick)\w* .{0,12}election"
+TIMER = r"(?i)\btick|timer"
+IF_STOPPED = "If the test stopped {name}, describe that line (=> crash or => disconnect)."
 
 
 class Doubt(IntEnum):
@@ -34,15 +36,41 @@ class Doubt(IntEnum):
     MISREAD = 1
     FEW_ROUNDS = 2
     """Much time has passed, but with few attempts, and the next one may succeed."""
-    SILENT = 3
+    LOOPING = 3
+    """A server stays behind and repeats a line of its own, which may or may not show a message."""
+    SILENT = 4
     """A server has stopped logging, and a test may have stopped it without saying so."""
-    UNDESCRIBED = 4
-    SHORT = 5
-    LAPSED = 6
-    UNREACHED = 7
+    UNDESCRIBED = 5
+    FAILING = 6
+    """The latest attempts all failed, but they are few, or a fault was repaired since."""
+    SHORT = 7
+    LAPSED = 8
+    UNREACHED = 9
     """A server runs, but logs no message from the others."""
-    CUT_OFF = 8
+    CUT_OFF = 10
     """A minority cannot reach the others, which go on."""
+
+
+ADVICE = {
+    Doubt.NONE: "",
+    Doubt.MISREAD: "Some lines may have been misread. Say what they mean with --line.",
+    Doubt.FEW_ROUNDS: "The log shows too few attempts to be sure. Record a few more minutes.",
+    Doubt.LOOPING: "If the test cut off {name}, describe that line (=> disconnect).",
+    Doubt.SILENT: IF_STOPPED,
+    Doubt.UNDESCRIBED: "To be sure, describe the line in which {line}.",
+    Doubt.FAILING: "The latest attempts all failed. Record for longer, to see if one succeeds.",
+    Doubt.SHORT: "The log ends too soon to say that the run is stuck.",
+    Doubt.LAPSED: "That leader was replaced, so the protocol may drop its work.",
+    Doubt.UNREACHED: IF_STOPPED,
+    Doubt.CUT_OFF: "The other servers go on, so this may be a minority that is cut off.",
+}
+STATES = {
+    Doubt.NONE: State.STUCK,
+    Doubt.SHORT: State.NOTED,
+    Doubt.LAPSED: State.NOTED,
+    Doubt.CUT_OFF: State.NOTED,
+}
+"""Any other doubt leaves a suspicion."""
 
 
 def find_doubt(overdue: Overdue, logs: Logs) -> Doubt:
@@ -54,6 +82,8 @@ def find_doubt(overdue: Overdue, logs: Logs) -> Doubt:
     doubt = _find_other_explanation(overdue, logs)
     if overdue.lacks_rounds:
         doubt = max(doubt, Doubt.FEW_ROUNDS)
+    if overdue.has_only_failed:
+        doubt = max(doubt, Doubt.FAILING)
     return doubt if overdue.is_long else max(doubt, Doubt.SHORT)
 
 
@@ -66,18 +96,39 @@ def _find_other_explanation(overdue: Overdue, logs: Logs) -> Doubt:
             return Doubt.CUT_OFF
         if logs.of(wait.done_by) is overdue.log:
             return Doubt.SILENT
-    if wait.is_local:
+    if wait.is_local and not overdue.is_confirmed:
         if is_silent(overdue.owner, overdue, logs):
             return Doubt.SILENT
         if wait.is_cut_off or _campaigns(overdue):
             return Doubt.CUT_OFF
         if not _receives(overdue):
-            return Doubt.UNREACHED
-    for account in logs.trace.accounts:
-        has_near_misses = account.is_described and any(shape.fields for shape in account.shapes)
-        if has_near_misses or account.reader == DRAFTED:
-            return Doubt.MISREAD
-    return Doubt.NONE
+            return Doubt.LOOPING if _loops_alone(overdue) else Doubt.UNREACHED
+    is_misread = any(_may_be_misread(account, overdue, logs) for account in logs.trace.accounts)
+    return Doubt.MISREAD if is_misread else Doubt.NONE
+
+
+def _may_be_misread(account: Account, overdue: Overdue, logs: Logs) -> bool:
+    """Whether a log may show the end of a wait in a line that was not understood."""
+    if not account.is_described:
+        return account.reader == DRAFTED
+    from tracekit.analysis.progress.near_misses import may_end_wait
+
+    near = [shape for shape in account.shapes if shape.fields or shape.likeness == NEAR_MISS]
+    return any(may_end_wait(shape, account, overdue, logs) for shape in near)
+
+
+def _loops_alone(overdue: Overdue) -> bool:
+    """Whether the owner repeats a new line that no other writes, while the others get much done."""
+    closed = overdue.work.closed[overdue.work.closed != OPEN]
+    if overdue.log.order.are_after(closed, overdue.undisturbed).sum() < MIN_ROUNDS:
+        return False
+    stretch, start = overdue.log.since(overdue.since)
+    is_own = stretch.writers.among([overdue.owner])
+    is_own[:start] = False
+    shapes = stretch.shapes.codes
+    is_new = ~isin(shapes, shapes[~is_own]) & ~stretch.search(f"{IN_VAIN}|{TIMER}")
+    repeats = np.bincount(shapes[is_new & stretch.later_half(start)])
+    return bool(repeats.max(initial=0) >= MIN_REPEATS)
 
 
 def _campaigns(overdue: Overdue) -> bool:
@@ -99,8 +150,7 @@ def _receives(overdue: Overdue) -> bool:
 def _find_late_lines(overdue: Overdue) -> tuple[Stretch, Bool]:
     """The lines by or about the owner in the later half of its wait."""
     stretch, start = overdue.log.since(overdue.undisturbed)
-    is_late = np.arange(len(stretch)) >= (start + len(stretch)) // 2
-    return stretch, is_late & stretch.subjects.among([overdue.owner])
+    return stretch, stretch.later_half(start) & stretch.subjects.among([overdue.owner])
 
 
 def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
@@ -123,24 +173,22 @@ def tell_story(waits: Sequence[tuple[Doubt, Overdue]], logs: Logs) -> Stall:
     for its_doubt, other in waits:
         if its_doubt is Doubt.CUT_OFF and doubt is not Doubt.CUT_OFF:
             bystanders.update(other.wait.waiting)
-    state, advice = _conclude(doubt, root)
+    has_fallen_silent = wait.is_local and is_silent(root.owner, root, logs)
     return Stall(
-        state,
-        root.work.kind,
-        with_subjects(_summarize(root), trace.processes),
-        trace.event(root.since),
-        trace.source(root.since),
-        as_notes(notes, trace),
-        tuple(choose_quotes(root, logs, bystanders - set(wait.waiting))),
-        tuple(wait.waiting),
-        ()
-        if wait.is_local and is_silent(root.owner, root, logs)
-        else tuple(sorted(wait.waits_for)),
-        root.waited if root.is_timed else None,
-        root.usual if root.is_timed else None,
-        root.rounds,
-        draw_chart(root),
-        advice,
+        state=STATES.get(doubt, State.SUSPECTED),
+        kind=root.work.kind,
+        summary=with_subjects(_summarize(root), trace.processes),
+        event=trace.event(root.since),
+        source=trace.source(root.since),
+        notes=as_notes(notes, trace),
+        quotes=tuple(choose_quotes(root, logs, bystanders - set(wait.waiting))),
+        waiting=tuple(wait.waiting),
+        waits_for=() if has_fallen_silent else tuple(sorted(wait.waits_for)),
+        waited_ns=root.waited if root.is_timed else None,
+        usual_ns=root.usual if root.is_timed else None,
+        rounds=root.rounds,
+        chart=draw_chart(root),
+        advice=_advise(doubt, root),
     )
 
 
@@ -155,36 +203,10 @@ def as_notes(sentences: Iterable[tuple[str, int]], trace: Trace) -> tuple[Note, 
     return tuple(notes)
 
 
-def _conclude(doubt: Doubt, root: Overdue) -> tuple[State, str]:
-    match doubt:
-        case Doubt.NONE:
-            return State.STUCK, ""
-        case Doubt.MISREAD:
-            return (
-                State.SUSPECTED,
-                "Some lines may have been misread. Say what they mean with --line.",
-            )
-        case Doubt.FEW_ROUNDS:
-            advice = "The log shows too few attempts to be sure. Record a few more minutes."
-            return State.SUSPECTED, advice
-        case Doubt.SILENT | Doubt.UNREACHED:
-            name = root.wait.done_by or root.owner
-            advice = f"If the test stopped {name}, describe that line (=> crash or => disconnect)."
-            return State.SUSPECTED, advice
-        case Doubt.UNDESCRIBED:
-            return (
-                State.SUSPECTED,
-                f"To be sure, describe the line in which {root.work.undescribed}.",
-            )
-        case Doubt.SHORT:
-            return State.NOTED, "The log ends too soon to say that the run is stuck."
-        case Doubt.LAPSED:
-            return State.NOTED, "That leader was replaced, so the protocol may drop its work."
-        case Doubt.CUT_OFF:
-            return (
-                State.NOTED,
-                "The other servers go on, so this may be a minority that is cut off.",
-            )
+def _advise(doubt: Doubt, root: Overdue) -> str:
+    if doubt is Doubt.SILENT and root.wait.advice:
+        return root.wait.advice
+    return ADVICE[doubt].format(name=root.wait.done_by or root.owner, line=root.work.undescribed)
 
 
 def _summarize(overdue: Overdue) -> str:

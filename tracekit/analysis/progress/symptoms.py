@@ -6,7 +6,7 @@ import numpy as np
 
 from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.lines.logs import Log, Logs
-from tracekit.analysis.progress.lines.panics import ANY_PANIC, find_panic
+from tracekit.analysis.progress.lines.panics import ANY_PANIC, find_panic, shows_work
 from tracekit.analysis.progress.lines.quotes import MAX_REPEATED, NEARBY, quote
 from tracekit.analysis.progress.overdue import TIMES_SLOW
 from tracekit.analysis.progress.story import as_notes, rough_duration
@@ -24,6 +24,10 @@ from tracekit.trace.run import AVAILABILITY
 
 MAX_LOGS = 20
 """Silent servers are looked for in at most this many logs."""
+MIN_OWN_LINES = 6
+"""Fewer lines do not show how often a server usually logs."""
+LINES_AFTER_PASS = 6
+"""Servers may log this many more lines after their test has passed."""
 TESTER_FAULT = r"(?i)\b(?:(?:dis|re)connect|crash|kill|partition|restart)"
 
 
@@ -44,16 +48,18 @@ def _find_death_in(log: Log) -> Stall | None:
     assert log.text is not None, "only such logs are searched"
     trace = log.trace
     last_lines = np.zeros(len(trace.processes), np.int64)
-    last_lines[trace.process[log.rows]] = log.numbers
-    first_end = int(last_lines[last_lines > 0].min(initial=log.length)) if len(log.rows) else 0
+    is_work = shows_work(trace)[log.rows]
+    last_lines[trace.process[log.rows[is_work]]] = log.numbers[is_work]
+    first_end = int(last_lines[last_lines > 0].min(initial=log.length)) if is_work.any() else 0
     line = log.text.find_last(ANY_PANIC, first_end - 1)
-    panic = find_panic(log.around(line)) if line else None
+    panic = find_panic(log.around(line), trace) if line else None
     if panic is None or panic.process in log.execution.derive(Faults).stopped:
         return None
 
     stretch = log.around(line)
     earlier = log.rows[log.numbers <= stretch.numbers[panic.at]]
-    summary = f"{panic.process or 'The program'} hit a fatal error and did not come back."
+    fate = "has done no work since it started again" if panic.is_starting else "did not come back"
+    summary = f"{panic.process or 'The program'} hit a fatal error and {fate}."
     quotes = list(panic.quotes)
     if panic.is_hang:
         start = int(stretch.numbers[panic.at])
@@ -64,18 +70,18 @@ def _find_death_in(log: Log) -> Stall | None:
         ]
         summary = "The program hung until its runtime stopped it."
     return Stall(
-        State.STUCK if len(log.rows) else State.SUSPECTED,
-        "panic",
-        with_subjects(summary, trace.processes),
-        trace.event(earlier[-1]) if len(earlier) else None,
-        stretch.place(panic.at),
+        state=State.STUCK if len(log.rows) and not panic.is_starting else State.SUSPECTED,
+        kind="panic",
+        summary=with_subjects(summary, trace.processes),
+        event=trace.event(earlier[-1]) if len(earlier) else None,
+        source=stretch.place(panic.at),
         quotes=tuple(quotes),
         waits_for=(panic.process,) if panic.process else (),
     )
 
 
 def find_missed_target(execution: Execution) -> Stall | None:
-    """As in Maelstrom, every call that does not succeed counts against the target."""
+    """Finds a missed target for availability. As in Maelstrom, only successes count toward it."""
     trace = execution.trace
     target = trace.run.other.get(AVAILABILITY)
     if not isinstance(target, int | float):
@@ -143,7 +149,7 @@ def find_churn(logs: Logs) -> Stall | None:
 
 
 def quote_failed_test(logs: Logs) -> list[Quote]:
-    """A tester's verdict is no evidence, but it shows that the user is looking for a lead."""
+    """The lines in which a tester fails the run. They show that the user is looking for a lead."""
     for log in map(logs.named, logs.texts):
         if (
             log.text
@@ -165,7 +171,7 @@ def quote_silent_servers(logs: Logs) -> list[Quote]:
         end = int(np.flatnonzero(stretch.writers.present).max(initial=0))
         for name in sorted(set(stretch.writers.labels) - stopped)[:MAX_LOGS]:
             own = np.flatnonzero(stretch.writers.among([name]))
-            if len(own) < MIN_RETRIES or stretch.is_running(name, int(own[-1])):
+            if len(own) < MIN_OWN_LINES or stretch.is_running(name, int(own[-1])):
                 continue
             if end - own[-1] > max(NEARBY, TIMES_SLOW * int(np.diff(own).max())):
                 quotes.append(quote(stretch, "last", int(own[-1])))
@@ -177,6 +183,6 @@ def has_passed_test(logs: Logs) -> bool:
     return any(
         log.text
         and len(log.rows)
-        and log.text.find_last(TEST_PASSED, log.numbers[-1] - MIN_RETRIES)
+        and log.text.find_last(TEST_PASSED, log.numbers[-1] - LINES_AFTER_PASS)
         for log in map(logs.named, logs.texts)
     )

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
+from dataclasses import replace
 
 import numpy as np
 
@@ -19,10 +21,14 @@ from tracekit.checks.atomic_commit.transactions import (
 from tracekit.checks.rules.pieces import are_followed, choose_owners, look_up
 from tracekit.checks.rules.work import NO_EVENT, OPEN, Wait, Work, chronology_of, lacks_line
 from tracekit.execution import Execution
+from tracekit.trace.accounts import has_other_lines
+
+LABEL = r"(?i:t|tx\w*|trans\w*|[gtx]?id|order)\W{0,4}"
+"""Matches what tells a transaction's number from the other numbers in a line."""
 
 
 def find_work(execution: Execution) -> Iterator[Work]:
-    """Each vote waits by itself, since other transactions may pass a blocked one."""
+    """Yields the yes votes. Each waits by itself, since others may pass a blocked transaction."""
     transactions = execution.derive(Transactions)
     if len(transactions.yes_votes) and not transactions.doubts(DECISION):
         yield _Votes(transactions).as_work()
@@ -56,22 +62,39 @@ class _Votes:
         return np.where((own != OPEN) | logs_outcome, own, self.outcome)
 
     def as_work(self) -> Work:
-        """Leaves out the votes whose decision is probably just missing from the log."""
+        """Returns the votes that got their decision, and those that may still wait for it."""
         view = self.view
         is_owed = self.closed == OPEN
+        is_passed = np.zeros_like(is_owed)
         undescribed = ""
         if is_owed.any():
             undescribed = self._find_undescribed()
-            is_owed &= ~self._were_passed(is_described=not undescribed)
+            is_passed = is_owed & self._were_passed(is_described=not undescribed)
+        # Only its other lines can show that a voter which has gone on is still waiting.
+        if not has_other_lines(view.trace.accounts):
+            is_owed &= ~is_passed
+        elif undescribed:
+            is_owed &= ~is_passed | (self.outcome != OPEN)
         pieces = np.flatnonzero(is_owed | (self.closed != OPEN))
+
+        def describe(piece: int) -> Wait:
+            vote = int(pieces[piece])
+            name = view.txn_name(int(self.votes.txn[vote]))
+            label = LABEL if name.isdigit() else ""
+            mention = rf"(?:^|\W){label}{re.escape(name)}(?:\W|$)"
+            return replace(
+                self._describe(vote), named_by=mention, may_be_done=bool(is_passed[vote])
+            )
+
         return Work(
-            "decision",
-            "a decision",
-            self.opened[pieces],
-            self.closed[pieces],
-            choose_owners(view.trace, self.opened[pieces], view.rows[self.decisions.at]),
-            lambda piece: self._describe(int(pieces[piece])),
+            kind="decision",
+            piece="a decision",
+            opened=self.opened[pieces],
+            closed=self.closed[pieces],
+            owner=choose_owners(view.trace, self.opened[pieces], view.rows[self.decisions.at]),
+            describe=describe,
             queue=pieces,
+            ended_by=("committed", "aborted", "refused"),
             undescribed=undescribed if (is_owed & (self.outcome == OPEN)).any() else "",
         )
 

@@ -8,11 +8,19 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, order_by
-from tracekit.base.words import listed
+from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
+from tracekit.base.words import count, listed
 from tracekit.checks.lock.events import DECIDED, END, EXCLUSIVE, GRANT, HELD, Events, Locks
 from tracekit.checks.rules.pieces import choose_owners, look_up
-from tracekit.checks.rules.work import NO_EVENT, OPEN, Wait, Work, chronology_of, lacks_line
+from tracekit.checks.rules.work import (
+    NO_EVENT,
+    OPEN,
+    Wait,
+    Work,
+    chronology_of,
+    is_described,
+    lacks_line,
+)
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
 
@@ -20,19 +28,23 @@ REQUEST, REFUSE, STOP = range(END + 1, END + 4)
 STEPS = {**DECIDED, **HELD, "lock.request": REQUEST, "lock.refuse": REFUSE}
 TIME_LIMITS = ("lock.lease_ns", "lock.expires_ns", "lock.wait_ns")
 GIVES_UP = r"(?i)\b(?:g[ai]ves? up|giving up|time[ds] out|try.?lock)"
+RELEASES = ("release", "lock.release", "lock.leave")
 MAX_TOLD = 4
 """A story has at most this many of the waits that lead to its root."""
 
 
 def find_work(execution: Execution) -> Iterator[Work]:
-    """The requests for each lock wait in one line."""
+    """Yields the requests, which wait in one line for each lock."""
     if "lock.request" not in execution.trace.names:
         return
     locks = execution.derive(Locks)
     steps = _read_steps(locks)
     is_named = steps.lock[steps.what != STOP] >= 0
     if (steps.what == REQUEST).any() and (is_named.all() or "lock.name" not in locks.trace):
-        yield _Requests(locks, steps).as_work()
+        requests = _Requests(locks, steps)
+        yield requests.as_work()
+        if not (steps.what == END).any() and is_described(locks.trace, *RELEASES):
+            yield requests.find_unreleased()
 
 
 def _read_steps(locks: Locks) -> Events:
@@ -59,7 +71,7 @@ def _read_steps(locks: Locks) -> Events:
 
 
 class _Requests:
-    """A process waits if its last step is a request. Steps are given by their numbers.
+    """The requests for locks. A process waits if its last step is one. Steps are given by number.
 
     Attributes
     ----------
@@ -108,7 +120,7 @@ class _Requests:
         return np.where(self.holding >= 0, blocker, -1)
 
     def as_work(self) -> Work:
-        """The open pieces come first."""
+        """Returns the requests that are owed a grant, and then those that got one."""
         owed = np.flatnonzero(self._are_owed()) if len(self.waits) else self.waits
         requests = np.append(self.waits[owed], self.granted)
         grants = self.rows[self.following[self.granted]]
@@ -116,19 +128,64 @@ class _Requests:
         if not isin(self.steps.process[self.steps.what == GRANT], owner).any():
             owner = choose_owners(self.locks.trace, self.rows[requests], grants)
         return Work(
-            "lock",
-            "a lock request",
-            self.rows[requests],
-            np.append(np.full(len(owed), OPEN), grants),
-            owner,
-            lambda piece: self._describe(int(owed[piece])),
+            kind="lock",
+            piece="a lock request",
+            opened=self.rows[requests],
+            closed=np.append(np.full(len(owed), OPEN), grants),
+            owner=owner,
+            describe=lambda piece: self._describe(int(owed[piece])),
             queue=self.steps.lock[requests],
             undescribed=self._find_undescribed(owed) if len(owed) else "",
             may_deadlock=bool(len(owed) and (self.blocker >= 0).any()),
+            ended_by=("grant", "release"),
+        )
+
+    def find_unreleased(self) -> Work:
+        """Returns the requests for a lock that is held and not renewed, in a run without releases.
+
+        They may come from standbys, but a forgotten release looks the same.
+        """
+        steps = self.steps
+        requests = np.flatnonzero(steps.what == REQUEST)
+        changes = np.flatnonzero(steps.what < END)
+        held = look_up(steps.lock[requests], steps.lock[changes], changes)
+        is_blocked = (held >= 0) & (steps.what[held] == GRANT)
+        is_blocked &= steps.holder[held] != steps.holder[requests]
+        is_blocked &= (requests > held) | (self.following[requests] < 0)
+        requests = requests[is_blocked]
+        grants = held[is_blocked]
+
+        def describe(piece: int) -> Wait:
+            grant = int(grants[piece])
+            lock = self._name_lock(grant)
+            holder = self.locks.names[steps.holder[grant]]
+            own = requests[grants == grant]
+            waiting = sorted(self.locks.names[code] for code in unique(steps.holder[own]))
+            notes = [
+                (f"{holder} got {lock}, and no line shows any release.", int(self.rows[grant])),
+                (
+                    f"{listed(waiting)} made {count(len(own), 'request')} in vain.",
+                    int(self.rows[own[0]]),
+                ),
+            ]
+            advice = f"If {holder} is meant to keep it, remove the template for releases."
+            missing = f"{holder} did not release {lock}"
+            return Wait(missing, notes, waiting, [holder], is_certain=True, advice=advice)
+
+        return Work(
+            kind="lock",
+            piece="a lock request",
+            opened=self.rows[requests],
+            closed=np.full(len(requests), OPEN),
+            owner=steps.process[requests],
+            describe=describe,
+            queue=steps.lock[requests],
+            may_deadlock=True,
+            may_be_abandoned=True,
         )
 
     def _are_owed(self) -> Bool:
-        """A standby waits for a leader's lock, which is renewed or never released, by design."""
+        """Which waits are owed a grant. A standby's is not: its lock is renewed or never released."""
         steps = self.steps
         holder = steps.holder[self.holding]
         is_renewed = (self.holding > self.waits) & (steps.what[self.holding] != GRANT)

@@ -26,7 +26,7 @@ LEADS = ("paxos.lead", "paxos.heartbeat")
 
 
 def find_work(execution: Execution) -> Iterator[Work]:
-    """All ballots wait in one line, since a proposer may drop an instance that nobody needs."""
+    """Yields all ballots as one line, since a proposer may drop an instance that nobody needs."""
     trace = execution.trace
     ballots = _find_ballots(execution)
     if not len(ballots):
@@ -75,13 +75,14 @@ def _find_choices(execution: Execution, ballots: Int64) -> Work:
         return _describe(execution, f"No value was learned{where}", attempts)
 
     return Work(
-        "ballot",
-        "a ballot",
-        ballots[pieces],
-        closed[pieces],
-        choose_owners(trace, ballots[pieces], choices),
-        describe,
+        kind="ballot",
+        piece="a ballot",
+        opened=ballots[pieces],
+        closed=closed[pieces],
+        owner=choose_owners(trace, ballots[pieces], choices),
+        describe=describe,
         undescribed=lacks_line(trace, choices, "a process learns a value", *CHOICES),
+        ended_by=CHOICES,
     )
 
 
@@ -101,18 +102,19 @@ def _find_elections(execution: Execution, ballots: Int64) -> Work:
 
     undescribed = lacks_line(trace, leads, "a proposer becomes leader", *LEADS)
     return Work(
-        "ballot",
-        "a ballot",
-        ballots[counts],
-        closed[counts],
-        trace.process[ballots[counts]].astype(np.int64),
-        describe,
+        kind="ballot",
+        piece="a ballot",
+        opened=ballots[counts],
+        closed=closed[counts],
+        owner=trace.process[ballots[counts]].astype(np.int64),
+        describe=describe,
         undescribed=undescribed if is_owed.any() else "",
+        ended_by=(*LEADS, *CHOICES, "paxos.accept"),
     )
 
 
 def _were_forgotten(execution: Execution, ballots: Int64) -> Bool:
-    """A proposer does not resume its ballots after a restart."""
+    """Which ballots are followed by a restart of their proposer, which does not resume them."""
     return are_followed(execution, ballots, np.flatnonzero(execution.trace.is_kind(Kind.RESTART)))
 
 

@@ -18,7 +18,7 @@ EXECUTIONS = ("pbft.execute", "smr.apply")
 
 
 def find_work(execution: Execution) -> Iterator[Work]:
-    """Requests are executed in one order, so any execution is progress for all of them."""
+    """Yields all requests as one line, since they are executed in one order."""
     trace = execution.trace
     requests = _find_honest(execution, "pbft.request")
     requests = requests[trace.kind[requests] != Kind.SEND]
@@ -31,13 +31,14 @@ def find_work(execution: Execution) -> Iterator[Work]:
     counts = is_owed | (closed != OPEN)
     verbs = (*EXECUTIONS, "apply")
     yield Work(
-        "execution",
-        "a request",
-        requests[counts],
-        closed[counts],
-        choose_owners(trace, requests[counts], closings),
-        lambda piece: _describe(execution, requests[is_owed]),
+        kind="execution",
+        piece="a request",
+        opened=requests[counts],
+        closed=closed[counts],
+        owner=choose_owners(trace, requests[counts], closings),
+        describe=lambda piece: _describe(execution, requests[is_owed]),
         undescribed=lacks_line(trace, closings, "a replica executes a request", *verbs),
+        ended_by=(*verbs, "pbft.reply"),
     )
 
 

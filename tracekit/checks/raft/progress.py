@@ -28,6 +28,7 @@ from tracekit.execution import Execution
 INSTALLS = r"(?i)(?:(?:install|appl|restor|load)\w*\W?snap|snap\w*\W?(?:install|appl|restor))"
 """Matches a line in which a server may catch up by a snapshot."""
 PROPOSE = ("propose", "raft.propose")
+ADVANCES = ("commit", "apply", "install", "compact")
 FOLLOWER_APPLIES = "a follower applies an entry (=> apply)"
 
 
@@ -146,7 +147,7 @@ class _Log:
     # A proposed entry is committed
 
     def find_first_commit(self) -> Work | None:
-        """If commits are described and proposals are not, a log without commits may owe some."""
+        """Returns the commit that a leader may owe, if there is none and no template for proposals."""
         is_unclear = is_described(self.trace, "commit") and not is_described(self.trace, *PROPOSE)
         if not is_unclear or self.committed or self.lead < 0:
             return None
@@ -155,17 +156,19 @@ class _Log:
         leader = self.raft.name(self.lead)
         note = f"{leader} became leader, and no line shows a commit.", int(opened[0])
         return Work(
-            "commit",
-            "an entry",
-            opened,
-            np.array([OPEN]),
-            self.cluster.owners(at),
-            lambda piece: Wait(f"Nothing was committed{self.cluster.where}", [note], [leader]),
+            kind="commit",
+            piece="an entry",
+            opened=opened,
+            closed=np.array([OPEN]),
+            owner=self.cluster.owners(at),
+            describe=lambda piece: Wait(
+                f"Nothing was committed{self.cluster.where}", [note], [leader]
+            ),
             undescribed="a leader takes a command (=> propose)",
         )
 
     def find_commits(self) -> Work:
-        """Only the last leader owes commits, since the entries of earlier ones may be lost."""
+        """Returns the proposals. Only the last leader owes commits, since others' may be lost."""
         raft = self.raft
         at = self.proposals
         opened = self.cluster.rows[at]
@@ -197,13 +200,14 @@ class _Log:
 
         verbs = ("commit", "raft.commit", "apply")
         return Work(
-            "commit",
-            "an entry",
-            opened[pieces],
-            closed[pieces],
-            self.cluster.owners(at[pieces]),
-            describe,
+            kind="commit",
+            piece="an entry",
+            opened=opened[pieces],
+            closed=closed[pieces],
+            owner=self.cluster.owners(at[pieces]),
+            describe=describe,
             measure=self.decided.measure,
+            ended_by=(*ADVANCES, "leader", "follower"),
             undescribed=lacks_line(self.trace, self.decided.rows, "a server commits", *verbs),
         )
 
@@ -220,17 +224,17 @@ class _Log:
         notes = [(f"{leader}{role} took {entry}, but has not {self.decided.verb} it.", row)]
 
         waits_for = [raft.name(end) for end in self.servers if raft.name(end) != leader]
+        size = max(len(self.servers), len(raft.members))
         stores = self._find_stores(at, index)
         if len(stores):
             holders = sorted({leader, *map(raft.name, stores)})
-            is_majority = 2 * len(holders) > max(len(self.servers), len(raft.members))
+            is_majority = 2 * len(holders) > size
             share = "a majority" if is_majority else "not a majority"
             sentence = f"{listed(holders)} have stored it, which is {share}."
             notes.append((sentence, int(self.cluster.rows[stores[0]])))
             waits_for = [] if is_majority else [name for name in waits_for if name not in holders]
-        return Wait(
-            f"Nothing was {self.decided.verb}{self.cluster.where}", notes, [leader], waits_for
-        )
+        missing = f"Nothing was {self.decided.verb}{self.cluster.where}"
+        return Wait(missing, notes, [leader], waits_for, spare=(size - 1) // 2)
 
     def _find_stores(self, proposal: int, index: int) -> Int64:
         """Where other servers store an entry at an index, after it was proposed."""
@@ -247,7 +251,7 @@ class _Log:
     # A committed entry reaches each server
 
     def find_lags(self, steps: _Steps, kind: str) -> Work:
-        """Each server has a piece for each of its steps, and an open one if it is behind."""
+        """Returns a piece for each step of a server, and an open one for each that is behind."""
         raft = self.raft
         reach = np.array([self._reach(steps, end) for end in self.servers], np.int64)
         is_behind = reach < self._find_goal(steps)
@@ -270,7 +274,17 @@ class _Log:
         def describe(piece: int) -> Wait:
             return self._describe_lag(steps, int(behind[piece]), behind)
 
-        return Work(kind, "an entry", opened, closed, owner, describe, owner, steps.measure)
+        return Work(
+            kind=kind,
+            piece="an entry",
+            opened=opened,
+            closed=closed,
+            owner=owner,
+            describe=describe,
+            queue=owner,
+            measure=steps.measure,
+            ended_by=ADVANCES,
+        )
 
     def _reach(self, steps: _Steps, end: int) -> int:
         process = int(self.raft.process[end])
@@ -320,11 +334,13 @@ class _Log:
         leader = raft.name(self.lead) if self.lead >= 0 else name
         is_stale_leader = raft.role[end] == LEADER and leader != name
         subject = "Nothing was applied" if is_everyone else f"{name} {steps.verb} nothing"
+        has_entries = knows or leader == name
         return Wait(
             subject + self.cluster.where,
             notes,
             [raft.name(other) for other in behind] if is_everyone else [name],
-            [] if knows or leader == name else [leader],
+            [] if has_entries else [leader],
+            own_step="(?i)appl" if has_entries and steps is self.applies else "",
             is_local=not (knows or is_everyone),
             is_cut_off=self._has_lost_touch(end, is_stale_leader),
             done_if="" if knows else rf"{INSTALLS}.*[^\w-]{self.committed}\b",
@@ -334,9 +350,8 @@ class _Log:
         """Whether a server leads an old term, or campaigns past the leader's."""
         raft = self.raft
         if is_stale_leader:
-            return bool(
-                raft.named("raft.become_follower").any()
-            )  # It would say if it stepped down.
+            logs_stepping_down = raft.named("raft.become_follower").any()
+            return bool(logs_stepping_down)
         if raft.named("raft.commit", "raft.store", "smr.apply")[end]:
             return False  # It follows a leader, even if no line says so.
         if raft.role[end] == CANDIDATE and self.lead >= 0:

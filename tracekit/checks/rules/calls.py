@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by, unique
 from tracekit.base.words import count, shorten
-from tracekit.checks.rules.work import Wait, Work, chronology_of
+from tracekit.checks.rules.pieces import are_followed, read_keys
+from tracekit.checks.rules.work import NO_EVENT, Wait, Work, chronology_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
+from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 ERROR = "error"
@@ -20,24 +23,44 @@ NOT_SERVED = re.compile(
     r"|read.?only|no.?route|\bdown\b"
 )
 """Finds the errors of failed calls that say nothing about the data, unlike that of a failed cas."""
+MAY_REFUSE = re.compile(r"(?i)cas$|compare|setnx|acquire|lock|^(?:deq|pop|poll|peek|drain|consume)")
+"""Finds the names of calls that a healthy service may refuse for as long as its data stays as is."""
 MAX_ERRORS = 2
+RESPONSES = ("ok", "fail", "info")
 
 
 def find_work(execution: Execution) -> Iterator[Work]:
     """Yields the calls as the service owes them, and as each client waits for them."""
-    yield _find_unserved(execution)
-    if (execution.operations.completion < 0).any():
+    trace = execution.trace
+    calls = execution.operations
+    is_refused = calls.outcome == Outcome.FAIL
+    is_refused[is_refused] = ~_match(trace, ERROR, calls.completion[is_refused], NOT_SERVED)
+    is_definite = (calls.outcome == Outcome.OK) | is_refused
+    yield _find_unserved(execution, is_definite)
+
+    # Other failures may be proper responses too, but a run that ends in many has not earned a pass.
+    is_unexplained = is_refused.copy()
+    is_unexplained[is_refused] = ~_match(trace, "f", calls.row[is_refused], MAY_REFUSE)
+    is_served = is_definite & ~is_unexplained
+    if is_unexplained.any() and _ends_worse(execution, is_served):
+        yield replace(_find_unserved(execution, is_served), may_be_abandoned=True)
+    if (calls.completion < 0).any():
         yield _find_hanging(execution)
 
 
-def _find_unserved(execution: Execution) -> Work:
-    """All calls wait in one line, so one definite response to any client is progress."""
+def _ends_worse(execution: Execution, is_served: Bool) -> bool:
+    """Whether the last series of unserved calls is over twice as long as any earlier one."""
+    rank = execution.derive(chronology_of).rank[execution.operations.row]
+    served = np.flatnonzero(is_served[order_by(rank)])
+    lengths = np.diff(served, prepend=-1, append=len(is_served)) - 1
+    return bool(lengths[-1] > 2 * lengths[:-1].max(initial=1))
+
+
+def _find_unserved(execution: Execution, is_definite: Bool) -> Work:
+    """Returns all calls as one line, in which a definite response to any client is progress."""
     trace = execution.trace
     calls = execution.operations
     order = execution.derive(chronology_of)
-    is_definite = calls.outcome == Outcome.OK
-    failed = np.flatnonzero(calls.outcome == Outcome.FAIL)
-    is_definite[failed] = ~_were_not_served(trace, calls.completion[failed])
 
     # Histories keep calls that never return, so only those since the last response count.
     is_owed = ~is_definite & order.are_after(calls.row, order.last(calls.completion[is_definite]))
@@ -54,46 +77,83 @@ def _find_unserved(execution: Execution) -> Work:
             [*notes, *describe_errors(trace, ends)],
             clients,
             retries=_in_turn(execution, attempts, ends),
+            failures=ends,
+            is_of_clients=True,
+            advice="If these failures are intended, end the run with a call that succeeds.",
         )
 
     closed = np.where(is_definite, calls.completion, -1)
     owner = calls.process[counts].astype(np.int64)
-    return Work("call", "a call", calls.row[counts], closed[counts], owner, describe)
+    return Work(
+        kind="call",
+        piece="a call",
+        opened=calls.row[counts],
+        closed=closed[counts],
+        owner=owner,
+        describe=describe,
+        ended_by=RESPONSES,
+    )
 
 
 def _find_hanging(execution: Execution) -> Work:
-    """A client hangs if its last call neither returns nor times out."""
+    """Returns the calls in one line for each request id of a client, or else for each client.
+
+    The last call of a line hangs if it neither returns nor times out. Earlier ones were given up.
+    """
+    trace = execution.trace
     calls = execution.operations
     order = execution.derive(chronology_of)
+    [request] = read_keys(trace, "op", calls.row)
+    queue = factorize(combine_codes(calls.process, request))[1]
     rank = order.rank[calls.row]
-    latest = np.full(len(execution.trace.processes), -1)
-    np.maximum.at(latest, calls.process, rank)
-    hangs = (calls.completion < 0) & (rank == latest[calls.process])
+    latest = np.full(len(calls), -1)
+    np.maximum.at(latest, queue, rank)
+    hangs = (calls.completion < 0) & (rank == latest[queue])
+    stops = np.flatnonzero(trace.is_kind(Kind.CRASH, Kind.RESTART))
+    hangs[hangs] = ~are_followed(execution, calls.row[hangs], stops)
     counts = hangs | (calls.outcome == Outcome.OK)
     opened = calls.row[counts]
     closed = calls.completion[counts]
     owner = calls.process[counts].astype(np.int64)
 
     def describe(piece: int) -> Wait:
-        client = execution.trace.processes[owner[piece]]
+        client = trace.processes[owner[piece]]
         call = int(opened[piece])
-        note = (f"{client} made a call that neither returned nor timed out.", call)
+        notes = [(f"{client} made a call that neither returned nor timed out.", call)]
         served = owner[(closed >= 0) & order.are_after(opened, call)]
         overtaken = int(np.bincount(served).max(initial=0))
-        return Wait(f"{client} got no response", [note], [client], overtaken=overtaken)
+        wait = Wait(f"{client} got no response", notes, [client], overtaken=overtaken)
+        if owner[piece] not in served:
+            return wait
+        others = f"Of {count(len(calls), 'call')}, {int(hangs.sum()):,} did not end."
+        return replace(
+            wait,
+            missing=f"A call of {client} got no response",
+            notes=[*notes, (others, NO_EVENT)],
+            request=call,
+            advice="If a call can end in another way, describe that line (=> fail or => info).",
+        )
 
     return Work(
-        "client", "a call", opened, closed, owner, describe, queue=owner, may_be_abandoned=True
+        kind="client",
+        piece="a call",
+        opened=opened,
+        closed=closed,
+        owner=owner,
+        describe=describe,
+        queue=queue[counts],
+        may_be_abandoned=True,
     )
 
 
-def _were_not_served(trace: Trace, rows: Int64) -> Bool:
-    errors = trace.get(ERROR)
-    if errors is None or errors.texts is None:
+def _match(trace: Trace, field: str, rows: Int64, pattern: re.Pattern[str]) -> Bool:
+    """Which events have a string in a field in which the pattern is found."""
+    column = trace.get(field)
+    if column is None or column.texts is None:
         return np.zeros(len(rows), np.bool_)
-    codes = errors.array[rows]
+    codes = column.array[rows]
     distinct = unique(codes[codes >= 0]).tolist()
-    return isin(codes, [code for code in distinct if NOT_SERVED.search(errors.text(code))])
+    return isin(codes, [code for code in distinct if pattern.search(column.text(code))])
 
 
 def _in_turn(execution: Execution, attempts: Int64, ends: Int64) -> Int64:

@@ -39,6 +39,8 @@ class Wait:
         waits to their root.
     waiting, waits_for: the processes that cannot go on, and those that must act for them.
     retries: one event for each attempt at this work, if the protocol has attempts.
+    failures: the events that show a failed attempt, if the protocol has any. They are quoted.
+    request: the event whose line tells this piece from the others, if no sentence can.
     overtaken: the most pieces that one other process has finished meanwhile. Each is a round.
     is_certain: nothing can end the wait, as in a deadlock, so its length does not matter.
     has_lapsed: the protocol may drop this work. It is only a lead for a test that has failed.
@@ -47,6 +49,12 @@ class Wait:
     done_by: the process that did this work last, and may still be doing it for the others.
     bystanders: processes whose errors are beside the point, such as a leader that was left behind.
     done_if: an RE2 expression for a line of the owner that may close the work in other words.
+    named_by: one for a line about this very piece. Whoever keeps writing those is still waiting.
+    may_be_done: the closing line is probably just missing, unless lines keep naming the piece.
+    own_step: if the owner has all that it needs, an expression for lines about the step it owes.
+    spare: how many of `waits_for` the work can do without.
+    is_of_clients: those that wait come and go, so their silence means nothing.
+    advice: what would settle a wait that `Work.may_be_abandoned`.
     """
 
     missing: str
@@ -62,6 +70,14 @@ class Wait:
     done_by: str = ""
     done_if: str = ""
     bystanders: Sequence[str] = ()
+    failures: Int64 = field(default_factory=lambda: NO_ROWS)
+    request: int = NO_EVENT
+    named_by: str = ""
+    may_be_done: bool = False
+    own_step: str = ""
+    spare: int = 0
+    is_of_clients: bool = False
+    advice: str = ""
 
 
 @immutable
@@ -91,8 +107,9 @@ class Work:
     undescribed: if the recording cannot show a closing, the line that is needed; see `lacks_line`.
     patience_ns: how long a wait without retries is normal, whatever the pace is.
     may_deadlock: whether a wait may be `Wait.is_certain`, so that even a recent one is described.
-    may_be_abandoned: whether its owner may leave without a word. A long wait then only keeps
-        ``--check progress`` from passing.
+    may_be_abandoned: whether it may stay open in a healthy run, as when its owner leaves without a
+        word. A long wait then only keeps ``--check progress`` from passing.
+    ended_by: the verbs whose lines can end a wait, apart from faults. By default, any can.
     """
 
     kind: str
@@ -107,6 +124,7 @@ class Work:
     patience_ns: int = MIN_WAIT_NS
     may_deadlock: bool = False
     may_be_abandoned: bool = False
+    ended_by: Sequence[str] = ()
 
     @property
     def pieces(self) -> str:
@@ -115,7 +133,7 @@ class Work:
 
 
 def chronology_of(execution: Execution) -> Chronology:
-    """Get it with ``execution.derive(chronology_of)``."""
+    """The order of a run's events. Get it with ``execution.derive(chronology_of)``."""
     return Chronology(execution.trace)
 
 

@@ -32,7 +32,7 @@ SENTENCES = {
 
 
 def find_work(execution: Execution) -> Iterator[Work]:
-    """Snapshots wait in one line, and a finished one replaces all that began before it."""
+    """Yields the snapshots as one line, in which a finished one replaces all earlier ones."""
     trace = execution.trace
     if MARKER not in trace.names:
         return
@@ -66,13 +66,14 @@ def find_work(execution: Execution) -> Iterator[Work]:
 
     receipts = s.notes["marker_received"].at
     yield Work(
-        "snapshot",
-        "a snapshot",
-        opened[pieces],
-        closed[pieces],
-        owner[pieces],
-        describe,
+        kind="snapshot",
+        piece="a snapshot",
+        opened=opened[pieces],
+        closed=closed[pieces],
+        owner=owner[pieces],
+        describe=describe,
         undescribed=lacks_line(trace, receipts, "a process receives a marker", "receive-marker"),
+        ended_by=("record", "send-marker", "receive-marker", "in-flight"),
     )
 
 

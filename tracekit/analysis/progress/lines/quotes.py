@@ -70,16 +70,22 @@ def rate_words(shape: str) -> int:
 
 
 class Tally:
-    """How often each writer logs each shape, before a position and from there on."""
+    """How often each writer logs each shape, before a position and from there on.
 
-    def __init__(self, stretch: Stretch, start: int, is_wanted: Bool) -> None:
+    healthy: an earlier position at which to stop counting what is usual.
+    """
+
+    def __init__(
+        self, stretch: Stretch, start: int, is_wanted: Bool, healthy: int | None = None
+    ) -> None:
         self.stretch = stretch
         self.start = start
+        self.healthy = start if healthy is None else min(healthy, start)
         groups = stretch.groups
         size = int(groups.max(initial=-1)) + 1
         is_wanted = is_wanted & ~stretch.search(f"{TEST_REASON}|{STACK_FRAME}")
         at = start + np.flatnonzero(is_wanted[start:])
-        self.before = np.bincount(groups[:start], minlength=size)
+        self.before = np.bincount(groups[: self.healthy], minlength=size)
         self.after = np.bincount(groups[at], minlength=size)
         self.first = np.full(size, len(stretch))
         self.last = np.full(size, -1)
@@ -89,7 +95,7 @@ class Tally:
     def find_repeated(self, suspects: Collection[str]) -> Iterator[Lead]:
         """The shapes that have become frequent, and that go on until late in the log."""
         lines_after = len(self.stretch) - self.start
-        has_grown = self.after * self.start >= MORE_FREQUENT * self.before * lines_after
+        has_grown = self.after * self.healthy >= MORE_FREQUENT * self.before * lines_after
         gap = (self.last - self.first) // np.maximum(self.after - 1, 1)
         slack = np.maximum(MIN_REPEATS * gap + NEARBY, lines_after // 10)
         goes_on = len(self.stretch) - self.last <= np.minimum(slack, lines_after // 3 + FEW_LINES)
@@ -104,6 +110,11 @@ class Tally:
         is_rare = (self.after > 0) & (self.after < MIN_REPEATS) & (self.last <= until)
         for group, lead in self._as_leads(np.flatnonzero(is_rare), "rare"):
             yield replace(lead, merit=(lead.is_new, lead.gravity, int(self.first[group])))
+
+    def find_all(self, role: str) -> Iterator[Lead]:
+        """All wanted shapes. The more frequent ones have more merit."""
+        for group, lead in self._as_leads(np.flatnonzero(self.after), role):
+            yield replace(lead, merit=(int(self.after[group]), -int(self.first[group])))
 
     def _as_leads(self, groups: Int64, role: str) -> Iterator[tuple[int, Lead]]:
         stretch = self.stretch

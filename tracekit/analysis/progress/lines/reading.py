@@ -76,7 +76,7 @@ class Reader:
         return writers, subjects
 
     def _find_times(self, table: LineTable, rows: Int64) -> Int64 | None:
-        """Each line gets the time of the event above it, plus what the timestamps have added."""
+        """Returns each line's time: that of the event above it, plus what the timestamps add."""
         if self.order.time is None:
             return None
         written = table.times.comparable
@@ -92,7 +92,7 @@ class Reader:
         return times
 
     def read_events(self, line: int) -> Stretch:
-        """Does the same for a log that has one line for each event."""
+        """Reads the same stretch of a log that has one line for each event."""
         is_kept = is_near(self.numbers, line)
         rows = self.rows[is_kept]
         events = self.trace.select(rows)
@@ -110,14 +110,16 @@ class Reader:
             return f"{events.processes[events.process[at]]} {self.execution.text(int(rows[at]))}"
 
         return Stretch(
-            self.numbers[is_kept],
-            rows,
-            writers,
-            writers,
-            Values.of(shapes.astype(np.int32), [self.execution.text(row) for row in rows[firsts]]),
-            factorize(combine_codes(events.process, events.kind, *codes.values()))[1],
-            None if self.order.time is None else self.order.time[rows],
-            text,
-            lambda at: self.trace.source(rows[at]) or self.trace.event(rows[at]),
-            lambda pattern: np.zeros(len(rows), np.bool_),
+            numbers=self.numbers[is_kept],
+            rows=rows,
+            writers=writers,
+            subjects=writers,
+            shapes=Values.of(
+                shapes.astype(np.int32), [self.execution.text(row) for row in rows[firsts]]
+            ),
+            messages=factorize(combine_codes(events.process, events.kind, *codes.values()))[1],
+            times=None if self.order.time is None else self.order.time[rows],
+            text=text,
+            place=lambda at: self.trace.source(rows[at]) or self.trace.event(rows[at]),
+            search=lambda pattern: np.zeros(len(rows), np.bool_),
         )

@@ -114,9 +114,13 @@ class Stretch:
         pairs = unique(self.shapes.codes[at].astype(np.int64) * SLICES + slices)
         return pairs // SLICES, pairs % SLICES
 
+    def later_half(self, start: int) -> Bool:
+        """Which lines are in the later half of those since a position."""
+        return np.arange(len(self)) >= (start + len(self)) // 2
+
     def is_running(self, name: str, start: int) -> bool:
         """Whether a process may still log in the later half of the lines since a position."""
-        late = slice((start + len(self)) // 2, None)
+        late = self.later_half(start)
         if not self.writers.present.any():
             return True
         # A test names a stopped process now and then.

@@ -46,7 +46,7 @@ def find_writers(
 
 
 def _generalize(name: str) -> str:
-    """Next to ``S1``, ``S2`` is a process too, even if it has no event."""
+    """Returns an expression for a name with any number, since ``S2`` may have no event."""
     numbered = re.fullmatch(r"(\D*)\d{1,3}", name)
     return rf"{_escape(numbered[1])}\d{{1,3}}" if numbered else _escape(name)
 

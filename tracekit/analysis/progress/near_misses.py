@@ -1,0 +1,61 @@
+"""Decides whether a line that nearly matches a template may have ended a wait.
+
+If nothing was committed since line 90, then ``n1 commits entry ?`` in line 95 may be that commit.
+The same text in line 12 cannot be, nor can ``n2 votes for ?`` in any line.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.analysis.progress.lines.logs import Logs
+from tracekit.analysis.progress.overdue import Overdue
+from tracekit.checks.rules.work import OPEN, Work
+from tracekit.inputs.read.descriptions.templates import fixed_words, stem_of
+from tracekit.inputs.read.language.line import Clause, parse_line
+from tracekit.trace.accounts import Account, Shape
+
+EXCUSES = {"crash", "restart", "disconnect", "reconnect", "stopping", "fatal", "new-run", "header"}
+"""The verbs that may explain any wait, even from an earlier line."""
+
+
+def may_end_wait(shape: Shape, account: Account, overdue: Overdue, logs: Logs) -> bool:
+    """Whether the unread lines of a shape could close the open work, or excuse it."""
+    name, _, number = shape.place.rpartition(":")
+    if name not in logs.texts or not number.isdecimal():
+        return True
+    work = overdue.work
+    log = logs.named(name)
+    first_open = log.order.sort(work.opened[work.closed == OPEN])[0]
+    stretch, start = log.since(int(first_open))
+    first = np.flatnonzero(stretch.numbers == int(number))
+    if not len(first):
+        return True
+    is_alike = (stretch.shapes.codes == stretch.shapes.codes[first[0]]) & (stretch.rows < 0)
+    if is_alike.sum() < shape.count:  # Some have other words, or are too far away to be read.
+        return True
+
+    clauses = _find_meanings(stretch.text(int(first[0])), account)
+    if not clauses or any(clause.name.rpartition(".")[2] in EXCUSES for clause in clauses):
+        return True
+    is_ordered = first_open in log.rows or stretch.times is not None
+    if is_ordered and not is_alike[start:].any():
+        return False
+    return any(_may_close(clause, work) for clause in clauses)
+
+
+def _find_meanings(text: str, account: Account) -> list[Clause]:
+    """Returns the verbs of the templates whose words a line has, whatever their endings are."""
+    clauses: list[Clause] = []
+    for line in (parse_line(use.line) for use in account.templates):
+        stems = list(map(stem_of, fixed_words(line)))
+        if stems and all(stem in text.lower() for stem in stems):
+            clauses += line.clauses
+    return clauses
+
+
+def _may_close(clause: Clause, work: Work) -> bool:
+    # A verb such as `raft.state` can set any field, and one such as `read` includes a response.
+    if not work.ended_by or "." in clause.name:
+        return True
+    return clause.name in work.ended_by or clause.verb.constants.get("kind") in work.ended_by
