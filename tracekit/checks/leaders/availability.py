@@ -42,14 +42,14 @@ class Gaps(Facts):
 
     Attributes
     ----------
-    first, stop: the range of its signs in `Availability.signs`.
+    start, stop: the range of its signs in `Availability.signs`.
     served: the sign of service before it, or -1.
     attempt: its first attempt, or -1.
     is_open: whether it lasts to the end of the recording.
     old, new: the reign before it and the one that ends it, as indexes of the reigns, or -1.
     """
 
-    first: Int64
+    start: Int64
     stop: Int64
     served: Int64
     attempt: Int64
@@ -107,7 +107,7 @@ class Availability:
 
     def signs_in(self, gap: int) -> Signs:
         """Returns the signs of one gap."""
-        return self.signs[self.gaps.first[gap] : self.gaps.stop[gap]]
+        return self.signs[self.gaps.start[gap] : self.gaps.stop[gap]]
 
     @cached_property
     def last_signs(self) -> Signs:
@@ -171,7 +171,7 @@ class Availability:
     def outages(self) -> Outages:
         """The outages, in order. An open one may be that of a minority whose peers are quiet."""
         gaps = self.gaps
-        trouble = self._find_first(self._is_trouble, gaps.first, gaps.stop)
+        trouble = self._find_first(self._is_trouble, gaps.start, gaps.stop)
         is_at_edge = gaps.is_open | (gaps.served < 0)
         is_down = (gaps.new >= 0) | ((trouble >= 0) & (is_at_edge | self._affects_most()))
         chosen = np.flatnonzero(is_down)
@@ -182,7 +182,7 @@ class Availability:
         old = np.where(gaps.is_open | (gaps.new >= 0), gaps.old, -1)
         last_seen = self._find_last_seen(old, gaps.at)
         ended = self._find_recorded_end(old, gaps)
-        noticed = self._earliest(self._find_first(self._is_surprise, gaps.first, gaps.stop), ended)
+        noticed = self._earliest(self._find_first(self._is_surprise, gaps.start, gaps.stop), ended)
         noticed = np.where(noticed >= 0, noticed, trouble)
         missed = self._find_lost_contact(old, gaps, np.where(noticed >= 0, noticed, gaps.at))
         noticed = self._earliest(noticed, missed)
@@ -211,7 +211,7 @@ class Availability:
     @cached_property
     def _dropouts(self) -> _SignsInGaps:
         """For each gap and server, the first sign that the server is not serving."""
-        gap, sign = expand_ranges(self.gaps.first, self.gaps.stop)
+        gap, sign = expand_ranges(self.gaps.start, self.gaps.stop)
         is_out = isin(self.signs.shows[sign], (State.WAITING, *RESTARTING))
         return _SignsInGaps(sign, gap, self.signs.server[sign])[is_out].first("gap", "server")
 
@@ -224,8 +224,8 @@ class Availability:
         """In which gaps most servers did not serve, and not only because they were restarted."""
         gaps = self.gaps
         affected = np.bincount(self._dropouts.gap, minlength=len(gaps))
-        has_surprise = self._find_first(self._is_surprise, gaps.first, gaps.stop) >= 0
-        servers = self._server_counts[self._section[gaps.first]]
+        has_surprise = self._find_first(self._is_surprise, gaps.start, gaps.stop) >= 0
+        servers = self._server_counts[self._section[gaps.start]]
         # In a tie, the other half has a leader that saw no reason to resign.
         is_most = np.where(gaps.old >= 0, 2 * affected > servers, 2 * affected >= servers)
         affects_most: Bool = is_most & has_surprise
@@ -284,7 +284,7 @@ class Availability:
         # A follower that complains much later than another one had a leader in between.
         losses = np.flatnonzero((signs.state == State.WAITING) & (signs.previous == State.SERVING))
         loss = np.append(losses, -1)[np.searchsorted(losses, gaps.stop) - 1]
-        last_loss = np.where(loss >= gaps.first, signs.at[loss], -1)
+        last_loss = np.where(loss >= gaps.start, signs.at[loss], -1)
         is_late = self._time_of(last_loss) > self.time[latest] + DETECTION_NS
         return np.select([ended >= 0, is_late], [ended, last_loss], latest)
 

@@ -269,7 +269,7 @@ def _find_vacancies(availability: Availability, failed: Int64) -> Vacancies:
 
     signs = availability.signs.at
     failures = np.append(0, np.cumsum(isin(signs, failed) | view.named(NOT_SERVING)[signs]))
-    has_failed = failures[gaps.stop] > failures[gaps.first]
+    has_failed = failures[gaps.stop] > failures[gaps.start]
     is_change = (gaps.old >= 0) & (gaps.new >= 0)
     is_vacant = (ending != STILL_LEADING) & (reign_ended <= time[at]) & (time[at] < time[until])
 

@@ -103,7 +103,7 @@ class _Elections:
         gaps = availability.gaps
         began = np.where(gaps.is_open, -1, gaps.attempt)
         if not (began >= 0).any():  # Coming up is then the only work that servers show.
-            first_signs = availability.signs.at[gaps.first]
+            first_signs = availability.signs.at[gaps.start]
             began = np.where(self.view.named(STARTED)[first_signs] & ~gaps.is_open, first_signs, -1)
         # A follower that rejoins sets no pace for the cluster, if there is anything else.
         is_outage = (began >= 0) & isin(np.arange(len(gaps)), availability.outages.gap)

@@ -18,7 +18,6 @@ from tracekit.analysis.summary.panics import MAX_STACK, read_stack
 from tracekit.analysis.summary.words import (
     ABORT,
     HANG,
-    SHUTDOWN_NS,
     SIGNAL,
     STOPPED_BY_USER,
     TRACEBACK,
@@ -28,7 +27,7 @@ from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.vocabulary.server import STARTED, STOPPING
+from tracekit.vocabulary.server import SHUTDOWN_NS, STARTED, STOPPING
 
 FATAL = (
     r"ERROR\b.{0,80}[^-]\b[Ff]atal (?:error|fault|exception)"
