@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 import tracekit
-from benchmarks.outages.scenarios import PAUSE_S, TIMEOUT_S
+from benchmarks.outages.scenarios import PAUSE_S, SCENARIOS, TIMEOUT_S
 from tracekit.errors import TracekitError
 
 LONG_S = 30
@@ -27,6 +27,7 @@ class Truth(NamedTuple):
     is_open: bool
     is_orderly: bool
     detection_s: float
+    lacks_proof: bool = False
 
 
 class Finding(NamedTuple):
@@ -58,7 +59,8 @@ def find_miss(truth: Truth, finding: Finding, *, is_whole: bool) -> str:
         return "passes a cluster that is down"
     if not is_down and finding.verdict == "violated":
         return "calls a healthy cluster stuck"
-    if not truth.is_open and is_whole and finding.verdict != "holds":
+    should_pass = is_whole and not truth.is_open and not truth.lacks_proof
+    if should_pass and finding.verdict != "holds":
         return "does not pass a healthy cluster"
 
     tolerance = truth.detection_s + CLIENT_ERROR_S
@@ -78,7 +80,10 @@ def judge(folder: Path) -> Iterator[Row]:
     writes = recorded["writes"]
     gaps = [later - earlier for earlier, later in pairwise([*writes, recorded["end"]])]
     is_open = gaps[-1] > TIMEOUT_S
-    truth = Truth(max(gaps), is_open, recorded["is_orderly"], recorded["detection_s"])
+    scenario = SCENARIOS[recorded["scenario"]]
+    truth = Truth(
+        max(gaps), is_open, scenario.is_orderly, recorded["detection_s"], scenario.lacks_proof
+    )
 
     logs = sorted((folder / "logs").iterdir())
     with TemporaryDirectory() as temporary:

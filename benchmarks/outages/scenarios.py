@@ -28,10 +28,12 @@ class Scenario(NamedTuple):
     The nodes are called leader, follower and survivor, by their roles at the start.
 
     is_orderly: whether this is maintenance. Servers then get SIGTERM instead of SIGKILL.
+    lacks_proof: whether the cluster may serve at the end without any log that shows it.
     """
 
     steps: str
     is_orderly: bool = False
+    lacks_proof: bool = False
 
 
 ACTIONS = {
@@ -45,7 +47,7 @@ ACTIONS = {
 }
 RESTART = "kill {0}, start {0}, await {0}, wait 5"
 ROLLING_RESTART = ", ".join(map(RESTART.format, ("follower", "survivor", "leader")))
-SHUTDOWN = "kill follower, wait 1, kill leader, wait 1, kill survivor"
+SHUTDOWN = "kill follower, wait 10, kill leader, wait 10, kill survivor"
 WITH_ELECTIONS = {
     "leader-killed": Scenario("kill leader, wait 8"),
     "quiet-leader-killed": Scenario("wait 30, kill leader, wait 15"),
@@ -58,8 +60,9 @@ WITH_ELECTIONS = {
     "majority-resumed": Scenario("pause leader follower, wait 30, resume leader follower, wait 15"),
     "partition": Scenario("cut leader follower, wait 32"),
     "partition-healed": Scenario("cut leader follower, wait 30, heal leader follower, wait 20"),
-    "leader-cut-off": Scenario("cut leader, wait 35"),
-    "follower-cut-off": Scenario("cut follower, wait 35"),
+    # ZooKeeper's majority falls silent, just as if it had been killed soon after the cut.
+    "leader-cut-off": Scenario("cut leader, wait 35", lacks_proof=True),
+    "follower-cut-off": Scenario("cut follower, wait 35", lacks_proof=True),
     "follower-killed": Scenario("kill follower, wait 35"),
     "rolling-restart": Scenario(ROLLING_RESTART, is_orderly=True),
     "shutdown": Scenario(SHUTDOWN, is_orderly=True),
@@ -72,9 +75,10 @@ WITH_SENTINELS = {
     "master-restarted": Scenario("kill replica master, wait 30, start master, wait 10"),
     "quorum-lost": Scenario("kill leader follower master, wait 32"),
     "quorum-restored": Scenario(
-        "kill leader follower master, wait 30, start leader follower, wait 25"
+        "kill leader follower master, wait 15, start leader follower, wait 25"
     ),
-    "rolling-restart": Scenario(ROLLING_RESTART, is_orderly=True),
+    # A restarted Sentinel does not log that its master answers.
+    "rolling-restart": Scenario(ROLLING_RESTART, is_orderly=True, lacks_proof=True),
     "shutdown": Scenario(f"kill replica master, wait 2, {SHUTDOWN}", is_orderly=True),
 }
 SCENARIOS = {
@@ -111,7 +115,7 @@ def record(name: str, folder: Path) -> None:
             truth = {
                 "steps": steps,
                 "survivor": survivor if survivor in host_of(cluster).processes else leader,
-                "is_orderly": scenario.is_orderly,
+                "scenario": name,
                 "detection_s": system.detection_s,
                 "writes": sorted(writes),
                 "end": time.time(),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from datetime import UTC, datetime
+from datetime import date, timedelta
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import LONG_OUTAGE_NS, MAX_OUTAGES, Outage, Stall
@@ -56,7 +56,8 @@ def count_others(outages: Sequence[Outage], shown: int) -> str:
 
 def state_outage(outage: Outage, shown: Sequence[Outage]) -> str:
     """Returns ``07:07:04 to 07:07:34 (30 s): no leader``, with dates if the `shown` need them."""
-    has_dates = len({_spell_day(ns) for one in shown for ns in _local_times(one)}) > 1
+    days = {_spell_day(ns) for one in shown for ns in _local_times(one)}
+    has_dates = len(days) > 1 and outage.from_ns >= 0
     began, ended = (
         f"{_spell_day(ns)} {time_of_day(ns)}" if has_dates else time_of_day(ns)
         for ns in _local_times(outage)
@@ -76,7 +77,7 @@ def _local_times(outage: Outage) -> tuple[int, int]:
 
 
 def _spell_day(ns: int) -> str:
-    day = datetime.fromtimestamp(max(ns, 0) // 10**9, UTC)
+    day = date(1970, 1, 1) + timedelta(seconds=ns // 10**9)
     return f"{day:%b} {day.day}"
 
 

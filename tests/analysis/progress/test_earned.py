@@ -6,8 +6,7 @@ from collections import defaultdict
 import pytest
 
 import tracekit
-from tests.analysis.progress.test_protocols import COMMIT
-from tests.analysis.progress.test_stories import HEARTBEAT, LINES, NO_COMMIT, START, agree, quoted
+from tests.analysis.progress.labs import COMMIT, HEARTBEAT, LINES, NO_COMMIT, START, agree, quoted
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.trace.accounts import TemplateUse
 

@@ -5,13 +5,8 @@ from __future__ import annotations
 import pytest
 
 import tracekit
+from tests.analysis.progress.labs import COMMIT
 
-COMMIT = [
-    "{process} votes yes on {txn} => prepared",
-    "{process} votes no on {txn} => refused?",
-    "{process} commits {txn} => committed",
-    "{process} aborts {txn} => aborted?",
-]
 PAXOS = [
     "{process} opens {ballot} for {instance} => paxos.start_ballot",
     "{process} learns {value} for {instance} => paxos.learn",

@@ -7,33 +7,23 @@ import jsonschema
 import pytest
 
 import tracekit
+from tests.analysis.progress.labs import (
+    HEARTBEAT,
+    LINES,
+    NO_COMMIT,
+    START,
+    WITHOUT_N3,
+    agree,
+    quoted,
+)
 from tracekit.analysis.progress.lines import logs
 from tracekit.inputs.lines import texts
 from tracekit.trace.parquet import write_parquet
 
-LINES = [
-    "{process} stands in term {term} => candidate?",
-    "{process} leads term {term} => leader?",
-    "{process} follows in term {term} => follower?",
-    "{process} takes entry {index} => propose?",
-    "{process} commits {index} => commit?",
-    "test stops {process} => crash?",
-    "=== RUN => new-run?",
-]
-HEARTBEAT = ["n1 sends a heartbeat", "n2 gets a heartbeat"]
 REJECTION = "n3 rejects the append: no match at 3"
 GO_PANIC = ["panic: boom", "goroutine 7 [running]:", "kv.apply()", "\t/src/kv/apply.go:12 +0x1"]
 TRACEBACK = ["Traceback (most recent call last):", '  File "kv.py", line 3, in run', "KeyError: 4"]
 FAIL = ["--- FAIL: TestAgree (2.00s)", "    config.go:9: no agreement"]
-
-
-def agree(index, servers=("n1", "n2", "n3")):
-    return [f"n1 takes entry {index}", *(f"{name} commits {index}" for name in servers)]
-
-
-START = ["n1 stands in term 1", "n1 leads term 1", *agree(1), *agree(2), *agree(3)]
-WITHOUT_N3 = [*START, *agree(4, ("n1", "n2"))]
-NO_COMMIT = [*START, "n1 takes entry 4"]
 
 
 def campaign(name, others=HEARTBEAT):
@@ -54,10 +44,6 @@ def analyze(request, tmp_path):
         return tracekit.analyze(tmp_path / "run.log", lines=templates, **keywords)
 
     return run
-
-
-def quoted(result):
-    return [quote.text for quote in result.stall.quotes]
 
 
 def test_the_new_line_is_quoted_and_not_the_most_frequent_one(analyze):

@@ -50,5 +50,5 @@ def test_the_reign_of_an_unrecorded_leader_is_not_a_failover() -> None:
         "n1 raft.become_leader raft.term=1 time_ns=0\nn2 raft.become_leader raft.term=3 "
         "time_ns=5000000\n"
     )
-    assert "n1 to n2 (term 3) took 5 ms" in found("timing.failover", leaders)
+    assert "n1 to n2 (term 3) took up to 5 ms" in found("timing.failover", leaders)
     assert not found("timing.failover", leaders + "n1 send raft.request_vote peer=n3")

@@ -17,7 +17,7 @@ from tracekit.trace.columns import matching
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import server
 
-SOUNDS_BAD = rf"(?i)\b(?:erro|severe|critical|reject|abort)|{words.FAILURE}"
+SOUNDS_BAD = rf"{words.FAILURE}|\b(?:erro|severe|critical|reject|abort)"
 ADDRESS = r"[\w.-]*[A-Za-z.][\w.-]*:\d{4,5}\b"
 MIN_LINES = 6
 LASTING_NS = 10 * 10**9

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import NamedTuple
 
-from tracekit.analysis.progress.lines.logs import Logs
+from tracekit.analysis.progress.lines.logs import NO_TIME, Logs
 from tracekit.analysis.progress.overdue import find_overdue
 from tracekit.analysis.stall import Outage, Stall, State
 from tracekit.base.statements import Statement, Why
@@ -106,7 +106,7 @@ def _find_unseen(logs: Logs, works: Iterable[Work]) -> str:
         for overdue in find_overdue(work, logs, with_short=True):
             own_end = overdue.log.find_last_time()
             last_end = max(log.find_last_time() for log in logs.with_events())
-            is_early = own_end >= 0 and last_end - own_end > work.patience_ns
+            is_early = own_end != NO_TIME and last_end - own_end > work.patience_ns
             if is_early and not overdue.wait.has_lapsed:
                 return overdue.owner
     return ""

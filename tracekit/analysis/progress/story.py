@@ -214,7 +214,7 @@ def _summarize(overdue: Overdue) -> str:
         return f"{overdue.wait.missing} before the log ended."
     if overdue.work.undescribed:
         return f"{_state_wait(overdue)}, as far as the lines that were read show."
-    if not overdue.usual:
+    if not overdue.usual or not overdue.wait.has_pace:
         return f"{_state_wait(overdue)}."
     usual = _state_length(overdue.usual, overdue)
     return f"{_state_wait(overdue)}. Until then, {overdue.work.piece} took {usual}."

@@ -10,9 +10,9 @@ moment, and only the *gaps* between those signs can hold an outage:
                 |---- gap ----|      |---------- gap ----------|
                                             |----- outage -----|
 
-A gap has an outage if it ends with a new leader, or if most servers were waiting in it. The first
-gap above has neither. The outage begins with the first trouble. If the old leader ran on after that,
-the trouble may have been one follower's own, and the logs give only bounds.
+A gap has an outage if it ends with a new leader, or if a server that kept running had to wait in it.
+The first gap above has neither. The outage begins with the first trouble. If the old leader ran on
+after that, the trouble may have been one follower's own, and the logs give only bounds.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.reigns import CRASHED, STEPPED_DOWN, Reigns, first_from
-from tracekit.checks.leaders.roles import Roles
+from tracekit.checks.leaders.roles import ENDS_ROLE, Roles
 from tracekit.checks.leaders.signs import Signs, State, find_signs
 from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.vocabulary import server
@@ -68,6 +68,7 @@ class Outages(Facts):
     last_seen: the old leader's last event as leader before the end, or -1.
     is_dated: whether an event shows when that leader was lost. If not, the followers took an
         unknown time to notice.
+    is_partial: whether only a minority noticed it. The others may have served, or been frozen.
     gap: its index in `Availability.gaps`.
     """
 
@@ -75,6 +76,7 @@ class Outages(Facts):
     latest: Int64
     last_seen: Int64
     is_dated: Bool
+    is_partial: Bool
     gap: Int64
 
 
@@ -83,7 +85,7 @@ class Availability:
 
     Parameters
     ----------
-    time: of each event, or -1.
+    time: of each event as `times_of` gives it, so never negative unless it is absent.
     rank: orders the events. By default, their times do.
 
     Attributes
@@ -173,24 +175,33 @@ class Availability:
         gaps = self.gaps
         trouble = self._find_first(self._is_trouble, gaps.start, gaps.stop)
         is_at_edge = gaps.is_open | (gaps.served < 0)
-        is_down = (gaps.new >= 0) | ((trouble >= 0) & (is_at_edge | self._affects_most()))
-        chosen = np.flatnonzero(is_down)
+        is_down = (gaps.new >= 0) | ((trouble >= 0) & is_at_edge)
+        surprise = self._find_first(self._is_surprise, gaps.start, gaps.stop)
+        chosen = np.flatnonzero(is_down | (surprise >= 0))
+        is_partial = ~(is_down | self._affects_most())[chosen]
         gaps = gaps[chosen]
-        trouble = trouble[chosen]
 
         # A leader that is still there afterward says nothing about the outage.
         old = np.where(gaps.is_open | (gaps.new >= 0), gaps.old, -1)
         last_seen = self._find_last_seen(old, gaps.at)
         ended = self._find_recorded_end(old, gaps)
-        noticed = self._earliest(self._find_first(self._is_surprise, gaps.start, gaps.stop), ended)
-        noticed = np.where(noticed >= 0, noticed, trouble)
+        noticed = self._earliest(surprise[chosen], ended)
+        noticed = np.where(noticed >= 0, noticed, trouble[chosen])
         missed = self._find_lost_contact(old, gaps, np.where(noticed >= 0, noticed, gaps.at))
         noticed = self._earliest(noticed, missed)
 
         latest = self._find_latest_start(gaps, noticed, last_seen, ended)
         last_service = np.where(last_seen >= 0, self._latest(last_seen, gaps.served), -1)
         began = np.where(noticed >= 0, noticed, last_service)
-        outages = Outages(began, gaps.at, latest, last_seen, (ended >= 0) | (missed >= 0), chosen)
+        outages = Outages(
+            at=self._earliest(began, self._find_isolation(gaps, ended)),
+            until=gaps.at,
+            latest=np.where(is_partial, gaps.at, latest),
+            last_seen=last_seen,
+            is_dated=(ended >= 0) | (missed >= 0),
+            is_partial=is_partial,
+            gap=chosen,
+        )
         return outages[began >= 0]
 
     @cached_property
@@ -221,15 +232,12 @@ class Availability:
         return self._is_trouble & isin(np.arange(len(self.signs)), self._dropouts.at)
 
     def _affects_most(self) -> Bool:
-        """In which gaps most servers did not serve, and not only because they were restarted."""
+        """In which gaps most servers did not serve."""
         gaps = self.gaps
         affected = np.bincount(self._dropouts.gap, minlength=len(gaps))
-        has_surprise = self._find_first(self._is_surprise, gaps.start, gaps.stop) >= 0
         servers = self._server_counts[self._section[gaps.start]]
         # In a tie, the other half has a leader that saw no reason to resign.
-        is_most = np.where(gaps.old >= 0, 2 * affected > servers, 2 * affected >= servers)
-        affects_most: Bool = is_most & has_surprise
-        return affects_most
+        return np.where(gaps.old >= 0, 2 * affected > servers, 2 * affected >= servers)
 
     def _find_last_seen(self, old: Int64, until: Int64) -> Int64:
         """Returns the last event of each reign that is not later than another event, or -1."""
@@ -265,6 +273,16 @@ class Availability:
         since = np.maximum(self._time_of(gaps.served), self.time[noticed] - DETECTION_NS)
         lost = np.append(at, -1)[first_from(peers, self.time[at], leader, since, "left")]
         return np.where((leader >= 0) & (self._time_of(lost) <= self.time[noticed]), lost, -1)
+
+    def _find_isolation(self, gaps: Gaps, ended: Int64) -> Int64:
+        """Returns where each leader lost its last peer, if it soon gave up and nobody took over."""
+        process = self.view.process
+        losses = np.flatnonzero(self.view.named(server.UNREACHABLE))
+        loss = np.append(losses, -1)[np.searchsorted(losses, ended) - 1]
+        since = np.maximum(self._time_of(gaps.served), self.time[ended] - DETECTION_NS)
+        is_cause = (process[loss] == process[ended]) & (self._time_of(loss) > since)
+        is_long = self.time[gaps.at] - self.time[ended] > DETECTION_NS
+        return np.where(is_cause & is_long & ~self.view.named(*ENDS_ROLE)[ended], loss, -1)
 
     def _find_latest_start(
         self, gaps: Gaps, noticed: Int64, last_seen: Int64, ended: Int64

@@ -35,7 +35,8 @@ class Ending:
         rank = order.rank[cluster.rows]
         self.time = rank if order.time is None else order.time[cluster.rows]
         reigns = reigns_of(roles, times_of(self.view))
-        self.availability = availability = Availability(roles, reigns, self.time, rank)
+        elapsed = self.time - self.time.min(initial=0)
+        self.availability = availability = Availability(roles, reigns, elapsed, rank)
         self.reigns = availability.reigns
         self.last = availability.last_signs
         is_open = availability.gaps.is_open.any()
@@ -124,7 +125,7 @@ class Ending:
         deaths = signs[is_fatal & is_dead][::-1].first("server")
 
         work = np.flatnonzero(~self.view.named(*server.EVENTS))
-        last_work = np.full(len(self.view.names), -1)
+        last_work = np.full(len(self.view.names), self.time.min(initial=0))
         np.maximum.at(last_work, self.view.process[work], self.time[work])
         grace = 0 if self.cluster.order.time is None else MIN_WAIT_NS
         has_gone_on = last_work[deaths.server] > self.time[deaths.at] + grace

@@ -11,7 +11,7 @@ from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.words import count, duration, duration_between, listed
 from tracekit.checks.leaders.availability import Availability
-from tracekit.checks.leaders.reigns import reigns_of
+from tracekit.checks.leaders.reigns import reigns_of, times_of
 from tracekit.checks.leaders.roles import raft_roles
 from tracekit.checks.raft.batches import Batch, Batches
 from tracekit.checks.raft.view import Raft
@@ -114,7 +114,7 @@ def _changes_in_all_groups(whole: Raft) -> list[dict[str, Any]]:
 
 def leader_changes(raft: Raft) -> Changes:
     """Returns the outages that end with the election of a leader's successor. O(n)."""
-    time = raft.numbers("time_ns")
+    time = times_of(raft)
     roles = raft_roles(raft)
     availability = Availability(roles, reigns_of(roles, time), time)
     gaps = availability.gaps[availability.outages.gap]

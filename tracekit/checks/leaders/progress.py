@@ -106,7 +106,8 @@ class _Elections:
             first_signs = availability.signs.at[gaps.start]
             began = np.where(self.view.named(STARTED)[first_signs] & ~gaps.is_open, first_signs, -1)
         # A follower that rejoins sets no pace for the cluster, if there is anything else.
-        is_outage = (began >= 0) & isin(np.arange(len(gaps)), availability.outages.gap)
+        outages = availability.outages
+        is_outage = (began >= 0) & isin(np.arange(len(gaps)), outages.gap[~outages.is_partial])
         counts = is_outage if is_outage.any() else began >= 0
         return began[counts], self.rows[gaps.at[counts]]
 
@@ -115,10 +116,18 @@ class _Elections:
         attempts = self.ending.attempts.at
         if self.order.time is not None:
             seconds = (self.ending.time[attempts] - self.ending.time[attempts[0]]) // MIN_WAIT_NS
+            if self._may_be_shutting_down():
+                seconds[:] = 0
             bursts = combine_codes(self.view.process[attempts], seconds)
             attempts = attempts[np.unique(bursts, return_index=True)[1]]
         choices = (some for some in (self._candidacies, attempts) if len(some))
         return max(map(self._find_attempts, choices), key=len)
+
+    def _may_be_shutting_down(self) -> bool:
+        """Whether the wait is as short as that of the last server to stop, and stops are silent."""
+        stops_silently = (self.view.trace.run.system or "").lower() == "zookeeper"
+        length = int(np.ptp(self.ending.time[self.ending.attempts.at]))
+        return stops_silently and length < ELECTION_NS
 
     @cached_property
     def _candidacies(self) -> Int64:
@@ -157,6 +166,7 @@ class _Elections:
             missing + self.cluster.where,
             notes,
             waiting=names,
+            has_pace=bool(len(self._candidacies)),
             waits_for=unanswering or old_leader,
             retries=self.rows[self._find_retries()],
             done_by=next(iter(ending.others), ""),

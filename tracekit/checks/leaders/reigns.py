@@ -78,8 +78,14 @@ class Reign:
 
 
 def times_of(view: Timeline) -> Int64:
-    """The time of each event by that clock; -1 where it is absent."""
-    return view.numbers(physical_clock(view.trace))
+    """The time of each event since some origin that precedes them all; -1 where it is absent."""
+    clock = physical_clock(view.trace)
+    time = view.numbers(clock)
+    origin = int(time.min(initial=0))
+    if origin >= -1:
+        return time
+    # Times without a date lie before 1970.
+    return np.where(view.present(clock), time.astype(np.int64) - origin, -1)
 
 
 def _ends_section(section: Int64) -> Bool:

@@ -54,6 +54,7 @@ class Wait:
     own_step: if the owner has all that it needs, an expression for lines about the step it owes.
     spare: how many of `waits_for` the work can do without.
     is_of_clients: those that wait come and go, so their silence means nothing.
+    has_pace: whether the finished pieces are alike enough to be named for comparison.
     advice: what would settle a wait that `Work.may_be_abandoned`.
     """
 
@@ -77,6 +78,7 @@ class Wait:
     own_step: str = ""
     spare: int = 0
     is_of_clients: bool = False
+    has_pace: bool = True
     advice: str = ""
 
 

@@ -52,6 +52,8 @@ def message_first(line: str) -> str | None:
         return None
     if level := _pop_string(fields, LEVEL_KEYS):
         message = f"[{level}] {message}"
+    if "error" in fields and "caller" in fields:
+        fields.pop("stacktrace", None)  # zap gives the logger's stack there, not the error's.
     names = [name for name in fields if name not in UNQUOTED_KEYS]
     names.sort(key=lambda name: name not in ERROR_KEYS)
     return " ".join([message, *(f"{name}={exact_json.dumps(fields[name])}" for name in names)])

@@ -49,5 +49,6 @@ def _is_inside_flood(texts: pa.Array, codes: Int64) -> Bool:
     follows_same = np.append(False, repeats)
     precedes_same = np.append(repeats, False)
     burst = np.cumsum(~follows_same)
-    is_flood: Bool = np.bincount(burst)[burst] > FLOOD
-    return is_flood & follows_same & precedes_same
+    is_flood = np.bincount(burst)[burst] > FLOOD
+    is_inside: Bool = is_flood & follows_same & precedes_same
+    return is_inside

@@ -120,7 +120,7 @@ def _list_states(
     """Yields a server's states. One that it never left ends where the others miss the server."""
     roles = group.roles
     view = roles.view
-    time = group.availability.time
+    time = view.numbers("time_ns")
     signs = group.availability.signs
     signs = signs[signs.server == code].by("at")
     # A candidate that steps back and stands again has been waiting all along.

@@ -17,6 +17,9 @@ from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary.server import SHUTDOWN_NS, STARTED
 
+NO_TIME = -(2**63)
+"""Is less than any time. Those without a date are negative."""
+
 
 class Log:
     """One log of a run.
@@ -91,9 +94,9 @@ class Log:
         return bool(len(signals) and stretch.times[-1] - min(signals[-1], time[row]) < SHUTDOWN_NS)
 
     def find_last_time(self) -> int:
-        """Returns the time of its last line, or -1."""
+        """Returns the time of its last line, or `NO_TIME`."""
         times = self.around(self.length).times
-        return -1 if times is None else int(times[-1])
+        return NO_TIME if times is None else int(times[-1])
 
     def find_clock_offset(self, row: int) -> int:
         """Returns what turns the time of one of its events into the time of day in that line."""

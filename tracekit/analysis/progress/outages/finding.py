@@ -22,12 +22,13 @@ from tracekit.analysis.stall import (
     State,
 )
 from tracekit.analysis.summary.panics import read_stack
-from tracekit.base.arrays import isin
+from tracekit.base.arrays import Int64, isin
 from tracekit.base.words import count, listed, with_subjects
 from tracekit.checks.leaders import signs
 from tracekit.checks.leaders.availability import DETECTION_NS
 from tracekit.checks.leaders.check import Leadership, measure_groups
 from tracekit.checks.leaders.ending import Ending, endings_of
+from tracekit.checks.rules.work import chronology_of
 from tracekit.vocabulary import server
 
 
@@ -61,11 +62,13 @@ def find_health(logs: Logs, waits: Sequence[tuple[Doubt, Overdue]]) -> Health:
 
 
 def _find_survivors(ending: Ending, logs: Logs) -> list[str]:
-    """Returns the servers that still ran after a minority began to wait, and then fell quiet."""
+    """Returns the servers that may have run after a minority began to wait, and then fell quiet."""
     view = ending.view
     every = ending.availability.signs
     waits = every[isin(every.server, ending.waiting) & (every.shows == signs.State.WAITING)]
     losses = waits[isin(waits.previous, (-1, signs.State.SERVING, signs.State.STARTING))]
+    if len(losses) and (losses.previous < 0).all():
+        return ending.others  # The wait may be much older than these excerpts.
     began = int(ending.time[(losses if len(losses) else waits).at].max())
 
     # Each side of a partition notices it after its own timeout.
@@ -81,20 +84,26 @@ def _find_survivors(ending: Ending, logs: Logs) -> list[str]:
 
 def _find_past_outages(logs: Logs) -> list[Outage]:
     """Returns the outages that are over, in order. Only the longest have a story."""
-    periods = [one for group in measure_groups(logs.execution) for one in _list_past(group)]
+    time = logs.execution.derive(chronology_of).time
+    if time is None:
+        return []
+    periods = [one for group in measure_groups(logs.execution) for one in _list_past(group, time)]
     if "f" in logs.trace:  # The clients' own view says more about a short one.
         periods = [period for period in periods if period.least_ns >= LONG_OUTAGE_NS]
-    periods.sort(key=lambda period: -period.weight)
+    periods.sort(key=lambda period: (period.is_partial, -period.weight))
     outages = [tell(period, logs) for period in periods[:MAX_TOLD]]
     outages += [describe(period, logs.trace) for period in periods[MAX_TOLD:MAX_OUTAGES]]
     return sorted(outages, key=lambda outage: outage.from_ns)
 
 
-def _list_past(group: Leadership) -> Iterator[Period]:
+def _list_past(group: Leadership, time_of_row: Int64) -> Iterator[Period]:
     availability = group.availability
-    gaps = availability.gaps[group.outages.gap]
-    for number in np.flatnonzero(~gaps.is_open).tolist():
-        period = Period(availability, group.outages[number : number + 1], group.rows, group.group)
+    outages = group.outages
+    gaps = availability.gaps[outages.gap]
+    time = time_of_row[group.rows]
+    is_brief = time[outages.until] - time[outages.at] < LONG_OUTAGE_NS
+    for number in np.flatnonzero(~gaps.is_open & ~(outages.is_partial & is_brief)).tolist():
+        period = Period(availability, outages[number : number + 1], group.rows, time, group.group)
         # A cluster that is starting is not down. But an excerpt may begin during an outage.
         is_starting = period.is_first and period.signs.shows[0] == signs.State.STARTING
         if not period.is_first or (period.least_ns >= LONG_OUTAGE_NS and not is_starting):
@@ -103,7 +112,9 @@ def _list_past(group: Leadership) -> Iterator[Period]:
 
 def _tell_open_outage(ending: Ending, logs: Logs) -> Outage:
     last = ending.availability.outages[-1:]
-    period = Period(ending.availability, last, ending.cluster.rows, ending.cluster.name)
+    period = Period(
+        ending.availability, last, ending.cluster.rows, ending.time, ending.cluster.name
+    )
     waiting = [logs.of(ending.view.names[code]) for code in ending.waiting]
     period.to_ns = max([period.to_ns, *(log.find_last_time() for log in waiting if log)])
     return tell(period, logs)

@@ -26,12 +26,14 @@ from tracekit.analysis.progress.lines.quotes import (
     quote,
     rate_words,
 )
+from tracekit.analysis.progress.loops import SOUNDS_BAD
 from tracekit.analysis.stall import Quote
 from tracekit.analysis.summary.words import NO_CONTACT
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.vocabulary import server
 
 MAX_LOGS = 7
+WORD = r"[^\W\d]{2,}"
 ALIKE = 0.75
 REASON = r"(?i)\berr(?:or)?[=:]|exception|caused by"
 LEAD_IN_NS = 30 * 10**9
@@ -47,6 +49,8 @@ def choose_quotes(logs: Logs, troubles: Int64, from_ns: int, to_ns: int) -> list
         lead for log, row in by_log.items() for lead in _find_leads(log, row, marks, from_ns, to_ns)
     ]
     failures = [lead for lead in leads if not lead.is_event]
+    # Some warnings only give statistics.
+    failures = [lead for lead in failures if re.search(SOUNDS_BAD, lead.shape)] or failures
     states = [lead for lead in leads if lead.is_event]
     if failures:  # A single "lost leader" would only repeat the story.
         states = [lead for lead in states if lead.quote.count > 1 or lead.gravity >= FAILURE]
@@ -59,8 +63,8 @@ def _choose_distinct(leads: list[Lead]) -> list[Lead]:
     """Returns the best leads, without those that differ from a better one in a word or two."""
     chosen: list[Lead] = []
     for lead in choose(leads, MAX_COMPARED):
-        words = set(lead.shape.split())
-        others = (set(other.shape.split()) for other in chosen)
+        words = set(re.findall(WORD, lead.shape))
+        others = (set(re.findall(WORD, other.shape)) for other in chosen)
         if all(len(words & other) < ALIKE * len(words | other) for other in others):
             chosen.append(lead)
     return chosen

@@ -26,20 +26,21 @@ Sentence = tuple[str, int]
 class Period:
     """One of the `Outages`, with plain values. Events are positions in the timeline's view.
 
-    rows: the run's row at each position.
+    rows, time: the run's row at each position, and its time.
     """
 
     def __init__(
-        self, availability: Availability, outage: Outages, rows: Int64, group: str
+        self, availability: Availability, outage: Outages, rows: Int64, time: Int64, group: str
     ) -> None:
         self.availability = availability
         self.view = availability.view
-        self.time = time = availability.time
+        self.time = time
         self.rows = rows
         self.group = group
         self.began = int(outage.at[0])
         self.latest = int(outage.latest[0])
         self.until = int(outage.until[0])
+        self.is_partial = bool(outage.is_partial[0])
         self.from_ns = int(time[self.began])
         self.to_ns = int(time[self.until])
 
@@ -55,8 +56,8 @@ class Period:
 
         is_role = ~self.view.named(server.NOT_SERVING)[self.attempts.at]
         self.lacks_leader = self.new >= 0 or bool(is_role.any())
-        if not self.lacks_leader:  # Then what its leader did sets no bound.
-            self.latest = self.began
+        if not self.lacks_leader and not self.is_partial:
+            self.latest = self.began  # What its leader did sets no bound.
 
     @property
     def least_ns(self) -> int:
@@ -103,6 +104,9 @@ def describe(period: Period, trace: Trace) -> Outage:
 
 
 def _summarize(period: Period) -> str:
+    if period.is_partial:
+        names = sorted(map(period.name, unique(period.attempts.server)))
+        return f"{listed(names)} could not serve, but the others logged no outage"
     old = period.leader(period.old)
     new = period.leader(period.new)
     if old and new and period.weight < LONG_OUTAGE_NS:
@@ -118,7 +122,8 @@ def tell(period: Period, logs: Logs) -> Outage:
     row = int(period.rows[period.began])
     offset_ns = logs.having(row).find_clock_offset(row)
     outage = replace(describe(period, trace), clock_offset_ns=offset_ns)
-    if not period.is_open and (period.weight < LONG_OUTAGE_NS or period.is_first):
+    is_routine = period.weight < LONG_OUTAGE_NS or period.is_first or period.is_partial
+    if is_routine and not period.is_open:
         return outage
 
     sentences = [] if period.is_first else [_tell_beginning(period)]
@@ -150,9 +155,10 @@ def _tell_beginning(period: Period) -> Sentence:
         text = f"{name} lost its leader {leader}".strip()
         peers.discard(leader)
     elif period.lacks_leader:
-        text = f"{subject} stepped down"
+        cause = f" lost contact with {listed(sorted(peers))}, and" if peers else ""
+        return f"{subject}{cause} stepped down.", at
     else:
-        text = f"{subject} reported the outage first"
+        text = f"{subject} said that it cannot serve"
     return (f"{text}, and could not reach {listed(sorted(peers))}." if peers else f"{text}."), at
 
 

@@ -132,7 +132,7 @@ def read(path: Path, reading: int = authors.NEAREST) -> list[Trace]:
         builder.add({**row, "kind": "restart" if restart else "internal", "source": path.name})
 
     times = [row["time_ns"] or 0 for row in zab_rows or rows] or [0]
-    rejects.ignore(rejects.unexplained(LAYOUT, unless=ABOUT_ZAB))
+    rejects.ignore(rejects.unexplained(f"{LAYOUT}|{REFUSAL_BELOW}", unless=ABOUT_ZAB))
     trace = rejects.close(builder.build(at=str(path), path=str(path)), CLUES)
     return [as_fragment(replace(trace, inferred=(*trace.inferred, *guesses)), times[0], times[-1])]
 
