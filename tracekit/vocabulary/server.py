@@ -16,6 +16,8 @@ SERVING = "server.serving"
 NOT_SERVING = "server.not_serving"
 UNREACHABLE = "server.unreachable"
 PEER = "server.peer"
+ENDS_ROLE = (STARTED, STOPPING, FATAL)
+"""After one of these, a server is neither a leader nor a candidate."""
 SHUTDOWN_NS = 30 * 10**9
 """A cluster that is stopped server by server may lack a majority for this long."""
 

@@ -25,6 +25,7 @@ LINES = [
     "{process} leads term {term} => leader?",
     "{process} follows in term {term} => follower?",
 ]
+OPTIONS = " ".join(f"--line '{line}'" for line in LINES)
 SERVERS = ("n1", "n2", "n3")
 DETECTION = 1
 STAMPS = ("%Y-%m-%dT%H:%M:%S.%fZ", "%H:%M:%S.%f", "%Y-%m-%dT%H:%M:%S.%f+02:00", "%b %d %H:%M:%S.%f")
@@ -116,8 +117,7 @@ def check(paths, templates=LINES):
 
 
 def printed(folder):
-    options = " ".join(f"--line '{line}'" for line in LINES)
-    return " ".join(shell(f"tracekit analyze *.log {options}", folder).stdout.split())
+    return " ".join(shell(f"tracekit analyze *.log {OPTIONS}", folder).stdout.split())
 
 
 def simulate(seed):
@@ -196,11 +196,12 @@ def test_one_follower_that_waits_gives_only_an_upper_bound(tmp_path):
     jsonschema.validate(result.to_json(), schema)
 
 
+@pytest.mark.slow
 def test_a_converted_run_keeps_its_outages(tmp_path):
     cluster = simulate(0)
     cluster.kill_majority(30)
     paths = write(tmp_path, cluster.lines)
-    tracekit.write_parquet(tracekit.read_trace(paths, lines=LINES), tmp_path / "run.parquet")
+    shell(f"tracekit convert *.log {OPTIONS} -o run.parquet", tmp_path)
     converted = tracekit.analyze(tmp_path / "run.parquet", checks="progress")
     assert converted["progress"].verdict == "violated"
     starts = [outage.from_ns for outage in check(paths).outages]

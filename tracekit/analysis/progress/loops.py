@@ -62,10 +62,9 @@ def find_blocking_loops(logs: Logs, finished: int, cut_off: Collection[str]) -> 
     finished: the event that closed the last work.
     cut_off: a minority whose own errors do not count.
     """
-    excused = {logs.of(name) for name in cut_off} if len(logs.texts) > 1 else set()
     shapes: set[str] = set()
-    for log in set(map(logs.named, logs.texts)) - excused:
-        loops = _find_loops(log, finished, LASTING_NS)
+    for log in map(logs.named, logs.texts):
+        loops = _find_loops(log, finished, LASTING_NS, cut_off)
         shapes.update(loop.shape for loop in loops if not _is_about_minority(loop, logs.trace))
     return shapes
 
@@ -84,7 +83,9 @@ def _is_about_minority(loop: Loop, trace: Trace) -> bool:
     return 2 * len(peers) < max(len(trace.processes), 3)
 
 
-def _find_loops(log: Log, since: int, least_ns: int) -> Iterator[Loop]:
+def _find_loops(
+    log: Log, since: int, least_ns: int, excused: Collection[str] = ()
+) -> Iterator[Loop]:
     """Yields the loops that begin after an event of the run, and last for some time."""
     if log.text is None or not len(log.rows) or since < 0:
         return
@@ -107,6 +108,7 @@ def _find_loops(log: Log, since: int, least_ns: int) -> Iterator[Loop]:
     codes = stretch.shapes.codes
     errors = heads[words.find_complaints(stretch.table.texts.take(heads), SOUNDS_BAD)]
     errors = errors[stretch.rows[errors] < 0]
+    errors = errors[~stretch.subjects.among(excused)[errors]]
     for code in np.flatnonzero(np.bincount(codes[errors]) >= MIN_LINES):
         own = errors[codes[errors] == code]
         was_usual = 2 * (codes[:start] == code).sum() * len(heads) > len(own) * start

@@ -24,7 +24,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.reigns import CRASHED, STEPPED_DOWN, Reigns, first_from
-from tracekit.checks.leaders.roles import ENDS_ROLE, Roles
+from tracekit.checks.leaders.roles import Roles
 from tracekit.checks.leaders.signs import Signs, State, find_signs
 from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.vocabulary import server
@@ -282,7 +282,7 @@ class Availability:
         since = np.maximum(self._time_of(gaps.served), self.time[ended] - DETECTION_NS)
         is_cause = (process[loss] == process[ended]) & (self._time_of(loss) > since)
         is_long = self.time[gaps.at] - self.time[ended] > DETECTION_NS
-        return np.where(is_cause & is_long & ~self.view.named(*ENDS_ROLE)[ended], loss, -1)
+        return np.where(is_cause & is_long & ~self.view.named(*server.ENDS_ROLE)[ended], loss, -1)
 
     def _find_latest_start(
         self, gaps: Gaps, noticed: Int64, last_seen: Int64, ended: Int64

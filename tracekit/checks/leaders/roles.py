@@ -32,7 +32,6 @@ LEAD = (
 """The events that show that a run has leaders."""
 HOLDS_LEASE = ("lock.grant", "lock.keep", "lock.extend", "lock.acquire", "lock.renew")
 LOSES_LEASE = ("lock.release", "lock.expire", "lock.leave", "lock.lapse", "lock.lack")
-ENDS_ROLE = (server.STARTED, server.STOPPING, server.FATAL)
 
 
 @immutable
@@ -244,7 +243,7 @@ def _leases(trace: Trace) -> list[str]:
 
 def _between(view: Timeline, begins: Bool, ends: Bool) -> Bool:
     """Whether a state holds after each event. It also ends with its process."""
-    ends = ends | view.kind(Kind.CRASH, Kind.RESTART) | view.named(*ENDS_ROLE)
+    ends = ends | view.kind(Kind.CRASH, Kind.RESTART) | view.named(*server.ENDS_ROLE)
     inside: Bool = view.carry_forward(begins.astype(np.int8), begins | ends) == 1
     return inside
 

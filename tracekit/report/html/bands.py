@@ -15,6 +15,7 @@ from tracekit.report.html.axis import Numbering, last_recorded
 from tracekit.report.html.packing import numbers, plain
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import vocabularies
+from tracekit.vocabulary.server import ENDS_ROLE
 
 if TYPE_CHECKING:
     from tracekit.report.html.columns import Columns
@@ -61,7 +62,7 @@ def phase_changes(execution: Execution) -> Changes | None:
     roles = trace.get(phase.role)
     leads = np.zeros(len(rows), np.bool_)
     if roles is not None and roles.texts is not None:
-        sets_role = roles.filled | trace.is_kind(Kind.CRASH, Kind.RESTART)
+        sets_role = roles.filled | trace.is_kind(Kind.CRASH, Kind.RESTART) | trace.named(*ENDS_ROLE)
         role_row = last_recorded(execution, sets_role)[rows]
         leader = roles.code(phase.leader)
         leads = (role_row >= 0) & roles.filled[role_row]
@@ -76,6 +77,10 @@ def phase_changes(execution: Execution) -> Changes | None:
     is_crash = trace.kind[rows] == Kind.CRASH
     number = np.where(is_crash, -1, number)
     leads = leads & ~is_crash
+    if "server" in execution.topics:
+        from tracekit.report.html.servers import find_vanished_leaders
+
+        leads &= ~find_vanished_leaders(execution)[rows]
 
     process = trace.process[rows]
     is_change = np.ones(len(rows), np.bool_)

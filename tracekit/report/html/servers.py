@@ -12,9 +12,11 @@ import numpy as np
 
 from tracekit.analysis.progress.lines.logs import Logs
 from tracekit.analysis.stall import Outage
+from tracekit.base.arrays import Bool
 from tracekit.base.words import duration_between, short_id
 from tracekit.checks.leaders.availability import DETECTION_NS
 from tracekit.checks.leaders.check import MAX_ENTRIES, Leadership, measure_groups
+from tracekit.checks.leaders.reigns import UNKNOWN
 from tracekit.checks.leaders.signs import State
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import find_texts
@@ -83,6 +85,17 @@ def draw_servers(execution: Execution, outages: Sequence[Outage]) -> dict[str, A
             for name, bars in rows
         ],
     }
+
+
+def find_vanished_leaders(execution: Execution) -> Bool:
+    """Returns which rows are the last sign of a leader whose end no line shows."""
+    is_last = np.zeros(len(execution.trace), np.bool_)
+    for group in measure_groups(execution):
+        reigns = group.reigns
+        # An election must still be drawn as the start of a reign.
+        vanished = reigns[(reigns.ending == UNKNOWN) & (reigns.last > reigns.at)]
+        is_last[group.rows[vanished.last]] = True
+    return is_last
 
 
 def _pack(bar: Bar, origin: int) -> dict[str, Any]:
