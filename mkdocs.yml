@@ -64,6 +64,7 @@ nav:
       - reference/python.md
       - reference/verdict-rules.md
       - reference/progress.md
+      - reference/outages.md
       - reference/summary.md
       - reference/lines.md
       - reference/log-formats.md

@@ -161,3 +161,24 @@ def test_a_report_that_is_cut_keeps_the_events_around_the_stall(log: Path) -> No
 
 def test_a_notebook_warns_beside_the_marks(log: Path) -> None:
     assert "the run is stuck</b></p>" in analyze_with_stall(log)._repr_html_()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("case", "article", "sentence"),
+    [
+        ("etcd-down-for-31-seconds", "run", "07:07:03 n2 showed no more signs of life."),
+        ("mongodb-majority-killed", "stall", "07:11:51 127.0.0.1:21201 showed no more signs"),
+    ],
+)
+def test_servers_logs_open_on_their_timeline(
+    tab: Tab, tmp_path: Path, case: str, article: str, sentence: str
+) -> None:
+    result = tracekit.analyze(sorted((Path(__file__).parents[1] / "cases" / case).iterdir()))
+    page = tmp_path / "run.html"
+    assert "onnection refused" not in render(result, page, "none")
+    assert "onnection refused" in render(result, page)
+    tab.open(page)
+    tab.drawn(article)
+    assert tab.page.locator(".leading").is_visible()
+    assert sentence in " ".join(tab.text(".leading").split())

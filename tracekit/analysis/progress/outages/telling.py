@@ -150,6 +150,9 @@ def _tell_beginning(period: Period) -> Sentence:
     if view.named(server.STOPPING)[at]:
         return f"{subject} was shut down.", at
 
+    if name != leader:
+        at = _choose_witness(period)
+        name = subject = period.writer(at)
     peers = _find_unreachable(period, at)
     if name != leader and (period.lacks_leader or leader in peers):
         text = f"{name} lost its leader {leader}".strip()
@@ -160,6 +163,15 @@ def _tell_beginning(period: Period) -> Sentence:
     else:
         text = f"{subject} said that it cannot serve"
     return (f"{text}, and could not reach {listed(sorted(peers))}." if peers else f"{text}."), at
+
+
+def _choose_witness(period: Period) -> int:
+    """Returns an outage's first event, or a later one if that server died before it could wait."""
+    attempts = period.attempts
+    early = attempts[period.time[attempts.at] < period.from_ns + DETECTION_NS]
+    if not len(early) or period.view.process[period.began] in early.server:
+        return period.began
+    return int(early.at[0])
 
 
 def _find_unreachable(period: Period, witness: int) -> set[str]:

@@ -30,6 +30,8 @@ export function findKeySteps({ steps, culprit }) {
 export function chooseView(finding, frame, article) {
   const isOnlyMeasured = "verdict" in article.dataset && !("turn" in article.dataset);
   if (isOnlyMeasured) return frame.findView("details");
+  const showsServers = finding.moment?.picture === "leaders" && finding.moment.rows;
+  if (showsServers) return frame.findView("picture");
   const hasMarks = finding.around?.some((mark) => mark.label);
   if (hasMarks || !frame.hasSteps(findKeySteps(finding))) return "lanes";
   return frame.findView("picture");
