@@ -29,6 +29,9 @@ class Obstacle(NamedTuple):
 
 MORE_LOGS = "give the logs of all servers, up to a later time"
 OPEN_OUTAGE = Obstacle.of("the logs end during an outage", MORE_LOGS)
+PARTIAL_OUTAGE = Obstacle.of(
+    "a server is not serving, and no log shows that the others are", MORE_LOGS
+)
 ERROR_LOOP = Obstacle.of(
     "errors repeat up to the end, and no work has finished since they began",
     "read the errors below; if they are harmless, add lines or a history that show work being done",
@@ -69,7 +72,7 @@ class Health(NamedTuple):
         if self.may_go_on and stall.state is not State.NOTED:
             names = listed(self.may_go_on)
             advice = f"This may be a minority that is cut off: {names} logged no outage."
-            return replace(stall, state=State.SUSPECTED, advice=advice)
+            stall = replace(stall, state=State.SUSPECTED, advice=advice)
         current = [outage for outage in self.outages if outage.is_open]
         if len(current) != 1:
             return stall

@@ -8,7 +8,13 @@ import numpy as np
 
 from tracekit.analysis.progress.lines.logs import Logs
 from tracekit.analysis.progress.lines.quotes import quote
-from tracekit.analysis.progress.obstacles import MORE_LOGS, OPEN_OUTAGE, Health, Obstacle
+from tracekit.analysis.progress.obstacles import (
+    MORE_LOGS,
+    OPEN_OUTAGE,
+    PARTIAL_OUTAGE,
+    Health,
+    Obstacle,
+)
 from tracekit.analysis.progress.outages.telling import Period, describe, tell
 from tracekit.analysis.progress.overdue import Overdue
 from tracekit.analysis.progress.story import Doubt
@@ -49,14 +55,12 @@ def find_health(logs: Logs, waits: Sequence[tuple[Doubt, Overdue]]) -> Health:
         if owners.isdisjoint(ending.view.names[code] for code in ending.waiting):
             if not is_tested and (doubt := ending.find_doubt()):
                 obstacles.append(Obstacle.of(doubt, MORE_LOGS))
-        elif survivors := _find_survivors(ending, logs):
-            may_go_on += survivors
-            sentence = "a server is not serving, and the others' logs cannot show that they are"
-            obstacles.append(Obstacle.of(sentence, MORE_LOGS))
-        else:
-            obstacles.append(OPEN_OUTAGE)
-            if ending.cluster.order.time is not None and len(obstacles) <= MAX_TOLD:
-                outages.append(_tell_open_outage(ending, logs))
+            continue
+        survivors = _find_survivors(ending, logs)
+        may_go_on += survivors
+        obstacles.append(PARTIAL_OUTAGE if survivors else OPEN_OUTAGE)
+        if ending.cluster.order.time is not None and len(obstacles) <= MAX_TOLD:
+            outages.append(_tell_open_outage(ending, logs, is_partial=bool(survivors)))
     obstacle = next(iter(obstacles), None)
     return Health(tuple(outages), _find_fatal_exit(logs), obstacle, tuple(may_go_on))
 
@@ -110,11 +114,12 @@ def _list_past(group: Leadership, time_of_row: Int64) -> Iterator[Period]:
             yield period
 
 
-def _tell_open_outage(ending: Ending, logs: Logs) -> Outage:
+def _tell_open_outage(ending: Ending, logs: Logs, *, is_partial: bool) -> Outage:
     last = ending.availability.outages[-1:]
     period = Period(
         ending.availability, last, ending.cluster.rows, ending.time, ending.cluster.name
     )
+    period.is_partial = is_partial
     waiting = [logs.of(ending.view.names[code]) for code in ending.waiting]
     period.to_ns = max([period.to_ns, *(log.find_last_time() for log in waiting if log)])
     return tell(period, logs)

@@ -56,13 +56,13 @@ class Period:
 
         is_role = ~self.view.named(server.NOT_SERVING)[self.attempts.at]
         self.lacks_leader = self.new >= 0 or bool(is_role.any())
-        if not self.lacks_leader and not self.is_partial:
+        if not self.lacks_leader:
             self.latest = self.began  # What its leader did sets no bound.
 
     @property
     def least_ns(self) -> int:
         """How long it lasted at least."""
-        return self.to_ns - int(self.time[self.latest])
+        return 0 if self.is_partial else self.to_ns - int(self.time[self.latest])
 
     @property
     def weight(self) -> int:
