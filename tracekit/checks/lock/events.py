@@ -16,6 +16,7 @@ from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
+from tracekit.vocabulary import server
 
 GRANT, KEEP, EXTEND, END = range(4)
 DECIDED = {
@@ -118,6 +119,22 @@ class Locks(Timeline):
         """Events that do not name their lock, although others do."""
         unnamed: Bool = ~self.present("lock.name") & self.present("lock.name").any()
         return unnamed
+
+    def skip_marks(self, at: Int64) -> Int64:
+        """Returns the last event up to each position that is not a server's mark, or -1.
+
+        A mark does not show that a holder was still running, since it may come after a restart.
+        """
+        if self.trace.names.isdisjoint(server.EVENTS):
+            return at
+        others = np.flatnonzero(~self.named(*server.EVENTS))
+        return np.append(others, -1)[np.searchsorted(others, at, side="right") - 1]
+
+    def is_first(self, at: Int64) -> Bool:
+        """Whether each event is the first of its process, apart from marks."""
+        previous = self.skip_marks(at - 1)
+        is_first: Bool = (previous < 0) | (self.process[previous] != self.process[at])
+        return is_first
 
     def doubt(self, vague: Int64) -> Statement | None:
         """Why these events, which name no lock or no holder, leave the verdict open.

@@ -83,11 +83,10 @@ class Holdings:
         )
         known = events[events.holding >= 0]
         ended = known[known.what == END]
-        unnoticed = locks.named("lock.lack")[ended.at] & ~locks.first[ended.at]
-        until = ended.at - unnoticed
-        self.ends = Ends.between(
-            until, ended.holding, ended.process, ended.since - unnoticed, until
-        )
+        unnoticed = locks.named("lock.lack")[ended.at] & ~locks.is_first(ended.at)
+        until = np.where(unnoticed, locks.skip_marks(ended.at - 1), ended.at)
+        since = np.where(unnoticed, until, ended.since)
+        self.ends = Ends.between(until, ended.holding, ended.process, since, until)
         self.ends = (self.ends + leases(locks, self.time, known) + self._stops(stops)).by("holding")
 
     def __len__(self) -> int:
@@ -175,7 +174,7 @@ class Holdings:
         all = self.all
         begins_late = locks.among(locks.gaps.late_starts)[all.process] | bool(all.begun.any())
         mask: Bool = all.begun | (
-            self.repeated & (all.process == all.holder) & ~(locks.first[all.at] & begins_late)
+            self.repeated & (all.process == all.holder) & ~(locks.is_first(all.at) & begins_late)
         )
         return mask
 

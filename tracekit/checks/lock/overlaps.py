@@ -260,8 +260,8 @@ def _last_events(holdings: Holdings, which: Int64) -> Int64:
     locks = holdings.locks
     at = holdings.all.at[which]
     starts = np.append(np.flatnonzero(locks.first | locks.kind(Kind.RESTART)), len(locks.rows))
-    last: Int64 = starts[np.searchsorted(starts, at, side="right")] - 1
-    return last
+    last = starts[np.searchsorted(starts, at, side="right")] - 1
+    return locks.skip_marks(last)
 
 
 def _claims_throughout(holdings: Holdings, which: Int64, at: Int64) -> Bool:
@@ -413,7 +413,7 @@ def _log_ends_first(holdings: Holdings, which: Int64, at: Int64, other: Int64) -
     """
     periods = holdings.all[which]
     locks = holdings.locks
-    last = (locks.execution.program_order.starts[1:] - 1)[periods.process]
+    last = locks.skip_marks(locks.execution.program_order.starts[periods.process + 1] - 1)
     ends = locks.among(locks.gaps.declared_ends)
     # A lease lasts even after a crash.
     leased = isin(which, holdings.ends.holding[~holdings.ends.recorded])
