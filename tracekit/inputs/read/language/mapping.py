@@ -25,10 +25,18 @@ if TYPE_CHECKING:
 LIBRARY = Path(__file__).parents[1] / "mappings" / "library"
 UNSAVED = Path("the draft")
 """What messages call a mapping that ``--from infer`` drafted."""
+SERVER = "@server"
+"""The column with the server that wrote a line."""
 MARK = "@mark"
 """The column with the verb that [servers.marks] gives a line."""
 RETRY = "still-not-serving"
-"""The mark that means ``not-serving``, unless the server last said that it serves."""
+"""The mark that means ``not-serving``, unless the server last said that it serves.
+
+A Sentinel aborts a failover if no replica fits, but also if the master has come back."""
+RECOVERY = "serving-again"
+"""The mark that means ``serving``, unless the server last said that it serves.
+
+A Patroni replica keeps saying that it follows a dead leader, until the leader's lease expires."""
 
 
 @immutable_value

@@ -20,6 +20,7 @@ from tracekit.inputs.parse.times.dates import parse_zone
 from tracekit.inputs.read.language.layout_parser import parse_layout
 from tracekit.inputs.read.language.mapping import (
     MARK,
+    RECOVERY,
     RETRY,
     Layout,
     MappingFile,
@@ -319,10 +320,10 @@ def _parse_servers(file: MappingText, raw: Mapping[str, Any], layout: Layout) ->
 
 def _events_of_marks() -> dict[str, str]:
     """Returns the name of the event that each verb of [servers.marks] stands for."""
-    from tracekit.vocabulary.server import EVENTS, NOT_SERVING
+    from tracekit.vocabulary.server import EVENTS, NOT_SERVING, SERVING
 
     names = {name.partition(".")[2].replace("_", "-"): name for name in EVENTS}
-    return names | {RETRY: NOT_SERVING}
+    return names | {RETRY: NOT_SERVING, RECOVERY: SERVING}
 
 
 def _parse_marks(file: MappingText, table: Any) -> tuple[Template, ...]:

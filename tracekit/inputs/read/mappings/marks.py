@@ -6,14 +6,16 @@ rows only after the other rows have their servers, so they change nothing about 
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.arrays import Bool, Int64, order_by, unique
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read import authors
-from tracekit.inputs.read.language.mapping import MARK, RETRY, MappingFile
+from tracekit.inputs.read.language.mapping import MARK, RECOVERY, RETRY, SERVER, MappingFile
 from tracekit.inputs.read.language.message_templates import (
     MEANING,
     UNFITTED,
@@ -21,6 +23,7 @@ from tracekit.inputs.read.language.message_templates import (
     apply_templates,
 )
 from tracekit.inputs.read.language.patterns import any_found_in
+from tracekit.inputs.read.mappings.own_lines import OwnLines
 from tracekit.inputs.read.tables.table import LogTable
 
 
@@ -46,7 +49,49 @@ def find_marks(texts: pa.Array, mapping: MappingFile) -> LogTable:
     return LogTable(places + 1, marked, columns).select(columns[MARK].present)
 
 
-def nearest_server(server: Int64, log: Int64, line: Int64, time: Int64) -> Int64:
+def assign_marks(
+    marks: LogTable, named: LogTable, own: OwnLines, name_log: Callable[..., str]
+) -> None:
+    """Gives each mark its `SERVER`, and that server's ``@only.X``.
+
+    Parameters
+    ----------
+    named: the rows that show who wrote them.
+    name_log: makes up a name for a log in which no row does.
+    """
+    table = _stack(named, marks)
+    is_mark = table.column(MARK).present
+    names = list(dict.fromkeys(table.column(SERVER).labels))
+    known = distinct_codes(table.column(SERVER))
+    time = own.time_of(table.lines)
+    log = own.log_of(table.lines)
+    pid = distinct_codes(table.column("pid")) + 1
+    process = log * (int(pid.max()) + 1) + pid
+
+    # Other marks are asked first, since a mapping may give a part of a server its own name.
+    of_marks = np.where(is_mark, known, -1)
+    server = known
+    for witnesses, scope in ((of_marks, process), (known, process), (known, log)):
+        nearest = _nearest_server(witnesses, scope, table.lines, time)
+        server = np.where(server < 0, nearest, server)
+
+    unnamed = unique(log[is_mark & (server < 0)]).tolist()
+    is_only = len(unnamed) == 1
+    for number, unnamed_log in enumerate(unnamed, len(names) + 1):
+        rows = log == unnamed_log
+        server[rows] = len(names)
+        names.append(name_log(table.lines[rows][0], number, names, is_only=is_only))
+
+    row_of_server = np.full(len(names) + 1, -1)
+    row_of_server[server[~is_mark]] = np.arange(len(named))
+    server = server[is_mark]
+    for path, values in table.columns.items():
+        if path.startswith("@only."):
+            marks.columns[path] = values.take(row_of_server[server])
+    marks.columns[SERVER] = Values.of_texts(pa.array(names, pa.string()).take(server))
+
+
+def _nearest_server(server: Int64, log: Int64, line: Int64, time: Int64) -> Int64:
     """Gives each row without a server that of a row above or below it in the same log.
 
     Of the two, the one that is nearer in time decides. A server of -1 is unknown.
@@ -60,32 +105,57 @@ def nearest_server(server: Int64, log: Int64, line: Int64, time: Int64) -> Int64
     return np.append(server, -1)[nearest][np.argsort(order)]
 
 
-def are_idle_retries(marks: LogTable, server: Int64, time: Int64) -> Bool:
-    """Returns the rows of `RETRY` that a server wrote while it had no reason to complain.
+def drop_redundant_marks(marks: LogTable, own: OwnLines) -> LogTable:
+    """Drops the marks that an overlapping excerpt repeats, and those whose condition fails."""
+    server = distinct_codes(marks.column(SERVER))
+    texts = Values.of_texts(marks.texts).codes
+    keys = server * len(texts) + texts
+    _, first, copy_of = np.unique(keys, return_index=True, return_inverse=True)
+    log = own.log_of(marks.lines)
+    is_repeated = log != log[first][copy_of]
 
-    A Sentinel aborts a failover if no replica fits, but also if the master has come back.
-    """
-    verb = marks.column(MARK)
+    is_conditional = marks.column(MARK).among((RETRY, RECOVERY))
+    is_idle = is_conditional & _was_serving(marks, server, own)
+    return marks.select(~is_repeated & ~is_idle)
+
+
+def _was_serving(marks: LogTable, server: Int64, own: OwnLines) -> Bool:
+    """Returns the marks before which their server last said that it serves."""
     group = marks.column("group")
     owner = server * (len(group.labels) + 1) + group.codes + 1
-    order = order_by(owner, time)
-    is_serving = verb.among(("serving",))[order]
-    is_not_serving = verb.among(("not-serving",))[order]
+    order = order_by(owner, own.time_of(marks.lines), marks.lines * own.direction)
+    verb = marks.column(MARK).take(order)
+    is_serving = verb.among(("serving", RECOVERY))
+    is_not_serving = verb.among(("not-serving", "started", "stopping", "fatal"))
     latest, _ = authors.neighbours(is_serving | is_not_serving, owner[order])
-    was_serving = np.append(is_serving, False)[latest]
-    return verb.among((RETRY,)) & was_serving[np.argsort(order)]
+    serves_after = np.append(is_serving, False)[latest]
+    has_predecessor = np.diff(owner[order], prepend=-1) == 0
+    served_before: Bool = np.roll(serves_after, 1) & has_predecessor
+    return served_before[np.argsort(order)]
 
 
-def interleave(is_mark: Bool, server: Int64, time: Int64, line: Int64) -> Int64:
-    """Returns the order that puts each mark among its server's rows, and moves no other row."""
-    by_time = order_by(server, time, line)
+def insert_marks(rows: LogTable, marks: LogTable, own: OwnLines) -> LogTable:
+    """Puts each mark among its server's rows, and moves no other row."""
+    table = _stack(rows, marks)
+    is_mark = table.column(MARK).present
+    server = distinct_codes(table.column(SERVER))
+    by_time = order_by(server, own.time_of(table.lines), table.lines * own.direction)
     above, below = authors.neighbours(~is_mark[by_time], server[by_time])
     beside = np.where(above >= 0, above, below)
     position = np.append(by_time, len(by_time))[beside]
-    return by_time[order_by(position)]
+    return table.take(by_time[order_by(position)])
 
 
-def stack(upper: LogTable, lower: LogTable) -> LogTable:
+def distinct_codes(values: Values) -> Int64:
+    """One code for each distinct string, in the order of the labels; -1 where absent."""
+    numbers = {label: number for number, label in enumerate(dict.fromkeys(values.labels))}
+    codes: Int64 = np.array([*(numbers[label] for label in values.labels), -1], np.int64)[
+        values.codes
+    ]
+    return codes
+
+
+def _stack(upper: LogTable, lower: LogTable) -> LogTable:
     """Returns the rows of one table, followed by those of another."""
     is_upper = np.arange(len(upper) + len(lower)) < len(upper)
     columns = {}

@@ -22,23 +22,23 @@ from tracekit.inputs.parse.times.stamps import find_stamps
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read import authors
 from tracekit.inputs.read.accounts.ledger import Ledger
-from tracekit.inputs.read.language.mapping import MARK
+from tracekit.inputs.read.language.mapping import SERVER
 from tracekit.inputs.read.language.message_templates import MEANING, UNFITTED
 from tracekit.inputs.read.mappings.account import ApplySources
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.mappings.marks import (
-    are_idle_retries,
+    assign_marks,
+    distinct_codes,
+    drop_redundant_marks,
     find_marks,
-    interleave,
-    nearest_server,
-    stack,
+    insert_marks,
 )
+from tracekit.inputs.read.mappings.own_lines import OwnLines
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
-SERVER = "@server"
 TIME = "@time"
 PAUSE = "@pause"
 LOGGER = "raft_logger"
@@ -106,12 +106,7 @@ class Servers:
         is_own[table.lines[is_understood] - 1] = True
         own_lines = np.flatnonzero(is_own)
         self.stamps = find_stamps(ledger.texts.take(own_lines))
-        self.own_lines = own_lines + 1
-        self.marks = marks.select(isin(marks.lines, self.own_lines[self.stamps.present]))
-
-        # The newest line may come first, as in a search's results.
-        steps = np.diff(self.stamps.ns)
-        self.direction = -1 if (steps < 0).sum() > 2 * (steps > 0).sum() + 2 else 1
+        self.marks = marks.select(isin(marks.lines - 1, own_lines[self.stamps.present]))
 
         # The other lines may name a server, or separate two logs.
         other_lines = np.flatnonzero(~is_own)
@@ -121,10 +116,11 @@ class Servers:
         is_break = numbers_of(pc.match_substring_regex(other_texts, authors.BREAK))
         self.breaks = other_lines[is_break] + 1
         del other_texts
+        self.own = OwnLines(own_lines + 1, self.stamps, list(self.captions))
 
         ledger.ignore(table.lines[~is_unknown])
         self.table = table.take(np.flatnonzero(is_understood))
-        self.stamp = self._stamp_of(self.table.lines)
+        self.stamp = self.own.stamp_of(self.table.lines)
         self.piece = np.zeros(len(self.table), np.int64)
 
     def assign(self, apply: ApplySources) -> LogTable:
@@ -135,14 +131,14 @@ class Servers:
         elif len(self.marks) and not self.ledger.counts.get(UNKNOWN_LINE):
             named = self.table
             named.columns[SERVER] = self._stated_names(named, apply)
-            self._look_around(self._log_of(named.lines))
+            self._look_around(self.own.log_of(named.lines))
             self._keep(np.zeros(len(named), np.bool_))
         else:
             self.ledger.refuse_undecoded(self.path)
             raise self._no_events()
 
         self._add_marks(named, apply)
-        texts, unit = self.stamps.written(self._stamp_of(self.table.lines))
+        texts, unit = self.stamps.written(self.own.stamp_of(self.table.lines))
         self.table.columns[TIME] = Values.of_texts(texts)
         changes = self.guesses.with_options("time_ns", unit=unit, optional=True)
         self.guesses.mapping = replace(self.guesses.mapping, **changes)
@@ -179,61 +175,13 @@ class Servers:
 
     def _add_marks(self, named: LogTable, apply: ApplySources) -> None:
         """Puts the marks among the rows. `named` has the rows that show who wrote them."""
-        marks = self.marks
-        if not len(marks):
+        if not len(self.marks):
             return
-        marks.columns[SERVER] = self._stated_names(marks, apply)
-        server = self._assign_marks(named)
-
-        # Excerpts may overlap.
-        texts = Values.of_texts(marks.texts).codes
-        keys = server * len(texts) + texts
-        _, first, copy_of = np.unique(keys, return_index=True, return_inverse=True)
-        log = self._log_of(marks.lines)
-        is_repeated = log != log[first][copy_of]
-        is_idle = are_idle_retries(marks, server, self._time_of(marks.lines))
-        marks = marks.select(~is_repeated & ~is_idle)
-
+        self.marks.columns[SERVER] = self._stated_names(self.marks, apply)
+        assign_marks(self.marks, named, self.own, self._name_piece)
+        marks = drop_redundant_marks(self.marks, self.own)
         self.ledger.reclaim(marks.lines)
-        table = stack(self.table, marks)
-        is_mark = table.column(MARK).present
-        server = _codes(table.column(SERVER))
-        time = self._time_of(table.lines)
-        self.table = table.take(interleave(is_mark, server, time, table.lines * self.direction))
-
-    def _assign_marks(self, named: LogTable) -> Int64:
-        """Gives each mark its `SERVER`, and that server's ``@only.X``. Returns the servers' codes."""
-        table = stack(named, self.marks)
-        is_mark = table.column(MARK).present
-        names = list(dict.fromkeys(table.column(SERVER).labels))
-        known = _codes(table.column(SERVER))
-        time = self._time_of(table.lines)
-        log = self._log_of(table.lines)
-        pid = _codes(table.column("pid")) + 1
-        process = log * (int(pid.max()) + 1) + pid
-
-        # Other marks are asked first, since a mapping may give a part of a server its own name.
-        of_marks = np.where(is_mark, known, -1)
-        server = known
-        for witnesses, scope in ((of_marks, process), (known, process), (known, log)):
-            nearest = nearest_server(witnesses, scope, table.lines, time)
-            server = np.where(server < 0, nearest, server)
-
-        unnamed = unique(log[is_mark & (server < 0)]).tolist()
-        is_only = len(unnamed) == 1
-        for number, unnamed_log in enumerate(unnamed, len(names) + 1):
-            rows = log == unnamed_log
-            server[rows] = len(names)
-            names.append(self._name_piece(table.lines[rows][0], number, names, is_only=is_only))
-
-        row_of_server = np.full(len(names) + 1, -1)
-        row_of_server[server[~is_mark]] = np.arange(len(named))
-        server = server[is_mark]
-        for path, values in table.columns.items():
-            if path.startswith("@only."):
-                self.marks.columns[path] = values.take(row_of_server[server])
-        self.marks.columns[SERVER] = Values.of_texts(pa.array(names, pa.string()).take(server))
-        return server
+        self.table = insert_marks(self.table, marks, self.own)
 
     def _no_events(self) -> TracekitError:
         name = self.guesses.mapping.name
@@ -260,24 +208,10 @@ class Servers:
         self.stamp = self.stamp[rows]
         self.piece = self.piece[rows]
 
-    def _stamp_of(self, lines: Int64) -> Int64:
-        """Returns the index in `stamps` of some of the system's own lines."""
-        return np.searchsorted(self.own_lines, lines)
-
-    def _time_of(self, lines: Int64) -> Int64:
-        return self.stamps.ns[self._stamp_of(lines)]
-
-    def _log_of(self, lines: Int64) -> Int64:
-        """Numbers the pasted logs. One starts at each caption, and where the time goes back."""
-        jumps_back = authors.goes_back(self.stamps.ns[:: self.direction], authors.SECOND)
-        log_of_stamp = np.cumsum(jumps_back)[:: self.direction]
-        captions_above = np.searchsorted(list(self.captions), lines)
-        return log_of_stamp[self._stamp_of(lines)] + self.direction * captions_above
-
     def _cut(self) -> None:
         """Starts a piece for each pasted log, and per process id or logger."""
-        self.piece = self._log_of(self.table.lines)
-        self._keep(np.arange(len(self.table))[:: self.direction])
+        self.piece = self.own.log_of(self.table.lines)
+        self._keep(np.arange(len(self.table))[:: self.own.direction])
 
         # Among the lines about elections, a smaller step back already starts a piece.
         meaning = self.table.column(MEANING)
@@ -289,7 +223,7 @@ class Servers:
         self.piece += np.cumsum(starts_piece)
 
         # Number the pairs of a piece and a process id. The code -1, for no id, needs room too.
-        pid = _codes(self.table.column("pid").or_else(self.table.column(LOGGER)))
+        pid = distinct_codes(self.table.column("pid").or_else(self.table.column(LOGGER)))
         pid_count = int(pid.max()) + 2
         self.piece = factorize((self.piece - self.piece.min()) * pid_count + pid)[1]
         self._keep(order_by(self.piece))
@@ -335,7 +269,9 @@ class Servers:
             & ~isin(self.piece, self.piece[stated.present])
         )
         _, first, piece = np.unique(self.piece[starts], return_index=True, return_inverse=True)
-        lock = _codes(self.table.column("lock"))[starts]  # A process may stand for several locks.
+        lock = distinct_codes(self.table.column("lock"))[
+            starts
+        ]  # A process may stand for several locks.
         again = starts[(lock == lock[first][piece]) & (starts != starts[first][piece])]
         if len(again) and self.rules.reading == authors.APART:
             self.piece = self.piece + np.searchsorted(again, np.arange(len(self.piece)), "right")
@@ -359,7 +295,7 @@ class Servers:
         run = self.piece + np.cumsum(meaning.among((START,)))
 
         for name, column in self.rules.once.items():
-            key = _codes(self.table.column(column))
+            key = distinct_codes(self.table.column(column))
             rows = np.flatnonzero(meaning.among((name,)) & (key >= 0))
             # A line may be shipped twice.
             _, first_copies = np.unique(texts[rows], return_index=True)
@@ -372,7 +308,7 @@ class Servers:
             is_unclear_cut |= (cuts > 0) & (self.of_locks | follows_closely)
             self.piece = self.piece + np.cumsum(cuts)
 
-        has_names = _rows_around("@several", _codes(stated), uncut) >= 0
+        has_names = _rows_around("@several", distinct_codes(stated), uncut) >= 0
         # A cut may leave all the names on one side.
         has_names &= isin(self.piece, self.piece[stated.present])
         mixed = isin(uncut, uncut[is_unclear_cut]) & ~is_once & ~stated.present & ~has_names
@@ -384,7 +320,7 @@ class Servers:
         # A break outweighs any pause.
         follows_break = np.diff(np.searchsorted(self.breaks, self.table.lines), prepend=0) != 0
         time = self.time + np.minimum(np.cumsum(follows_break), MAX_BREAKS) * DAY
-        writers = authors.find_authors(_codes(stated), self.piece, time)
+        writers = authors.find_authors(distinct_codes(stated), self.piece, time)
         writers = replace(writers, doubtful=writers.doubtful | mixed)
         has_meaning = self.table.column(MEANING).present
         doubtful = writers.doubtful & has_meaning
@@ -473,13 +409,13 @@ class Servers:
             where, _, name = path.partition(".")
             if where in prefixes:
                 values = self.table.column(name).take(order)
-                rows = _rows_around(prefixes[where], _codes(values), owner)
+                rows = _rows_around(prefixes[where], distinct_codes(values), owner)
                 self.table.columns[path] = values.take(rows).only(rows >= 0).take(back)
 
     def _look_around_in_groups(self, groups: Values) -> None:
         """Adds ``@before_in_group.X`` and the like, as a server has a role in each Raft group."""
         server = self.table.columns[SERVER].codes.astype(np.int64)
-        group = _codes(groups) + 1
+        group = distinct_codes(groups) + 1
         self._look_around(server * (len(groups.labels) + 1) + group, "_in_group")
 
     def _skip_unsaved_terms(self) -> None:
@@ -566,15 +502,6 @@ def _is_prose(table: LogTable) -> Bool:
         prose &= bool(len(others)) and find_stamps(table.texts.take(others)).present.mean() > 0.5
     is_prose: Bool = prose
     return is_prose
-
-
-def _codes(values: Values) -> Int64:
-    """One code for each distinct string, in the order of the labels; -1 where absent."""
-    numbers = {label: number for number, label in enumerate(dict.fromkeys(values.labels))}
-    codes: Int64 = np.array([*(numbers[label] for label in values.labels), -1], np.int64)[
-        values.codes
-    ]
-    return codes
 
 
 def _rows_around(where: str, codes: Int64, owner: Int64) -> Int64:

@@ -29,7 +29,7 @@ RATIS = {
     "elm@group-0B: changes role from      null to LISTENER at term 4 for start": "state group=0B term=4 role=follower",
 }  # fmt: skip
 HASHICORP = {
-    "initial configuration: index=0 servers=[]": "bootstrap",
+    "initial configuration: index=0 servers=[]": "bootstrap; server.started",
     'entering follower state: follower="Node at elm:1 [Follower]" leader-address= leader-id=': "state role=follower",
     'entering candidate state: node="Node at elm:1 [Candidate]" term=2': "state term=2 role=pre-candidate",
     "pre-vote granted: from=yew term=2 tally=2": "",
@@ -41,7 +41,7 @@ HASHICORP = {
     "election won: term=2 tally=2": "become_leader term=2 role=leader",
     'entering leader state: leader="Node at elm:1 [Leader]"': "state term=2 role=leader",
     "rejecting vote request since we have a leader: from=yew leader=elm:1": "",
-    "initial configuration: index=1 servers=[]": "",
+    "initial configuration: index=1 servers=[]": "server.started",
 }
 RAFT_RS = {
     '"became follower at term 0"]': "become_follower group=4 role=follower",
@@ -102,7 +102,8 @@ ELASTICSEARCH = {
     "elected-as-master ([1] nodes joined), term: 1, version: 1, delta: master node changed "
     "{previous [], current [{elm}{Qx7}{a}]}": "learn_leader term=1 leader=Qx7",
     f"cluster UUID set to [{UUID}]": f"state cluster={UUID}",
-    "master node changed {previous [{elm}{Qx7}{a}], current []}, term: 1, version: 4, reason: x": "",
+    "master node changed {previous [{elm}{Qx7}{a}], current []}, term: 1, version: 4, reason: x":
+        "server.not_serving",
     f"cluster UUID [{UUID}]": f"state cluster={UUID}",
     f"this node is locked into cluster UUID [{UUID}] but a setting remains": "",
     "failing [elected-as-master ([2] nodes joined)]: failed to commit cluster state version [5]": "",
@@ -155,7 +156,8 @@ MONGODB = {
     mongodb("VoteRequester(term 1 dry run) received a yes vote from box:1; response"): "",
     mongodb("VoteRequester processResponse", term=1, dryRun=False, failReason="failed"): "",
     mongodb("Election succeeded, assuming primary role", term=1): "become_leader group=rs term=1",
-    mongodb("Transition to primary complete", term=1): "state group=rs term=1 role=leader",
+    mongodb("Transition to primary complete", term=1):
+        "state group=rs term=1 role=leader; server.serving group=rs",
     mongodb("Updating term", oldTerm=1, newTerm=2): "state group=rs term=2",
     ballot(True, True): "",
     ballot(False, False): "",

@@ -44,7 +44,8 @@ def test_each_line_makes_its_event_or_none(system: str, tmp_path: Path) -> None:
     path.write_text(
         lines(layout, *(f"{second} {message}" for second, message in enumerate(meanings)))
     )
-    assert events_of(path, system) == [event for event in meanings.values() if event]
+    expected = [event for events in meanings.values() if events for event in events.split("; ")]
+    assert events_of(path, system) == expected
     assert tracekit.analyze(path).exit_code == 0
 
 

@@ -10,6 +10,7 @@ from functools import reduce
 
 import numpy as np
 import pyarrow as pa
+from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Assumed
@@ -198,11 +199,7 @@ class Timeline:
             times if present.all() else np.where(present, times, any_time)
             for times, present in columns
         ]
-        self.process = tables[-1]["process"].codes[self.rows]
-        for table in tables[:-1]:
-            self.process = np.where(
-                self.process < 0, table["process"].codes[self.rows], self.process
-            )
+        self.process = _process_codes(tables)[self.rows]
         self.has_moved = False
 
     def settle(self) -> None:
@@ -426,6 +423,16 @@ class Timeline:
             took = numbers(operation["duration"])[self.rows]
             times = [times[0], times[0] + (took if "start" in operation else -took)]
         return reduce(np.minimum, times), reduce(np.maximum, times)
+
+
+def _process_codes(tables: Sequence[Mapping[str, Values]]) -> NDArray[np.int32]:
+    """Returns the process of each row, as a code that means the same in all tables."""
+    of_last = tables[-1]["process"]
+    process = reduce(Values.or_else, (table["process"] for table in tables[:-1]), of_last)
+    if process is of_last:
+        return process.codes
+    names = Values.of_texts(pa.array(process.labels, pa.string()))
+    return np.append(names.codes, np.int32(-1))[process.codes]
 
 
 def _needs_real_time(table: Mapping[str, Values]) -> bool:
