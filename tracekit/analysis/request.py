@@ -33,11 +33,12 @@ from tracekit.results import CheckResult, Verdict
 from tracekit.trace.accounts import Account
 from tracekit.trace.guesses import Guess
 from tracekit.trace.parquet import UNDECLARED
-from tracekit.trace.run import DEFAULTS, NAMED_ONLY, PROGRESS, names_check
+from tracekit.trace.run import DEFAULTS, LEADERS_SERVE, NAMED_ONLY, PROGRESS, names_check
 from tracekit.trace.trace import Trace
 
 STRICT = ("partition.contiguous", "partition.producer")
 """The rules that apply only if they are claimed. A full name in ``--check`` counts as a claim."""
+ELECTION_SAFETY = "raft.election-safety"
 
 
 @immutable
@@ -149,10 +150,11 @@ class Request:
         """Whether a required check is undecided for a reason that must not count against the run."""
         if name in self.named:
             return False
-        if self.progress and name == ladder.LINEARIZABLE and name not in self.asked:
-            is_undecided = result.verdict is Verdict.UNKNOWN
-            if is_undecided and _has_calls_without_model(execution):
+        if self.progress and name not in self.asked and result.verdict is Verdict.UNKNOWN:
+            if name == ladder.LINEARIZABLE and _has_calls_without_model(execution):
                 return True  # They were recorded only to see whether they end.
+            if name == ELECTION_SAFETY and _needed_no_election(execution):
+                return True
         return is_excused(name, result, execution)
 
     def guesses(self, name: str, execution: Execution) -> tuple[Guess, ...]:
@@ -177,6 +179,15 @@ class Request:
         if run.claims is not None and not _keeps_default(run.claims, candidate.name):
             return False
         return not candidate.measured or candidate.declared(execution)
+
+
+def _needed_no_election(execution: Execution) -> bool:
+    """Whether a system that votes only during a failover, such as Sentinel, shows no candidate."""
+    trace = execution.trace
+    if trace.run.other.get(LEADERS_SERVE) is not False:
+        return False
+    has_elections = not trace.names.isdisjoint(("raft.become_candidate", "raft.become_leader"))
+    return not has_elections and not any(account.not_understood for account in trace.accounts)
 
 
 def _has_calls_without_model(execution: Execution) -> bool:
@@ -373,6 +384,8 @@ def _unmet_claims(
         left_out = NAMED_ONLY - checks  # That such a check applies does not meet the claim.
         families = {_family(name) for name in applicable - left_out}
         if claim in (DEFAULTS, PROGRESS):
+            continue
+        if request.progress and claim == ELECTION_SAFETY and _needed_no_election(execution):
             continue
         if not checks:
             why = Statement(

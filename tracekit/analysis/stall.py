@@ -128,6 +128,7 @@ class Outage:
     summary: a few words, such as ``no leader``.
     from_ns, to_ns: the first sign of it, and its end or else the end of the logs.
     least_ns: a lower bound, if the cluster may have served for some time after `from_ns`.
+    may_be_longer: whether `from_ns` is only when a server noticed it, as after a timeout.
     is_open: whether it lasts to the end of the logs.
     event, source: where it began.
     clock_offset_ns: added to a time, it gives the time of day in the log. Only the outages that
@@ -142,6 +143,7 @@ class Outage:
     is_open: bool
     event: str
     source: str | None
+    may_be_longer: bool = False
     clock_offset_ns: int | None = None
     notes: tuple[Note, ...] = ()
     quotes: tuple[Quote, ...] = ()

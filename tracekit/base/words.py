@@ -78,9 +78,19 @@ def duration(ns: int) -> str:
     return f"{ns / size:,.0f} {unit}" if abs(ns) >= 1000 * size else f"{ns / size:.4g} {unit}"
 
 
+def long_duration(ns: int) -> str:
+    """A time with three significant digits, in a unit of up to a day: ``31.2 s``, ``19.8 h``."""
+    for unit, seconds in (("days", 86_400), ("h", 3_600), ("min", 60)):
+        number = float(f"{ns / seconds / 1e9:.3g}")
+        if number >= 3:
+            return f"{number:,g} {unit}"
+    return duration(int(float(f"{ns:.3g}")))
+
+
 def duration_between(least_ns: int, most_ns: int) -> str:
     """A time of which only bounds may be known: ``31.2 s``, ``up to 9 s``, ``2 s to 9 s``."""
-    least, most = (duration(int(float(f"{ns:.3g}"))) for ns in (least_ns, most_ns))
+    least = long_duration(least_ns)
+    most = long_duration(most_ns)
     if least_ns >= 0.8 * most_ns:
         return most
     return f"{least} to {most}" if least_ns > 0 else f"up to {most}"

@@ -7,7 +7,7 @@ from datetime import date, timedelta
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import LONG_OUTAGE_NS, MAX_OUTAGES, Outage, Stall
-from tracekit.base.words import clean, count, duration_between, time_of_day, wrapped
+from tracekit.base.words import clean, count, duration_between, long_duration, time_of_day, wrapped
 from tracekit.report.finding import LABEL, Style
 from tracekit.report.stall import describe_note, describe_quote
 from tracekit.results import Verdict
@@ -65,6 +65,10 @@ def state_outage(outage: Outage, shown: Sequence[Outage]) -> str:
     period = began if began == ended else f"{began} to {ended}"
     length = duration_between(outage.least_ns, outage.duration_ns)
     if not outage.is_open:
+        if not outage.duration_ns:  # The clock is too coarse, or only one line shows it.
+            return f"{period}: {outage.summary}"
+        if outage.may_be_longer and length == long_duration(outage.duration_ns):
+            length = f"at least {long_duration(outage.least_ns)}"
         return f"{period} ({length}): {outage.summary}"
     if began == ended:
         return f"from {began}, where the logs end: {outage.summary}"

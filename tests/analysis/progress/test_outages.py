@@ -167,7 +167,9 @@ def test_an_outage_has_the_times_of_day_in_its_log(tmp_path, stamp):
     cluster.restart_majority(30)
     write(tmp_path, cluster.lines, stamp)
     output = printed(tmp_path)
-    assert "OUTAGE 09:01:01 to 09:01:30 (29.6 s): no leader n3 lost its leader n1." in output
+    assert (
+        "OUTAGE 09:01:01 to 09:01:30 (at least 29.6 s): no leader n3 lost its leader n1." in output
+    )
     assert "30 × n3 ERROR connection refused" in output
     assert "n1 and n2 started again at 09:01:30, and n3 won term 32." in output
 
@@ -182,6 +184,35 @@ def test_of_many_outages_the_longest_is_told(tmp_path):
     output = printed(tmp_path)
     assert output.count("connection refused") == output.count("59 × ") == 1
     assert "and 3 other outages" in output
+
+
+def test_a_cluster_that_was_killed_as_a_whole_may_have_been_down_all_along(tmp_path):
+    cluster = Cluster()
+    cluster.now += 60
+    cluster.say("boots", *SERVERS)
+    cluster.elect("n2")
+    (outage,) = check(write(tmp_path, cluster.lines)).outages
+    assert outage.least_ns < 10**9 < 60 * 10**9 < outage.duration_ns
+    assert "last sign of service" in outage.notes[0].text
+
+
+def test_a_leader_that_cannot_serve_dates_the_outage(tmp_path):
+    cluster = Cluster()
+    for _ in range(5):
+        cluster.say("turns clients away", "n1")
+        cluster.now += 10
+    cluster.elect("n1")
+    result = check(write(tmp_path, cluster.lines))
+    (outage,) = result.outages
+    assert round(outage.least_ns / 1e9) == 50
+    assert result["timing.leaders"].facts["totals"]["without leader, ns"] == outage.least_ns
+
+
+def test_an_earlier_restart_does_not_hide_an_outage(tmp_path):
+    steps = ["is open", "boots", "turns clients away", "is open"]
+    lines = [(40 * k, f"{name} {words}") for k, words in enumerate(steps) for name in SERVERS]
+    (outage,) = check(write(tmp_path, lines), MARKS).outages
+    assert outage.least_ns == 40 * 10**9
 
 
 def test_one_follower_that_waits_gives_only_an_upper_bound(tmp_path):
@@ -244,11 +275,13 @@ def test_marks_alone_decide_about_a_server(tmp_path, story, verdict, stamp):
         ("ERROR cannot write the journal", 100, "unknown"),
         ("ERROR cannot write the journal", 0, "holds"),
         ("ERROR connection refused by n1", 100, "holds"),
+        ("ERROR no address for n1; ERROR connection refused by n1", 100, "holds"),
+        ("ERROR no address for n3; ERROR connection refused by n1", 100, "unknown"),
     ],
 )
 def test_only_a_new_loop_of_errors_blocks_a_pass(tmp_path, error, began, verdict):
     cluster = Cluster()
     cluster.now = 90
     cluster.elect("n2", dead="n1")
-    errors = [(second, f"n2 {error}") for second in range(began, 160, 2)]
+    errors = [(second, f"n2 {one}") for second in range(began, 160, 2) for one in error.split("; ")]
     assert check(write(tmp_path, sorted(cluster.lines + errors)))["progress"].verdict == verdict

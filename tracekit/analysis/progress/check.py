@@ -85,7 +85,11 @@ def _search(result: RunResult, execution: Execution, is_asked: bool) -> RunResul
     from tracekit.analysis.progress.search import search
 
     progress = search(execution, is_asked=is_asked, is_judged=is_judged, summary=result.log_summary)
-    return add_progress(result, progress, is_asked)
+    result = add_progress(result, progress, is_asked)
+    has_story = result.stall is not None and result.stall.kind != "errors"
+    if not is_judged and result.verdict is Verdict.HOLDS and not has_story:
+        return replace(result, stall=None, log_summary=None)  # They stood in for a verdict.
+    return result
 
 
 def add_progress(result: RunResult, progress: Progress, is_asked: bool) -> RunResult:

@@ -64,8 +64,13 @@ def find_blocking_loops(logs: Logs, finished: int, cut_off: Collection[str]) -> 
     """
     shapes: set[str] = set()
     for log in map(logs.named, logs.texts):
-        loops = _find_loops(log, finished, LASTING_NS, cut_off)
-        shapes.update(loop.shape for loop in loops if not _is_about_minority(loop, logs.trace))
+        loops = list(_find_loops(log, finished, LASTING_NS, cut_off))
+        unanswered = [loop for loop in loops if _is_about_minority(loop, logs.trace)]
+        absent = {peer for loop in unanswered for peer in _find_peers(loop, logs.trace)}
+        for loop in loops:
+            peers = _find_peers(loop, logs.trace)
+            if loop not in unanswered and not (peers and peers <= absent):
+                shapes.add(loop.shape)
     return shapes
 
 
@@ -73,14 +78,18 @@ def _is_about_minority(loop: Loop, trace: Trace) -> bool:
     """Whether errors only say that fewer than half of the servers do not answer."""
     if not all(re.search(words.NO_CONTACT, line) for line in loop.examples):
         return False
-    is_real = is_of_real_servers(trace)
-    names = (re.sub(r"\d+$", r"\\d+", re.escape(name)) for name in trace.processes)
-    any_peer = ADDRESS if is_real else rf"\b(?:{'|'.join(dict.fromkeys(names))})\b"
-    # A line names its writer first, if at all.
-    peers = {peer for line in loop.examples for peer in re.findall(any_peer, line)[-1:]}
-    if not is_real and (not peers or peers == set(trace.processes)):
+    peers = _find_peers(loop, trace)
+    if not is_of_real_servers(trace) and (not peers or peers == set(trace.processes)):
         return False  # It may be about a database, say.
     return 2 * len(peers) < max(len(trace.processes), 3)
+
+
+def _find_peers(loop: Loop, trace: Trace) -> set[str]:
+    """Returns the names or addresses of the servers that some errors are about."""
+    names = dict.fromkeys(re.sub(r"\d+$", r"\\d+", re.escape(name)) for name in trace.processes)
+    any_peer = ADDRESS if is_of_real_servers(trace) else rf"\b(?:{'|'.join(names)})\b"
+    # A line names its writer first, if at all.
+    return {peer for line in loop.examples for peer in re.findall(any_peer, line)[-1:]}
 
 
 def _find_loops(

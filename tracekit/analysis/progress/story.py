@@ -58,7 +58,7 @@ ADVICE = {
     Doubt.LOOPING: "If the test cut off {name}, describe that line (=> disconnect).",
     Doubt.SILENT: IF_STOPPED,
     Doubt.UNDESCRIBED: "To be sure, describe the line in which {line}.",
-    Doubt.FAILING: "The latest attempts all failed. Record for longer, to see if one succeeds.",
+    Doubt.FAILING: "The latest attempts all failed, but a later one might still have succeeded.",
     Doubt.SHORT: "The log ends too soon to say that the run is stuck.",
     Doubt.LAPSED: "That leader was replaced, so the protocol may drop its work.",
     Doubt.UNREACHED: IF_STOPPED,

@@ -176,33 +176,48 @@ class Availability:
         trouble = self._find_first(self._is_trouble, gaps.start, gaps.stop)
         is_at_edge = gaps.is_open | (gaps.served < 0)
         is_down = (gaps.new >= 0) | ((trouble >= 0) & is_at_edge)
+        affects_most = self._affects_most()
+        # After their restarts, servers need a moment to find each other.
+        waits_long = (trouble >= 0) & (self.time[gaps.at] - self.time[trouble] > DETECTION_NS)
+        is_down |= affects_most & waits_long
         surprise = self._find_first(self._is_surprise, gaps.start, gaps.stop)
         chosen = np.flatnonzero(is_down | (surprise >= 0))
-        is_partial = ~(is_down | self._affects_most())[chosen]
-        gaps = gaps[chosen]
+        is_partial = ~(is_down | affects_most)[chosen]
+        outages = self._measure(chosen, trouble[chosen], surprise[chosen], is_partial)
+        return outages[outages.at >= 0]
+
+    def _measure(self, chosen: Int64, trouble: Int64, surprise: Int64, is_partial: Bool) -> Outages:
+        """Finds where the outages in some gaps began, given the first trouble and surprise in each."""
+        gaps = self.gaps[chosen]
 
         # A leader that is still there afterward says nothing about the outage.
         old = np.where(gaps.is_open | (gaps.new >= 0), gaps.old, -1)
         last_seen = self._find_last_seen(old, gaps.at)
         ended = self._find_recorded_end(old, gaps)
-        noticed = self._earliest(surprise[chosen], ended)
-        noticed = np.where(noticed >= 0, noticed, trouble[chosen])
+        is_own_word = (last_seen >= 0) & (
+            self.view.process[surprise] == self.view.process[last_seen]
+        )
+        ended = self._earliest(ended, np.where(is_own_word, surprise, -1))
+        noticed = self._earliest(surprise, ended)
+        noticed = np.where(noticed >= 0, noticed, trouble)
         missed = self._find_lost_contact(old, gaps, np.where(noticed >= 0, noticed, gaps.at))
         noticed = self._earliest(noticed, missed)
 
         latest = self._find_latest_start(gaps, noticed, last_seen, ended)
         last_service = np.where(last_seen >= 0, self._latest(last_seen, gaps.served), -1)
-        began = np.where(noticed >= 0, noticed, last_service)
-        outages = Outages(
+        # If only restarted servers complain, the cluster may have been down for as long as they were.
+        is_dated = (ended >= 0) | (missed >= 0)
+        lacks_witness = (surprise < 0) & ~is_dated & ~gaps.is_open
+        began = np.where(lacks_witness, self._earliest(noticed, last_service), noticed)
+        return Outages(
             at=self._earliest(began, self._find_isolation(gaps, ended)),
             until=gaps.at,
             latest=np.where(is_partial, gaps.at, latest),
             last_seen=last_seen,
-            is_dated=(ended >= 0) | (missed >= 0),
+            is_dated=is_dated,
             is_partial=is_partial,
             gap=chosen,
         )
-        return outages[began >= 0]
 
     @cached_property
     def _server_counts(self) -> Int64:

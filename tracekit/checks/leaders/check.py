@@ -271,7 +271,9 @@ def _find_vacancies(availability: Availability, failed: Int64) -> Vacancies:
     failures = np.append(0, np.cumsum(isin(signs, failed) | view.named(NOT_SERVING)[signs]))
     has_failed = failures[gaps.stop] > failures[gaps.start]
     is_change = (gaps.old >= 0) & (gaps.new >= 0)
-    is_vacant = (ending != STILL_LEADING) & (reign_ended <= time[at]) & (time[at] < time[until])
+    has_resigned = is_change & outages.is_dated & view.named(NOT_SERVING)[at]
+    is_over = has_resigned | (reign_ended <= time[at])
+    is_vacant = (ending != STILL_LEADING) & is_over & (time[at] < time[until])
 
     # Nobody else can have led between two consecutive terms.
     terms = np.append(reigns.term, -1)

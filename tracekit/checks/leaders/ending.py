@@ -147,9 +147,9 @@ class Ending:
         if len(self.attempts) and np.ptp(self.time[self.attempts.at]) > ELECTION_NS:
             return "the logs end between two attempts, and none has succeeded"
         if self.leader < 0 and self._had_own_leader:
-            return "the last leader is gone, and the logs show no successor"
+            return "the last leader has lost its role, and the logs name no successor"
         if self.leader < 0 and not (self.last.state == State.SERVING).any():
-            return "no log shows that its server serves at the end"
+            return "the logs do not show that any server was serving at the end"
         return ""
 
 

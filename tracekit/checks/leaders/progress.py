@@ -56,7 +56,7 @@ def find_last_candidates(execution: Execution) -> Iterator[str]:
 def _is_server_log(trace: Trace) -> bool:
     """Whether the run is in a format that is made to show its leaders."""
     is_claimed = "raft.election-safety" in (trace.run.claims or ())
-    return is_claimed or (trace.run.system or "").lower() in ("etcd", "zookeeper")
+    return is_claimed or (trace.run.system or "").lower() in ("etcd", "zookeeper", "patroni")
 
 
 class _Elections:
@@ -87,7 +87,7 @@ class _Elections:
             is_election = bool(len(self._candidacies))
         return Work(
             kind=ELECTION if is_election else OUTAGE,
-            piece="an election" if is_election or len(self.reigns) else "a recovery",
+            piece="an election" if is_election or len(self.reigns) else "a wait",
             opened=self.rows[opened],
             closed=closed,
             owner=self.cluster.owners(owners),

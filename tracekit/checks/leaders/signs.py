@@ -61,7 +61,7 @@ def find_signs(roles: Roles, reigns: Reigns, time: Int64) -> Signs:
         is_involved = roles.campaigns | roles.leads
         shows[(view.before(is_involved) == 1) & ~is_involved] = State.UNSURE
         shows[find_candidacies(roles)] = State.WAITING
-        shows[_find_lasting_retreats(roles, shows, time)] = State.SERVING
+        shows[_find_lasting_retreats(roles, reigns, shows, time)] = State.SERVING
         shows[view.named(*NEEDS_LEADER) | (roles.leads & view.named("lock.keep"))] = State.SERVING
     shows[view.kind(Kind.RESTART) | view.named("zab.start", server.STARTED)] = State.STARTING
     shows[view.kind(Kind.CRASH) | view.named(server.FATAL)] = State.DEAD
@@ -88,7 +88,9 @@ def find_candidacies(roles: Roles) -> Bool:
     return roles.stands | repeats
 
 
-def _find_lasting_retreats(roles: Roles, shows: NDArray[np.int8], time: Int64) -> Int64:
+def _find_lasting_retreats(
+    roles: Roles, reigns: Reigns, shows: NDArray[np.int8], time: Int64
+) -> Int64:
     """Returns where a candidate becomes a follower, and nobody campaigns for a long time.
 
     Many servers do not log that they have found a leader. The silence is then the only sign.
@@ -102,9 +104,12 @@ def _find_lasting_retreats(roles: Roles, shows: NDArray[np.int8], time: Int64) -
     own_stand = stands[np.searchsorted(stands, retreats) - 1]
     length = time[retreats] - time[own_stand]
     section = view.sections.of(retreats)
-    following = first_from(view.sections.of(stands), time[stands], section, time[retreats], "left")
-    quiet = time[stands[following]] - time[retreats]
-    is_lasting = (following >= 0) & (quiet > np.maximum(LASTING * length, ELECTION_NS))
+    unrest = np.concatenate([stands, reigns.at, np.flatnonzero(view.named(server.NOT_SERVING))])
+    following = first_from(view.sections.of(unrest), time[unrest], section, time[retreats], "left")
+    quiet = time[unrest[following]] - time[retreats]
+    # A server that complains again may have been waiting all along.
+    is_new_election = (following >= 0) & (following < len(stands) + len(reigns))
+    is_lasting = is_new_election & (quiet > np.maximum(LASTING * length, ELECTION_NS))
     lasting: Int64 = retreats[is_lasting]
     return lasting
 

@@ -44,8 +44,8 @@ class StallArticle:
         steps = [Step(note.event or "", note.text, note.source) for note in stall.notes]
         stop = next((step for step in steps if step.event == stall.event), None)
         if stall.event and stop is None:
-            if stall.kind == "panic":  # Its source is the error's line, not this event's.
-                stop = Step(stall.event, "This is the last event before the error.")
+            if stall.kind == "panic":  # Its source is the error's line, which may have no event.
+                stop = Step(stall.event, "This is the last event up to the error.")
             else:
                 stop = Step(stall.event, "The wait begins here.", stall.source)
             steps.append(stop)

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+import tracekit
 from benchmarks.etcd import line
 from tests.inputs.read.formats.etcd.files import EXAMPLE, joined, written
 from tracekit.analysis.whole import analyze
@@ -129,3 +130,13 @@ def test_a_mark_does_not_turn_the_first_start_into_a_restart(tmp_path: Path) -> 
     trace = zookeeper_log(tmp_path, "Reading configuration from: zoo.cfg", "Starting quorum peer")
     assert names(trace) == "started start"
     assert set(to_table(trace)["kind"].to_pylist()) == {"internal"}
+
+
+def test_logs_with_one_name_in_several_folders_are_quoted(tmp_path: Path) -> None:
+    for member in ("n1", "n2"):
+        (tmp_path / member).mkdir()
+        text = line(0, "Running: ") + line(1, "no such certificate", level="fatal")
+        written(tmp_path / member / "etcd.log", text)
+    stall = tracekit.analyze(sorted(tmp_path.glob("*/etcd.log"))).stall
+    assert stall.waits_for == ("n1", "n2")
+    assert "no such certificate" in stall.quotes[0].text

@@ -136,6 +136,19 @@ def test_a_log_with_only_marks_joins_its_run(tmp_path: Path) -> None:
     assert tracekit.analyze(tmp_path, check=["progress"])["progress"].verdict.value == "violated"
 
 
+def test_a_cluster_that_needed_no_election_passes_only_progress(tmp_path: Path) -> None:
+    start = next(iter(REDIS_PROCESS))
+    path = write_log(tmp_path, "redis-cluster", start, "Cluster state changed: ok")
+    assert tracekit.analyze(path, check=["progress"]).exit_code == 0
+    assert tracekit.analyze(path).exit_code == 3
+
+
+def test_a_session_that_postgres_ends_is_no_death(tmp_path: Path) -> None:
+    path = write_log(tmp_path, "patroni", STARTS, PROMOTED, leader("a"))
+    path.write_text(path.read_text() + 'FATAL:  role "bob" does not exist\n')
+    assert tracekit.analyze(path, check=["progress"])["progress"].verdict.value == "holds"
+
+
 def test_conditional_marks_count_only_while_a_server_does_not_serve(tmp_path: Path) -> None:
     messages = (FOLLOWS, FOLLOWS, NO_DCS, UNFIT, NO_DCS, FOLLOWS, STARTS, FOLLOWS)
     marks = read_marks(write_log(tmp_path, "patroni", *messages))

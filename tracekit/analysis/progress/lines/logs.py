@@ -12,6 +12,7 @@ from tracekit.analysis.summary.words import SIGNAL
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
+from tracekit.inputs.lines.files import LogFiles
 from tracekit.inputs.lines.texts import REACH, Text
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.trace.schema import Kind
@@ -138,11 +139,18 @@ class Logs:
             self._names = [""]
             self._codes = np.zeros(len(trace), np.int32)
         else:
-            self._names = ["", *source.texts.to_pylist()]
+            self._names = ["", *self._shorten(source.texts.to_pylist())]
             self._codes = source.array.astype(np.int32) + 1
             self._separate_containers()
         self._bounds = {account.source: account.run_bounds for account in trace.accounts}
         self._logs: dict[str, Log] = {}
+
+    def _shorten(self, sources: list[str]) -> list[str]:
+        """Returns the names that some sources have in `texts`. A reader may give whole paths."""
+        files = LogFiles(self.trace)
+        names = {str(path): files.name(path) for path in files.paths if str(path) in sources}
+        short = [names.get(source, source) for source in sources]
+        return short if len(set(short)) == len(short) else sources
 
     def _separate_containers(self) -> None:
         line = self.trace.get("line")

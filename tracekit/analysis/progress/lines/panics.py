@@ -37,6 +37,8 @@ FATAL = (
 EXCEPTION = f"{TRACEBACK}|{UNCAUGHT}|{FATAL}"
 """Matches a failure that a program may survive."""
 ANY_PANIC = f"{ABORT}|{EXCEPTION}"
+ENDS_SESSION = r"\bFATAL:  "
+"""PostgreSQL ends one connection this way. Its lines appear in the logs of servers that run it."""
 LAST_WORDS = 20
 """While a runtime prints a panic, other threads may still log this many lines."""
 STRAGGLERS = 2
@@ -75,6 +77,8 @@ def shows_work(trace: Trace) -> Bool:
 def find_panic(stretch: Stretch, trace: Trace) -> Panic | None:
     """The first panic after which its process does not get back to work."""
     is_panic = stretch.search(ANY_PANIC) & (stretch.rows < 0)
+    if trace.run.system:
+        is_panic &= ~stretch.search(ENDS_SESSION)
     if stretch.table is None or not is_panic.any():
         return None
     signs = _SignsOfLife(stretch, trace, is_panic)

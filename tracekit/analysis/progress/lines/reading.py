@@ -81,12 +81,14 @@ class Reader:
             return None
         written = table.times.comparable
         is_anchor = (rows >= 0) & (written != 0)
+        if not is_anchor.any():  # An event may be on the second line of its entry.
+            is_anchor = (rows >= 0) & np.append(False, written[:-1] != 0)
         if not is_anchor.any():
             return None
         positions = np.arange(len(rows))
         stamped = np.maximum.accumulate(np.where(written != 0, positions, np.argmax(written != 0)))
         anchors = np.maximum.accumulate(np.where(is_anchor, positions, np.argmax(is_anchor)))
-        added = written[stamped] - written[anchors]
+        added = written[stamped] - written[stamped[anchors]]
         has_passed_midnight = (added < -DAY // 2) & (positions > anchors)
         times: Int64 = self.order.time[rows[anchors]] + added + DAY * has_passed_midnight
         return times

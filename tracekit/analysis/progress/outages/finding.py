@@ -94,10 +94,10 @@ def _find_past_outages(logs: Logs) -> list[Outage]:
     periods = [one for group in measure_groups(logs.execution) for one in _list_past(group, time)]
     if "f" in logs.trace:  # The clients' own view says more about a short one.
         periods = [period for period in periods if period.least_ns >= LONG_OUTAGE_NS]
-    periods.sort(key=lambda period: (period.is_partial, -period.weight))
+    periods.sort(key=lambda one: (one.is_partial, -one.weight, one.from_ns - one.to_ns))
     outages = [tell(period, logs) for period in periods[:MAX_TOLD]]
     outages += [describe(period, logs.trace) for period in periods[MAX_TOLD:MAX_OUTAGES]]
-    return sorted(outages, key=lambda outage: outage.from_ns)
+    return sorted(outages, key=lambda outage: (outage.from_ns, outage.to_ns))
 
 
 def _list_past(group: Leadership, time_of_row: Int64) -> Iterator[Period]:

@@ -41,6 +41,7 @@ class Period:
         self.latest = int(outage.latest[0])
         self.until = int(outage.until[0])
         self.is_partial = bool(outage.is_partial[0])
+        self.is_dated = bool(outage.is_dated[0])
         self.from_ns = int(time[self.began])
         self.to_ns = int(time[self.until])
 
@@ -52,7 +53,7 @@ class Period:
         self.is_first = bool(gaps.served[gap] < 0)
         self.old = int(gaps.old[gap])
         self.new = int(gaps.new[gap])
-        self.is_noticed = bool(len(self.attempts) or outage.is_dated[0] or self.new < 0)
+        self.is_noticed = bool(len(self.attempts) or self.is_dated or self.new < 0)
 
         is_role = ~self.view.named(server.NOT_SERVING)[self.attempts.at]
         self.lacks_leader = self.new >= 0 or bool(is_role.any())
@@ -98,6 +99,7 @@ def describe(period: Period, trace: Trace) -> Outage:
         to_ns=period.to_ns,
         least_ns=period.least_ns,
         is_open=period.is_open,
+        may_be_longer=not period.is_dated and period.began in period.attempts.at,
         event=trace.event(row),
         source=trace.source(row),
     )
@@ -113,7 +115,7 @@ def _summarize(period: Period) -> str:
         change = f"re-election of {new}" if old == new else f"failover from {old} to {new}"
         return f"{change} ({period.new_term})" if period.new_term else change
     what = "no leader" if period.lacks_leader else "not serving"
-    return f"{what} since the logs begin" if period.is_first else what
+    return f"{what} from the start of the logs" if period.is_first else what
 
 
 def tell(period: Period, logs: Logs) -> Outage:
@@ -129,7 +131,7 @@ def tell(period: Period, logs: Logs) -> Outage:
     sentences = [] if period.is_first else [_tell_beginning(period)]
     if period.time[period.latest] - period.from_ns >= LONG_OUTAGE_NS:
         when = time_of_day(int(period.time[period.latest]) + offset_ns)
-        sentences.append((f"The others may have had a leader until {when}.", period.latest))
+        sentences.append((f"The cluster may have had a leader until {when}.", period.latest))
     sentences += _tell_recovery(period, offset_ns)
     notes = as_notes([(text, int(period.rows[at])) for text, at in sentences], trace)
     troubles = period.signs.at[isin(period.signs.shows, (State.WAITING, State.DEAD))]
@@ -150,6 +152,8 @@ def _tell_beginning(period: Period) -> Sentence:
     if view.named(server.STOPPING)[at]:
         return f"{subject} was shut down.", at
 
+    if not period.is_dated and at not in period.attempts.at:
+        return "This is the last sign of service before the restarts.", at
     if name != leader:
         at = _choose_witness(period)
         name = subject = period.writer(at)

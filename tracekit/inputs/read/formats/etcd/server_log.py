@@ -234,8 +234,10 @@ def _find_writers(path: Path, data: bytes) -> list[str]:
     """Returns who wrote a log that has no steps: their ids, or else one name."""
     if ids := {b"".join(groups).decode() for groups in WRITER.findall(data)}:
         return sorted(ids)
-    name = OWN_NAME.search(data)
-    return [name[1].decode() if name else name_of_file(path)]
+    if stated := OWN_NAME.search(data):
+        return [stated[1].decode()]
+    name = name_of_file(path)
+    return [path.parent.name if name == "etcd" and path.parent.name else name]
 
 
 def _marks_by_member(
