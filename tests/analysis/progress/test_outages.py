@@ -1,5 +1,6 @@
 """The outages in servers' logs, compared with those of a simulated cluster that knows the truth."""
 
+import gzip
 import json
 import random
 from collections import defaultdict
@@ -10,7 +11,7 @@ import jsonschema
 import pytest
 
 import tracekit
-from tests.manual import shell
+from tests.manual import ROOT, shell
 
 MARKS = [
     "{process} boots => started?",
@@ -237,6 +238,23 @@ def test_a_converted_run_keeps_its_outages(tmp_path):
     assert converted["progress"].verdict == "violated"
     starts = [outage.from_ns for outage in check(paths).outages]
     assert [outage.from_ns for outage in converted.outages] == starts
+
+
+def test_the_logs_of_the_dead_do_not_pass_beside_a_survivor_without_events(tmp_path):
+    for log in (ROOT / "tests/cases/mongodb-last-lines").iterdir():
+        lines = gzip.decompress(log.read_bytes()).splitlines(keepends=True)
+        kept = [line for line in lines if b"Not starting an election" not in line]
+        (tmp_path / log.stem).write_bytes(b"".join(kept))
+    assert tracekit.analyze(tmp_path, checks="progress")["progress"].verdict == "unknown"
+
+
+def test_an_unnoticed_change_of_leader_has_no_lower_bound(tmp_path):
+    cluster = Cluster()
+    cluster.restart_follower(5)
+    cluster.now += 60
+    cluster.say("leads term 2", "n3")
+    (outage,) = check(write(tmp_path, cluster.lines)).outages
+    assert (outage.least_ns, round(outage.duration_ns / 1e9)) == (0, 60)
 
 
 AWAY = "turns clients away; "

@@ -62,7 +62,7 @@ def find_blocking_loops(logs: Logs, finished: int, cut_off: Collection[str]) -> 
     finished: the event that closed the last work.
     cut_off: a minority whose own errors do not count.
     """
-    shapes: set[str] = set()
+    shapes = _find_lone_loops(logs) if is_of_real_servers(logs.trace) else set()
     for log in map(logs.named, logs.texts):
         loops = list(_find_loops(log, finished, LASTING_NS, cut_off))
         unanswered = [loop for loop in loops if _is_about_minority(loop, logs.trace)]
@@ -71,6 +71,28 @@ def find_blocking_loops(logs: Logs, finished: int, cut_off: Collection[str]) -> 
             peers = _find_peers(loop, logs.trace)
             if loop not in unanswered and not (peers and peers <= absent):
                 shapes.add(loop.shape)
+    return shapes
+
+
+def _find_lone_loops(logs: Logs) -> set[str]:
+    """Returns the errors that a log without events repeats long after the others have ended.
+
+    The last lines of a survivor may all be complaints, while the logs of the dead look healthy.
+    """
+    every = list(map(logs.named, logs.texts))
+    if all(len(log.rows) for log in every):
+        return set()
+    endings = {log: log.around(log.length) for log in every}
+    times = {log: one.table.times.comparable for log, one in endings.items() if one.table}
+    ends = [own[own != 0][-1] for log, own in times.items() if len(log.rows) and own.any()]
+    if not ends:
+        return set()
+    shapes: set[str] = set()
+    for log in (log for log in times if not len(log.rows)):
+        stretch = endings[log]
+        is_late = (times[log] != 0) & (times[log] > max(ends) + LASTING_NS)
+        counts = np.bincount(stretch.shapes.codes[is_late & stretch.search(SOUNDS_BAD)])
+        shapes.update(stretch.shapes.labels[code] for code in np.flatnonzero(counts >= MIN_LINES))
     return shapes
 
 

@@ -311,8 +311,8 @@ class Availability:
             sections.of(attempts), self.time[attempts], sections.of(gaps.at), seen_at, "left"
         )
         after_leader = self._earliest(np.append(attempts, -1)[following], gaps.at)
-        has_run_on = (noticed < 0) | (seen_at > self._time_of(noticed))
-        latest = np.where(has_run_on, after_leader, noticed)
+        has_run_on = seen_at > self._time_of(noticed)
+        latest = np.select([noticed < 0, has_run_on], [gaps.at, after_leader], noticed)
 
         # A follower that complains much later than another one had a leader in between.
         losses = np.flatnonzero((signs.state == State.WAITING) & (signs.previous == State.SERVING))

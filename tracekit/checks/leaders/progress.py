@@ -8,7 +8,7 @@ from functools import cached_property
 import numpy as np
 
 from tracekit.base.arrays import Int64, combine_codes, difference, isin, unique
-from tracekit.base.words import count, listed
+from tracekit.base.words import count, listed, short_id
 from tracekit.checks.leaders.elections import REQUESTS, RESPONSES
 from tracekit.checks.leaders.ending import Ending, endings_of
 from tracekit.checks.leaders.reigns import STEPPED_DOWN
@@ -154,13 +154,12 @@ class _Elections:
         unanswering, request = self._find_unanswering(int(ending.attempts.at[0]))
         notes = list(self._describe_candidacies(unanswering, request))
 
+        subject = listed(list(map(short_id, names)))
         is_partial = bool(ending.others) or 2 * len(self.cluster.ends) <= max(ending.size, 2)
         if not len(self._candidacies):
-            missing = (
-                f"{listed(names)} could not serve" if is_partial else "The cluster did not serve"
-            )
+            missing = f"{subject} could not serve" if is_partial else "The cluster did not serve"
         else:
-            missing = f"{listed(names)} found no leader" if is_partial else "No leader was elected"
+            missing = f"{subject} found no leader" if is_partial else "No leader was elected"
         old_leader = [self.view.name(ending.leader)] if ending.leader >= 0 else []
         return Wait(
             missing + self.cluster.where,

@@ -211,3 +211,10 @@ def test_marks_change_no_safety_verdict(name: str, system: str, tmp_path: Path) 
     if system == "patroni":
         rules = ["lock.mutual-exclusion"]
     assert [marked[rule].verdict for rule in rules] == [unmarked[rule].verdict for rule in rules]
+
+
+def test_a_position_in_the_oplog_is_not_the_time_of_its_line(tmp_path: Path) -> None:
+    position = {"$timestamp": {"t": 1806477106, "i": 0}}
+    messages = (mongodb("MongoDB starting"), mongodb("Fatal assertion", at=position))
+    times = tracekit.read_trace(write_log(tmp_path, "mongodb", *messages)).columns["time_ns"]
+    assert times.at(1) - times.at(0) == 10**9

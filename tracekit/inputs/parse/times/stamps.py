@@ -76,6 +76,9 @@ def find_stamps(lines: pa.Array) -> Stamps:
 
 def _since_1970(lines: pa.Array) -> pa.Array:
     numbers = pc.struct_field(extract_groups(lines, SINCE_1970), [0]).cast(pa.float64())
+    if numbers.null_count < len(numbers):
+        # MongoDB's lines have a date, and use the same key for positions in the oplog.
+        numbers = pc.if_else(pc.match_substring(lines, '"$timestamp"'), None, numbers)
     microseconds = pc.multiply(numbers, pc.if_else(pc.less(numbers, 1e11), 1e6, 1e3))
     texts = pc.round(microseconds).cast(pa.int64()).cast(pa.timestamp("us")).cast(pa.string())
     return pc.binary_join_element_wise(texts, "Z", "")
