@@ -25,6 +25,7 @@ SMALLER = {
     "sweep all": "sweep abd",
     "compare d7fd5bf": "compare HEAD HEAD --only tests/released/stored",
     "benchmarks /tmp/recordings": "benchmarks /tmp/recordings help",
+    "/tmp/broken": "/tmp/broken --only etcd-leader-killed",
     "matrix > docs/reference/mutants.md": "matrix lai-yang --seeds 2 --operations 100 > mutants.md",
 }
 
