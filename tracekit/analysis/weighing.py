@@ -25,7 +25,7 @@ from tracekit.trace.excerpt import Mark
 from tracekit.trace.guesses import ANY_FIELD, PASS, RIVALS, Alternative, Guess, guesses_among
 from tracekit.trace.run import NOT_READ_BACK
 from tracekit.trace.subjects import SUBJECTS
-from tracekit.trace.trace import MAY_BE_TORN, Trace
+from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
 from tracekit.vocabulary.near_misses import misspellings
 
 Judge = Callable[[Execution, Collection[str] | None], Sequence[CheckResult]]
@@ -89,6 +89,7 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
     """
     trace = execution.trace
     results = [_without_misreadings(result, execution, judge) for result in results]
+    results = _without_presumed_outcomes(results, execution, judge)
     doubts = [*_open_questions(results, trace), *_lines_not_understood(results, trace)]
     for guess, scope in _guesses(results, execution):
         affected = [result for result in results if scope is None or result.check in scope]
@@ -158,6 +159,27 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
     steps = steps_to_confirm(result.check, execution, is_confirmed) if result.required else ()
     reason = Statement(Why.AMBIGUOUS, f"{MAY_BE_MISREAD}: {evidence}.")
     return _withdraw(result, Doubt(result, reason, steps))
+
+
+def _without_presumed_outcomes(
+    results: Sequence[CheckResult], execution: Execution, judge: Judge
+) -> Sequence[CheckResult]:
+    """Keeps only the violations that remain if each doubtful outcome is unknown."""
+    violated = [result for result in results if result.verdict is Verdict.VIOLATED]
+    if not violated or OUTCOME_WORD not in execution.trace.whole:
+        return results
+    from tracekit.analysis.outcomes import guess_outcomes
+
+    guess = guess_outcomes(execution)
+    if guess is None:
+        return results
+    (other,) = guess.alternatives
+    if not other.can_be_tried:
+        return weigh_against(results, None, guess)
+    otherwise = judge(_under(other, execution), {result.check for result in violated})
+    certain = {one.check: one for one in otherwise if one.verdict is Verdict.VIOLATED}
+    doubts = _reversals(violated, otherwise, guess, other)
+    return list(apply_doubts(doubts, [certain.get(one.check, one) for one in results]).values())
 
 
 def weigh_against(

@@ -33,7 +33,7 @@ from tracekit.trace.memory import is_lack_of_memory
 from tracekit.trace.packed import MIN_PACKED
 from tracekit.trace.run import EXCERPT, Run
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import OUTCOME_WORD, Trace
 from tracekit.version import TOOL
 
 Progress = Callable[[str, int, int], None]
@@ -119,9 +119,14 @@ def conclude(
         from tracekit.analysis.next_lines import advise_next_lines
 
         results = [advise_next_lines(result, execution.trace) for result in results]
+    accounts = note_unclaimed(request, execution, results)
+    if OUTCOME_WORD in execution.trace:
+        from tracekit.analysis.outcomes import note_outcomes
+
+        accounts = note_outcomes(accounts, execution.trace)
     summary = _summarize(execution.trace, digest)
     return RunResult(
-        trace=amend(summary, accounts=note_unclaimed(request, execution, results)),
+        trace=amend(summary, accounts=accounts),
         checks=tuple(amend(result, rests_on=frozen(result.rests_on)) for result in results),
         rests_on=frozen(_rests_on(execution, results)),
         not_checked=not_checked,

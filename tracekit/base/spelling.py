@@ -1,4 +1,4 @@
-"""Whether one word is probably a misspelling of another."""
+"""Splits names into words, and tells whether one is probably a misspelling of another."""
 
 from __future__ import annotations
 
@@ -80,3 +80,8 @@ def letters_of(name: str) -> str:
 @lru_cache(maxsize=1024)
 def _letters(word: str) -> str:
     return letters_of(re.sub(r"\.0+$", "", word))
+
+
+def split_words(text: str) -> list[str]:
+    """Splits ``lockAcquired`` or ``LOCK_ACQUIRED`` into lock, acquired."""
+    return [word.lower() for word in re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+", text)]

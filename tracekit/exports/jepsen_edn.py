@@ -30,12 +30,24 @@ from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.output import write_whole
 from tracekit.trace.steps import recorded_steps
-from tracekit.trace.trace import MAY_BE_TORN, Trace
+from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
 from tracekit.trace.whole_numbers import restore_spelling
 from tracekit.vocabulary.history import meaning_of
 
 TYPES = (":ok", ":fail", ":info", ":invoke")
-WRITTEN = ("f", "key", "value", "txn", "time_ns", "index", "op", "source", "line", MAY_BE_TORN)
+WRITTEN = (
+    "f",
+    "key",
+    "value",
+    "txn",
+    "time_ns",
+    "index",
+    "op",
+    "source",
+    "line",
+    MAY_BE_TORN,
+    OUTCOME_WORD,
+)
 ELLE = {"read": ":r", "write": ":w", "append": ":append"}
 """The only micro-operations that Elle's checkers of registers and lists accept."""
 

@@ -16,7 +16,15 @@ from tracekit.base.statements import Assumed, code_of, facts_of
 from tracekit.base.words import as_sentence, clean, count, listed
 from tracekit.report.finding import LABEL, labelled_block
 from tracekit.results import Verdict
-from tracekit.trace.accounts import DRAFTED, NEAR_MISS, UNMATCHED, Account, Shape, joint_uses
+from tracekit.trace.accounts import (
+    DRAFTED,
+    NEAR_MISS,
+    UNMATCHED,
+    Account,
+    Shape,
+    joint_uses,
+    rank_unmatched,
+)
 from tracekit.trace.guesses import Guess, guesses_among
 from tracekit.trace.run import PROGRESS
 
@@ -117,7 +125,7 @@ def _describe_unmatched(accounts: Sequence[Account], verbose: bool) -> Iterator[
             key = re.sub(r"[\W\d]+", " ", shape.example)
             earlier = shapes.get(key)
             shapes[key] = replace(earlier, count=earlier.count + shape.count) if earlier else shape
-    ranked = sorted(shapes.values(), key=lambda shape: (-shape.likeness, shape.count))
+    ranked = sorted(shapes.values(), key=lambda shape: rank_unmatched(shape.likeness, shape.count))
     for shape in ranked[: SHOWN_HARMLESS if verbose else SHOWN_SHAPES]:
         yield _describe_shape("may matter" if shape.likeness == NEAR_MISS else "not matched", shape)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
-from dataclasses import asdict, field, replace
+from dataclasses import field, replace
 from itertools import pairwise
 from typing import Any
 
@@ -20,6 +20,11 @@ GLUED = "templates match two parts of the line"
 """The reasons for which a line of a described log is skipped."""
 NEAR_MISS = 2.0
 """The `Shape.likeness` of lines that a second reading takes for matches. It ranks above any share."""
+SAME_START = 1.1
+"""The least `Shape.likeness` of lines that begin like a template."""
+Tail = tuple[str, bool, str, str]
+"""A field, whether the line repeats its value as a read does, the value, and the text after it."""
+MAX_TAILS = 200
 UNMATCHED = "unmatched"
 """The fact of a note or guess about a value in a mapping that matches no line: the mapping, the
 option, the value."""
@@ -40,6 +45,7 @@ class Shape:
         to suggest.
     likeness: the largest share of a template's words that the lines have, if templates describe the
         log.
+    breaks_at: if the lines look like the start or the end of a described one, where they break off.
     """
 
     example: str
@@ -48,6 +54,7 @@ class Shape:
     fields: tuple[str, ...] = ()
     dismiss: str = ""
     likeness: float = field(default=0.0, kw_only=True)
+    breaks_at: str = field(default="", kw_only=True, compare=False)
 
     def to_json(self) -> dict[str, Any]:
         """The shape's part of the JSON contract."""
@@ -69,6 +76,7 @@ class TemplateUse:
     count: how many lines it matched.
     place, example: the first of them. If there is none, the nearest line.
     understood: the fields of that line, such as ``process=n1 term=3``.
+    tails: a sample of what follows the placeholders that no fixed text ends.
     """
 
     line: str
@@ -76,6 +84,12 @@ class TemplateUse:
     place: str = ""
     example: str = ""
     understood: str = ""
+    tails: tuple[Tail, ...] = field(default=(), kw_only=True, compare=False, repr=False)
+
+    def to_json(self) -> dict[str, Any]:
+        """The template's part of the JSON contract."""
+        names = ("line", "count", "place", "example", "understood")
+        return {name: getattr(self, name) for name in names}
 
     @property
     def verbs(self) -> tuple[str, ...]:
@@ -147,8 +161,18 @@ class Account:
             "not_understood": self.not_understood,
             "shapes": [shape.to_json() for shape in self.shapes],
             "notes": list(self.notes),
-            **({"templates": list(map(asdict, self.templates))} if self.templates else {}),
+            **({"templates": [use.to_json() for use in self.templates]} if self.templates else {}),
         }
+
+
+def rank_unmatched(likeness: float, count: int) -> tuple[float, int, float]:
+    """Returns the key by which unmatched lines are listed.
+
+    After near misses come the lines that begin like a template, the rarest first: the one call that
+    failed often has its own wording.
+    """
+    group = SAME_START if SAME_START <= likeness < NEAR_MISS else likeness
+    return -group, count, -likeness
 
 
 def has_other_lines(accounts: Iterable[Account]) -> bool:
@@ -164,9 +188,11 @@ def joint_uses(accounts: Iterable[Account]) -> list[TemplateUse]:
     uses: dict[str, TemplateUse] = {}
     for use in (use for account in accounts for use in account.templates):
         earlier = uses.get(use.line)
-        uses[use.line] = (
-            replace(earlier, count=earlier.count + use.count) if earlier and earlier.count else use
-        )
+        if earlier and earlier.count:
+            tails = tuple(dict.fromkeys(earlier.tails + use.tails))[: 5 * MAX_TAILS]
+            uses[use.line] = replace(earlier, count=earlier.count + use.count, tails=tails)
+        else:
+            uses[use.line] = use
     return list(uses.values())
 
 

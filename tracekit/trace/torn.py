@@ -24,10 +24,20 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import listed, shorten
 from tracekit.trace.columns import Column, numbers_of
 from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
-from tracekit.trace.trace import MAY_BE_TORN, VALUE_SPELLING, Trace
+from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, VALUE_SPELLING, Trace
 
 NOT_WRITTEN = frozenset(
-    {"source", "line", "index", "op", "time_ns", "true_time_ns", MAY_BE_TORN, VALUE_SPELLING}
+    {
+        "source",
+        "line",
+        "index",
+        "op",
+        "time_ns",
+        "true_time_ns",
+        MAY_BE_TORN,
+        OUTCOME_WORD,
+        VALUE_SPELLING,
+    }
 )
 """The columns that readers count or compute."""
 SEPARATORS = ",;|=:> \t"

@@ -264,7 +264,7 @@ EXPECTED = (
 _HOLD = {"lock": "lock.name", "holder": "lock.holder", "token": "lock.token"}
 VERBS = {
     "request": Verb({"name": "lock.request"}, {"lock": "lock.name", "holder": "lock.holder"}),
-    "grant": Verb({"name": "lock.grant"}, _HOLD, compares=True),
+    "grant": Verb({"name": "lock.grant"}, _HOLD | {"outcome": "outcome"}, compares=True),
     "release": Verb({"name": "lock.release"}, _HOLD),
 }
 EVIDENCE: Evidence = {

@@ -21,11 +21,12 @@ from tracekit.analysis.causes.lines import MAX_APART_NS, MAX_LINE, Lines, find_o
 from tracekit.analysis.causes.wordings import NETWORK, Effect, read_effect, read_topic
 from tracekit.analysis.causes.written import Written
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
+from tracekit.base.spelling import split_words
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import MAX_FOUND, LogFiles
 from tracekit.inputs.lines.times import read_times
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.parse.words import split_words, word_list
+from tracekit.inputs.parse.words import word_list
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.inputs.read.authors import name_of_file
 from tracekit.inputs.recognize.mentions import BETWEEN, NO_KEY, extract

@@ -28,7 +28,7 @@ from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.parts.traffic import SentIds
 from tracekit.base.statements import Statement
 from tracekit.results import CheckResult
-from tracekit.trace.accounts import Account, Shape
+from tracekit.trace.accounts import Account, Shape, TemplateUse
 from tracekit.trace.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
@@ -39,7 +39,8 @@ ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     SentIds: ("ranges", "remembered"),
     CheckResult: ("later_than", "next_lines"),
     Account: ("templates", "run_bounds"),
-    Shape: ("likeness",),
+    Shape: ("likeness", "breaks_at"),
+    TemplateUse: ("tails",),
     Run: ("spelling_matters",),
 }
 """The fields that older checkpoints lack. Their defaults must say that nothing is known."""

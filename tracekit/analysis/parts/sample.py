@@ -19,11 +19,12 @@ from tracekit.history.operations import client_rows
 from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.order import real_time
 from tracekit.trace.columns import Column, matching
-from tracekit.trace.trace import WEIGHT, Trace
+from tracekit.trace.trace import OUTCOME_WORD, WEIGHT, Trace
 
 MAX_SORTS = 4096
 """Beyond this many, the sorts of events are no longer told apart by process, and then no longer by
 their fields."""
+MAX_OUTCOME_WORDS = 50
 CLOCKS = (*real_time.CLOCKS, "lamport")
 
 
@@ -75,6 +76,9 @@ def _examples(trace: Trace) -> Bool:
             chosen |= first_of_each(
                 values.filled, values.array, trace.kind, _names(trace) * (name == "fault.process")
             )
+
+    if (words := trace.get(OUTCOME_WORD)) is not None:
+        chosen |= first_of_each(words.filled, np.minimum(words.array, MAX_OUTCOME_WORDS))
 
     if is_unlinked(trace):
         for names in filter(None, map(trace.get, NAMES)):

@@ -9,6 +9,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by, unique
+from tracekit.base.outcomes import NOT_SERVED
 from tracekit.base.words import count, shorten
 from tracekit.checks.rules.pieces import are_followed, read_keys
 from tracekit.checks.rules.work import NO_EVENT, Wait, Work, chronology_of
@@ -18,11 +19,6 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 ERROR = "error"
-NOT_SERVED = re.compile(
-    r"(?i)time.?out|timed.?out|deadline|unavail|not.?avail|unreach|connect|leader|quorum|primary"
-    r"|read.?only|no.?route|\bdown\b"
-)
-"""Finds the errors of failed calls that say nothing about the data, unlike that of a failed cas."""
 MAY_REFUSE = re.compile(r"(?i)cas$|compare|setnx|acquire|lock|^(?:deq|pop|poll|peek|drain|consume)")
 """Finds the names of calls that a healthy service may refuse for as long as its data stays as is."""
 MAX_ERRORS = 2

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from enum import Enum, auto
 from functools import cache
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.outcomes import TIMEOUT
 from tracekit.base.words import duration
 from tracekit.checks.consistency.history import History
 from tracekit.history.operations import BEGINNING, NEVER, Outcome
@@ -123,9 +125,7 @@ class Phrases:
             return "never got a response"
         fields = self.history.execution.trace.fields(row)
         errors = "".join(str(value) for name, value in fields.items() if "error" in name).lower()
-        timed_out = any(
-            word in errors.replace("-", "").replace(" ", "") for word in ("timeout", "timedout")
-        )
+        timed_out = re.search(TIMEOUT, errors)
         return (
             f"{'timed out' if timed_out else 'ended with an unknown outcome'} at "
             f"{self.place(operation, True)}"

@@ -276,7 +276,10 @@ def _account_from(entry: Mapping[str, Any]) -> Account:
     shapes = tuple(
         Shape(**{**shape, "fields": tuple(shape["fields"])}) for shape in entry["shapes"]
     )
-    uses = tuple(TemplateUse(**use) for use in entry.get("templates", ()))
+    uses = tuple(
+        TemplateUse(**{**use, "tails": tuple(map(tuple, use.get("tails", ())))})
+        for use in entry.get("templates", ())
+    )
     return Account(**{**entry, "shapes": shapes, "templates": uses, "notes": ()})
 
 

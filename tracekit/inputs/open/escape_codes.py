@@ -11,6 +11,8 @@ SEQUENCE = rf"\x1b(?:{_CONTROL}|{_STRING}|{_SHORT})"
 """Matches a whole sequence of ECMA-48, in Python and in RE2. It never includes a line's end."""
 IN_SYSLOG = rf"#033{_CONTROL}"
 """Matches a sequence as rsyslog stores it, with the escape character in octal."""
+IN_JSON = rf"\\u001[bB](?:{_CONTROL}|\(B)"
+"""Matches a sequence in a string of JSON."""
 EXPORTED_CSV = b'"process","seq","kind"'
 
 

@@ -1,40 +1,50 @@
-"""The words with which programs say how a call ended."""
+"""Turns a column of labeled outcomes, such as ``fail?:false``, into the kinds of responses."""
 
 from __future__ import annotations
 
-import re
+from tracekit.base.arrays import Bool
+from tracekit.base.outcomes import MISSING_KEY, Meaning, split_label
+from tracekit.history.intervals import READS
+from tracekit.inputs.parse.values import Values
 
-from tracekit.inputs.parse.words import split_words
-
-PLAIN = {"ok": "ok", "true": "ok", "success": "ok", "fail": "fail"}
-TROUBLE = re.compile(
-    r"(?i)info|false|time.{0,3}out|err|fail|unknown|indeterm|refus|reset|unavail|unreach|exception|abort|cancel|lost|"
-    r"crash|pending|deadline|denied|reject|conflict|busy|closed|broken|eof|mismatch|^(?!404)[45]\d\d\b"
-)
-"""Matches the outcomes after which nobody knows whether the call took effect."""
-_ERROR = r"(?:err(?:ors?|no)?|exceptions?|fail(?:ures?|ed)?)"
-NEGATED_ERROR = re.compile(
-    rf"\b(?:(?:no|not|without) ?{_ERROR}|{_ERROR}(?: code)? (?:none|ok|success))$"
-)
-"""Matches the last words of ``NO_ERROR`` or ``Errors.NONE``, but not of ``ErrNoLeader``."""
-EMPTY_ERROR = re.compile(rf"(?i){_ERROR}(?:.?code)? ?[=:] ?[<(]?(?:nil|null|false|0)[>)]?")
-"""Matches ``err=<nil>``. The sign is needed, since ``ErrNil`` is the name of an error."""
+DELETES = ("delete", "del", "remove")
 
 
-def read_outcome(text: str) -> str | None:
-    """Returns ok, fail or info, or None if the text is not understood."""
-    if text.lower() in PLAIN:
-        return PLAIN[text.lower()]
-    if not TROUBLE.search(text):
-        return None
-    return "ok" if is_negated_error(text) else "info"
+def fit_to_calls(labels: Values, f: Values, has_value: Bool) -> Values:
+    """Settles what ``false`` and a missing key mean, which depends on the call.
+
+    A read has found nil, even if a filler such as 0 is logged beside that. A delete of a missing
+    key leaves it missing, like any other.
+    """
+    is_read = f.among(READS)
+    labels = with_meaning(labels, finds_nil(labels) & ~is_read, Meaning.FAIL)
+    is_negative = has_meaning(labels, Meaning.PRESUMED_FAIL)
+    if not is_negative.any():
+        return labels
+    missing = [label for label in labels.labels if MISSING_KEY.search(split_label(label)[1])]
+    lacks_key = is_negative & labels.among(missing)
+    labels = with_meaning(labels, is_negative & is_read, Meaning.PRESUMED_NIL)
+    labels = with_meaning(labels, lacks_key & is_read & ~has_value, Meaning.NIL)
+    return with_meaning(labels, lacks_key & f.among(DELETES), Meaning.OK)
 
 
-def is_negated_error(text: str) -> bool:
-    """Whether a text says that there was no error, and names no other trouble."""
-    if EMPTY_ERROR.fullmatch(text):
-        return True
-    prefix, negations = NEGATED_ERROR.subn("", " ".join(split_words(text)))
-    # All of a library's codes may have the same prefix, as in RD_KAFKA_RESP_ERR_NO_ERROR.
-    other_words = re.sub(r"\berr(?:ors?)?\b", "", prefix)
-    return negations > 0 and not TROUBLE.search(other_words)
+def has_meaning(labels: Values, *meanings: Meaning) -> Bool:
+    """Returns which rows have one of the meanings."""
+    return labels.among([label for label in labels.labels if split_label(label)[0] in meanings])
+
+
+def with_meaning(labels: Values, rows: Bool, meaning: Meaning) -> Values:
+    """Gives the words of some rows another meaning."""
+    changed = labels.only(rows).map(lambda label: meaning.label(split_label(label)[1]))
+    return changed.or_else(labels).without_unused()
+
+
+def finds_nil(labels: Values) -> Bool:
+    """Returns which rows say that the key is missing."""
+    return has_meaning(labels, Meaning.NIL, Meaning.PRESUMED_NIL)
+
+
+def as_kinds(labels: Values) -> Values:
+    """Returns ok, fail or info for each label."""
+    meanings = labels.map(lambda label: split_label(label)[0].plain.value)
+    return meanings.map(lambda meaning: "ok" if meaning == Meaning.NIL else meaning)

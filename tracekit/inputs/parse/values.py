@@ -61,6 +61,16 @@ class Values:
         return cls(column.array, column.texts, unique=True)
 
     @classmethod
+    def of_column(cls, column: Column | None, rows: int) -> Values:
+        """Builds a column of strings from one of a trace, which may be missing."""
+        if column is None:
+            return cls.absent(rows)
+        if column.texts is None:
+            return cls.of_texts(column.to_arrow().cast(pa.string()))
+        codes = np.where(column.filled, column.array, -1).astype(np.int32)
+        return cls(codes, column.texts, unique=True)
+
+    @classmethod
     def of_bulk(cls, texts: pa.Array | pa.ChunkedArray) -> Values:
         """Like `of_texts`, for a column whose codes are never compared, such as times or messages.
 

@@ -2,18 +2,15 @@
 
 from __future__ import annotations
 
-import re
 import tomllib
 from pathlib import Path
 
+from tracekit.base.outcomes import IN_DRAFTS
+
 WORDS = tomllib.loads(Path(__file__).with_name("words.toml").read_text("utf-8"))
+WORDS["outcomes"] = IN_DRAFTS
 
 
 def word_list(name: str) -> tuple[str, ...]:
     """Returns one of the plain lists of ``words.toml``."""
     return tuple(WORDS["lists"][name].split())
-
-
-def split_words(text: str) -> list[str]:
-    """Splits ``lockAcquired`` or ``LOCK_ACQUIRED`` into lock, acquired."""
-    return [word.lower() for word in re.findall(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|\d+", text)]

@@ -11,7 +11,8 @@ from enum import Enum, auto
 from functools import cache
 
 from tracekit.base.arrays import unique
-from tracekit.inputs.parse.words import WORDS, split_words, word_list
+from tracekit.base.spelling import split_words
+from tracekit.inputs.parse.words import WORDS, word_list
 from tracekit.inputs.recognize.mentions import VALUE_LABELS, labelled
 from tracekit.trace.trace import Trace
 

@@ -20,12 +20,14 @@ from tracekit.inputs.lines.files import LogFiles, list_endings, looks_like_log, 
 from tracekit.inputs.lines.texts import Text
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import MAY_BE_TORN, Trace
+from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
 
 if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable
 
-BOOKKEEPING = frozenset({"source", "line", "index", "time_ns", "true_time_ns", MAY_BE_TORN})
+BOOKKEEPING = frozenset(
+    {"source", "line", "index", "time_ns", "true_time_ns", MAY_BE_TORN, OUTCOME_WORD}
+)
 MAX_OTHER_LINES = 4_000_000
 """About this many lines without an event are listed for one run."""
 TIMED_SAMPLE = 100

@@ -14,7 +14,7 @@ from tracekit.execution import Execution
 from tracekit.order.real_time import PHYSICAL_CLOCKS
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import MAY_BE_TORN, VALUE_SPELLING, Trace, having
+from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, VALUE_SPELLING, Trace, having
 
 Rows = Callable[[Trace], Bool]
 COMMON = (
@@ -27,6 +27,7 @@ COMMON = (
     "source",
     "line",
     MAY_BE_TORN,
+    OUTCOME_WORD,
     VALUE_SPELLING,
 )
 """The columns that name, order and locate events."""

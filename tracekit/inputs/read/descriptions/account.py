@@ -12,12 +12,15 @@ import pyarrow.compute as pc
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.outcomes import TROUBLE_WORDS
 from tracekit.base.words import shorten
 from tracekit.inputs.parse.regex.prefilter import have_words
 from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.accounts.damage import hold_any
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.inputs.read.accounts.rejects import DAMAGED, Clues
+from tracekit.inputs.read.descriptions.doubts.cut_values import Tails
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers
 from tracekit.inputs.read.descriptions.doubts.unused_templates import STEM, closeness, resembles
 from tracekit.inputs.read.descriptions.fields import Batch
@@ -27,8 +30,8 @@ from tracekit.inputs.read.descriptions.templates import fixed_words
 from tracekit.inputs.read.language.line import Line
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.verbs import IGNORE
-from tracekit.trace.accounts import GLUED, NEAR, NEAR_MISS, Shape, TemplateUse
-from tracekit.trace.columns import numbers_of
+from tracekit.trace.accounts import GLUED, NEAR, NEAR_MISS, SAME_START, Shape, TemplateUse
+from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import Trace
 
 MAX_SHAPES = 20
@@ -49,6 +52,7 @@ class Shapes:
             {word[:STEM] for line in lines for word in fixed_words(line) if len(word) >= STEM}
         )
         if len(rows) > MANY_ROWS and stems:
+            stems += [words[-1] for words in _first_words(lines) if words[-1][:STEM] not in stems]
             related = rows[have_words(stems, log.texts)[rows]]
             rows = related if len(related) else rows[:1]
         shapes = mask(log.texts_at(rows))
@@ -69,9 +73,13 @@ class Shapes:
         return shared / max(sum(map(len, words)), 1)
 
     def most_like(self, lines: Sequence[Line]) -> list[Shape]:
-        """Returns the shapes that are most like any of the templates."""
+        """Returns the shapes that are most like any of the templates, as `rank_unmatched` does."""
         likeness = np.max([self.likeness(line) for line in lines], axis=0)
-        best = np.lexsort((self.counts, -likeness))[:MAX_SHAPES]
+        has_same_start = hold_any(_find_starts(lines), self.texts)
+        bonus = (likeness + matching(self.texts, rf"\b(?:{TROUBLE_WORDS})")) / 3
+        group = np.where(has_same_start, SAME_START, likeness)
+        likeness = np.where(has_same_start, SAME_START + bonus, likeness)
+        best = np.lexsort((-likeness, self.counts, -group))[:MAX_SHAPES]
         return [
             Shape(self.log.text(row), self.log.place(row), int(number), likeness=float(share))
             for row, number, share in zip(
@@ -93,6 +101,19 @@ class Shapes:
         return TemplateUse(str(line), 0)
 
 
+def _first_words(lines: Sequence[Line]) -> list[list[str]]:
+    """Returns each template's words up to the first that tells it from another, as "client get"."""
+    wordings = list(filter(None, map(fixed_words, lines)))
+    differ = [len(set(words)) > 1 for words in zip(*wordings, strict=False)]
+    shared = differ.index(True) if any(differ) else 0
+    return [words[: shared + 1] for words in wordings]
+
+
+def _find_starts(lines: Sequence[Line]) -> list[str]:
+    """Returns expressions for the shapes that begin like a template."""
+    return [r"(?:^|\PL)" + ".*".join(words) + r"(?:\PL|$)" for words in _first_words(lines)]
+
+
 class Accountant:
     """Draws up the account of one log.
 
@@ -112,6 +133,7 @@ class Accountant:
         self.ledger = ledger
         self.matches = matches
         self.is_free = is_free
+        self.breaks = leftovers.breaks
         is_other = is_free.copy()
         is_other[leftovers.misfits] = False
         is_other[leftovers.undecoded] = False
@@ -126,7 +148,9 @@ class Accountant:
             self._skip(some.damaged, DAMAGED)
         self._skip(leftovers.misfits, NEAR)
 
-    def close(self, trace: Trace, mapping: MappingFile, batches: Sequence[Batch]) -> Trace:
+    def close(
+        self, trace: Trace, mapping: MappingFile, batches: Sequence[Batch], tails: Tails
+    ) -> Trace:
         """Adds the account to a trace.
 
         Nobody chose a draft's question, so any of its other lines may matter.
@@ -146,10 +170,15 @@ class Accountant:
                 *(replace(one, likeness=NEAR_MISS) for one in self._most_like(others[is_near])),
                 *self._most_like(others[~is_near]),
             ]
-            account = replace(
-                account, ignored=account.ignored - len(others), shapes=(*account.shapes, *alike)
+            shapes = tuple(
+                replace(shape, breaks_at=self.breaks.get(shape.place, ""))
+                for shape in (*account.shapes, *alike)
             )
-        uses = tuple(self._use(some, batches) for some in self.matches)
+            account = replace(account, ignored=account.ignored - len(others), shapes=shapes)
+        uses = tuple(
+            replace(self._use(some, batches), tails=tails.sample(some, batches))
+            for some in self.matches
+        )
         return replace(trace, accounts=(replace(account, templates=uses),))
 
     def _most_like(self, rows: Int64) -> list[Shape]:

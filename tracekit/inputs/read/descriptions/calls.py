@@ -12,17 +12,20 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes
+from tracekit.base.outcomes import FALSE, Meaning, sounds_like_failure, split_label
 from tracekit.history.intervals import READS
+from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls, with_meaning
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.columns import NULL
-from tracekit.inputs.read.descriptions.events import INSTANT, NO_KEY, ORIGIN, WHOLE, select
+from tracekit.inputs.read.descriptions.events import INSTANT, ORIGIN, WHOLE, select
 from tracekit.inputs.read.descriptions.log import Log, deduplicate, latest
 from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.inputs.read.mappings.events.blanks import WRITES
 from tracekit.inputs.read.mappings.events.from_rows import Events, operations_as_events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
+from tracekit.trace.trace import OUTCOME_WORD
 
 
 def take_process_from_call(events: Events, log: Log) -> Events:
@@ -48,37 +51,50 @@ def take_process_from_call(events: Events, log: Log) -> Events:
     return replace(events, columns={**columns, "process": deduplicate(process)})
 
 
-def pair_calls(events: Events, log: Log) -> tuple[Events, Int64]:
-    """Returns the events with their outcomes as kinds, and the latest invocation of each, or -1."""
-    columns = dict(events.columns)
-    columns["kind"] = columns.pop("outcome", columns["kind"]).or_else(columns["kind"])
-    events = _split_instant(replace(events, columns=columns))
+def pair_calls(events: Events, log: Log, *, are_statements: bool = False) -> tuple[Events, Int64]:
+    """Returns the events with their outcomes as kinds, and the latest invocation of each, or -1.
+
+    are_statements: whether the calls are parts of transactions.
+    """
+    events = _split_instant(events)
     is_call = events.columns["kind"].among(("invoke",))
     calls = np.full(len(is_call), -1)
     if is_call.any():
         requests = combine_codes(events.columns["process"].codes, events.column("op").codes)
         calls = latest(is_call, requests)
-    events = _settle_missing_keys(events, calls)
+    if OUTCOME_WORD in events.columns:
+        events = _apply_outcomes(events, calls, are_statements=are_statements)
     _require_values(events, log, calls)
     return events, calls
 
 
-def _settle_missing_keys(events: Events, calls: Int64) -> Events:
-    """A missing key is the result of a read, which may show a lost write. Otherwise it is an error."""
-    kind = events.columns["kind"]
-    lacks_key = kind.among((NO_KEY,))
-    if not lacks_key.any():
-        return events
+def _apply_outcomes(events: Events, calls: Int64, *, are_statements: bool) -> Events:
+    """Gives each response the kind that its word stands for, and nil if it has found no key."""
+    columns = dict(events.columns)
     own = events.column("f")
-    is_read = own.or_else(own.take(calls).only(calls >= 0)).among(READS)
+    f = own.or_else(own.take(calls).only(calls >= 0))
+    result = events.column("answer").or_else(events.column("value"))
+    labels = fit_to_calls(columns[OUTCOME_WORD], f, result.present & ~result.among((NULL,)))
+    if are_statements:  # Only the outcome of a whole transaction can be read both ways.
+        is_unsure = labels.among(list(filter(_may_be_error, labels.labels)))
+        labels = with_meaning(labels, is_unsure & ~f.among(("commit",)), Meaning.INFO)
 
-    # Beside an error, a whole call may log a filler such as 0 for its value.
-    is_nil = events.column("value").or_else(events.column("answer")).among((NULL,))
-    has_result = is_nil | ~own.present
-    succeeded = Values.constant("ok", len(kind)).only(lacks_key & is_read & has_result)
-    others = kind.map(lambda word: "info" if word == NO_KEY else word)
-    kind = deduplicate(succeeded.or_else(others))
-    return replace(events, columns={**events.columns, "kind": kind})
+    kinds = as_kinds(labels).only(columns["kind"].among(RESPONSES))
+    columns["kind"] = deduplicate(kinds.or_else(columns["kind"]))
+    columns[OUTCOME_WORD] = deduplicate(labels)
+    is_nil = finds_nil(labels)
+    if is_nil.any():
+        nils = Values.constant(NULL, len(is_nil)).only(is_nil)
+        columns["value"] = deduplicate(nils.or_else(events.column("value"))).without_unused()
+        columns["answer"] = events.column("answer").only(~is_nil)
+    return replace(events, columns=columns)
+
+
+def _may_be_error(label: str) -> bool:
+    meaning, word = split_label(label)
+    if meaning is Meaning.PRESUMED_NIL:
+        return bool(FALSE.fullmatch(word))
+    return meaning is Meaning.PRESUMED_FAIL or (meaning.is_presumed and sounds_like_failure(word))
 
 
 def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses) -> Events:
@@ -128,7 +144,13 @@ def _split_instant(events: Events) -> Events:
     columns = {name: values.take(origins) for name, values in events.columns.items()}
     columns["kind"] = Values.constant("invoke", len(origins)).only(is_call).or_else(columns["kind"])
     is_of_other_half = np.where(columns["f"].among(READS), is_call, is_response)
-    lacking = {"value": is_of_other_half, "old": is_response, "answer": is_call, WHOLE: is_response}
+    lacking = {
+        "value": is_of_other_half,
+        "old": is_response,
+        "answer": is_call,
+        WHOLE: is_response,
+        OUTCOME_WORD: is_call,
+    }
     columns |= {
         name: columns[name].only(~rows) for name, rows in lacking.items() if name in columns
     }

@@ -31,6 +31,9 @@ from tracekit.trace.columns import matching
 COLUMN_NAME = re.compile(r"(?:[A-Za-z_@#][A-Za-z_@.()/-]*(?: [A-Za-z_()/-]+){0,3}\d?)?")
 OBJECT = r'(?P<object>\{\s*".*\})'
 NULL = "null"
+NIL = r"^[<(]?(?:nil|null|NULL|None|undefined)[>)]?$"
+"""Matches how programming languages print that there is no value. A word such as ``none`` may be a
+value."""
 
 
 class Columns:

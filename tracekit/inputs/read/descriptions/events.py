@@ -5,7 +5,6 @@ A value that contradicts its meaning is an error.
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
@@ -14,17 +13,19 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
+from tracekit.base.outcomes import Meaning
 from tracekit.base.words import shorten
 from tracekit.inputs.parse.numbers import parse_integer
-from tracekit.inputs.parse.outcomes import read_outcome
+from tracekit.inputs.parse.outcomes import has_meaning, with_meaning
 from tracekit.inputs.parse.times.columns import Times, parse_times
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.columns import NULL
+from tracekit.inputs.read.descriptions.columns import NIL, NULL
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, are_vectors
 from tracekit.inputs.read.descriptions.log import Log, deduplicate, scatter
+from tracekit.inputs.read.descriptions.outcomes import label_outcomes
 from tracekit.inputs.read.language.description import (
     INSTANCES,
     RESPONSES,
@@ -40,6 +41,7 @@ from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import KINDS, Type
+from tracekit.trace.trace import OUTCOME_WORD
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
 
 ORIGIN = "@origin"
@@ -49,13 +51,7 @@ WHOLE = "@whole"
 HAS_ENTRY = "@entry"
 """The column that marks the lines which write one entry."""
 INSTANT = "instant"
-NO_KEY = "no key"
-"""The outcome of an error such as ``ErrNoKey``, until the call's function is known."""
 DATA = ("value", "old", "answer")
-NIL = r"^[<(]?(?:nil|null|NULL|None|undefined)[>)]?$"
-"""Matches how programming languages print that there is no value. A word such as ``none`` may be a
-value."""
-MISSING_KEY = re.compile(r"(?i)(?:err(?:or)?|key).?not.?found|no.?(?:such.?)?key")
 NARROW = (
     "correct the template, or put a template for such lines before it, "
     "with the verb `ignore` if they do not matter"
@@ -82,7 +78,7 @@ class Translator:
 
     def translate(self, batches: Sequence[Batch]) -> Events:
         """Returns the events in the order of their rows and verbs. Raises TracekitError TK213."""
-        parts = [self._translate(batch) for batch in batches]
+        parts = [self._translate(batch, batches) for batch in batches]
         rows = np.concatenate([np.zeros(0, np.int64), *(part.rows for part in parts)])
         order = order_by(rows)
         positions = np.split(
@@ -99,7 +95,7 @@ class Translator:
             columns[name] = deduplicate(scatter(own, len(rows)))
         return Events(rows[order], columns)
 
-    def _translate(self, batch: Batch) -> Events:
+    def _translate(self, batch: Batch, batches: Sequence[Batch]) -> Events:
         size = len(batch.rows)
         constants = {"kind": "internal", ORIGIN: batch.line.at, **batch.clause.verb.constants}
         if "f" in constants:
@@ -107,6 +103,8 @@ class Translator:
         columns = {name: Values.constant(value, size) for name, value in constants.items()}
         for field, values in batch.fields.items():
             columns |= self._read_field(batch, field, values)
+        if self.description.outcome_names(batch.line, batch.clause):
+            columns |= self._read_outcomes(batch, batches, columns)
 
         self._require_fields(batch, columns)
         has_end = "time_ns" in columns or {"start", "duration"} <= columns.keys()
@@ -130,6 +128,25 @@ class Translator:
             return events.for_each("peer")
         return events
 
+    def _read_outcomes(
+        self, batch: Batch, batches: Sequence[Batch], columns: Mapping[str, Values]
+    ) -> dict[str, Values]:
+        """Returns the column of the outcomes' words, and those that they change."""
+        labels = label_outcomes(batch, self.description, batches)
+        if not labels.present.any():
+            return {}
+        if batch.clause.name == "grant":  # Only a success lets a client act as the holder.
+            is_refused = labels.present & ~has_meaning(labels, Meaning.OK, Meaning.PRESUMED_OK)
+            refusals = Values.constant("lock.refuse", len(labels)).only(is_refused)
+            return {
+                OUTCOME_WORD: with_meaning(labels, is_refused, Meaning.FAIL),
+                "name": refusals.or_else(columns["name"]),
+            }
+        names = self.description.outcome_names(batch.line, batch.clause)
+        if names == ["result"] and "answer" in columns:
+            return {OUTCOME_WORD: labels, "answer": columns["answer"].only(~labels.present)}
+        return {OUTCOME_WORD: labels}
+
     def _read_field(self, batch: Batch, field: str, values: Values) -> dict[str, Values]:
         column = self.description.column_of(batch.line, batch.clause, field)
         if column is None:
@@ -137,6 +154,8 @@ class Translator:
                 self.description.column_of(batch.line, one, field) for one in batch.line.clauses
             )
             return {} if is_of_other_verb else {own_column(field): values}
+        if column == "outcome":
+            return {}
         if column not in (*DATA, "smr.command", ENTRY_COMMAND, "raft.vote", "replica.value"):
             values = values.only(~values.among((NULL,)))
         if TIME_FIELD.fullmatch(field):
@@ -252,10 +271,6 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
     if column == "kind":
         kinds = values.map(lambda word: word.lower() if word.lower() in KINDS else None)
         return kinds, f"one of {', '.join(KINDS)}"
-    if column == "outcome" and verb == "ok":  # The verb itself says what an unknown word means.
-        return values.map(lambda word: _outcome_of(word) or "ok"), "an outcome"
-    if column == "outcome":
-        return values.map(_outcome_of), "ok, fail or info"
     if column == "snapshot.value" and verb == "in-flight":
         return values.map(_sum_of), "an amount or a list of amounts"
     if column.endswith("_ns") and (lengths := parse_times(values, "ns", None)):
@@ -281,13 +296,6 @@ def _without_brackets(values: Values) -> Values:
     return with_strings(
         values, pc.replace_substring_regex(values.distinct, r"^[\[(<{]\s*(.*?)\s*[\])>}]$", r"\1")
     )
-
-
-def _outcome_of(word: str) -> str | None:
-    if re.fullmatch(r"2\d\d", word):
-        return "ok"
-    outcome = read_outcome(word)
-    return NO_KEY if outcome == "info" and MISSING_KEY.search(word) else outcome
 
 
 def _sum_of(text: str) -> int | None:

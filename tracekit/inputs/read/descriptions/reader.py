@@ -12,6 +12,7 @@ import numpy as np
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, order_by, unique
+from tracekit.inputs.lines.records import without_colors
 from tracekit.inputs.open.text import read_text
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.documents import at_first_lines, is_indented
@@ -24,12 +25,13 @@ from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.descriptions.account import Accountant
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.doubts.announcements import find_announcements
+from tracekit.inputs.read.descriptions.doubts.cut_values import Longer, Tails
 from tracekit.inputs.read.descriptions.doubts.late_lines import doubt_late_lines
 from tracekit.inputs.read.descriptions.doubts.near_misses import doubt_near_misses
 from tracekit.inputs.read.descriptions.doubts.placeholders import (
     describe_unread,
     doubt_long_names,
-    doubt_short_values,
+    read_if_possible,
 )
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import UnmatchedLines
 from tracekit.inputs.read.descriptions.events import Translator, select
@@ -58,12 +60,14 @@ def read_described(
     *,
     writers: Values | None = None,
     reads_near_misses: bool = False,
+    longer: Longer | None = None,
 ) -> list[Trace]:
     """Returns an unlinked trace for each run in a file, or a single one without events.
 
     data: clean text that replaces the file's contents.
     writers: the container or host of each line, if the file has several.
     reads_near_misses: whether to read them as if they had matched.
+    longer: a field that also takes some of the text that follows it.
 
     Raises
     ------
@@ -79,7 +83,9 @@ def read_described(
     ledger = Ledger(path.name, DRAFTED if mapping.drafted else mapping.name, data, scope=scope)
     reread = partial(read_described, path, data=data, writers=writers)
     with collector_paused():
-        return _read(path, log, ledger, mapping, reread, reads_near_misses=reads_near_misses)
+        return _read(
+            path, log, ledger, mapping, reread, longer, reads_near_misses=reads_near_misses
+        )
 
 
 def _read(
@@ -88,6 +94,7 @@ def _read(
     ledger: Ledger,
     mapping: MappingFile,
     reread: Callable[..., list[Trace]],
+    longer: Longer | None,
     *,
     reads_near_misses: bool,
 ) -> list[Trace]:
@@ -105,6 +112,9 @@ def _read(
             matches = [
                 merge_matches(own, near) if own.line is near.line else own for own in matches
             ]
+    tails = Tails(log, description, is_drafted=mapping.drafted)
+    if longer:
+        matches = [tails.lengthen(some, longer) for some in matches]
 
     fields = Fields(log, description, matches, columns)
     batches = list(fields.batches(matches))
@@ -123,7 +133,7 @@ def _read(
     doubts_of_late_lines = doubt_late_lines(log, events, fields.runs)
     for number, own in split_runs(events, fields.runs, near_rows):
         guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
-        guesses.made += doubt_short_values(log, description, matches, guesses)
+        guesses.made += tails.offer(partial(_read_longer, reread, number, mapping))
         guesses.made += doubts_of_zones
         guesses.made += dict.fromkeys(fields.doubt_headers(number))
         if number in doubts_of_late_lines:
@@ -135,7 +145,7 @@ def _read(
             guesses.made.append(doubt_near_misses(log, rows, announcements, read_all))
         traces.append(build_run(path, own, translator, guesses, number))
     accountant = Accountant(log, ledger, matches, matcher.is_free, leftovers, announcements)
-    last = accountant.close(traces.pop(), mapping, batches)
+    last = accountant.close(traces.pop(), mapping, batches, tails)
     traces = [replace(trace, accounts=last.accounts, set_aside=last.set_aside) for trace in traces]
     traces.append(last)
     return _with_run_bounds(traces, log, fields.runs) if fields.runs.any() else traces
@@ -162,6 +172,13 @@ def _read_one(
     return min(traces, key=lambda trace: abs(trace.run.other[UNLINKED]["run"] - number))
 
 
+def _read_longer(
+    read: Callable[..., list[Trace]], number: int, mapping: MappingFile, longer: Longer
+) -> Trace:
+    with_tails = partial(_read_one, partial(read, longer=longer), number, mapping)
+    return read_if_possible(with_tails, partial(_read_one, read, number, mapping))
+
+
 def _column_names(mapping: MappingFile) -> set[str]:
     references = set(Description(mapping.lines).references)
     return references - {COUNTER, *(name for line in mapping.lines for name in line.placeholders)}
@@ -180,6 +197,8 @@ def _split(
     path: Path, data: bytes, mapping: MappingFile, scope: ChunkScope, writers: Values | None
 ) -> Log:
     numbers, texts = split_lines(data)
+    if b"\\" in data and b"\\u001" in data:  # A single byte is far quicker to look for.
+        texts = without_colors(texts)
     is_blank = numbers_of(pc.ascii_is_space(texts))
     if is_blank.any():
         numbers = numbers[~is_blank]

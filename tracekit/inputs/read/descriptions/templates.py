@@ -181,7 +181,10 @@ def translate_part(parts: list[Part], position: int, forms: Mapping[str, str]) -
     neighbors = parts[max(position - 1, 0) : position + 2]
     if part["slot"] is not None:
         is_last = part is parts[-1] or bool(neighbors[-1]["feed"])
-        return _placeholder(part, forms, is_first=position == 0, is_last=is_last)
+        form = _placeholder(part, forms, is_first=position == 0, is_last=is_last)
+        if _may_be_empty(neighbors, forms):
+            form = f"|{form}" if part["many"] else f"{form}|"
+        return f"(?P<_{list(forms).index(part['slot'])}>{form})" if part["slot"] else f"(?:{form})"
     if part["feed"]:
         return rf"(?:{EDGE}.*|)\n(?:|.*?{EDGE})"
     if part["gap"]:
@@ -212,7 +215,17 @@ def _placeholder(part: Part, forms: Mapping[str, str], *, is_first: bool, is_las
         form = f"{form}|{PHRASE}"
     elif form == VALUE_OR_NOTHING and not is_last:
         form = f"{VALUE}|{PHRASE}|"
-    return f"(?P<_{list(forms).index(part['slot'])}>{form})" if part["slot"] else f"(?:{form})"
+    return form
+
+
+def _may_be_empty(neighbors: list[Part], forms: Mapping[str, str]) -> bool:
+    """Whether a template has quotes around a placeholder for text. JSON may escape them."""
+    if len(neighbors) < 3:
+        return False
+    opening, placeholder, closing = neighbors
+    name = placeholder["slot"]
+    is_text = name not in ("process", "peer") and forms.get(name, VALUE) in (VALUE, STATE)
+    return is_text and opening[0] + closing[0] in ("''", '""', '"\\')
 
 
 def _end(parts: list[Part], forms: Mapping[str, str]) -> str:

@@ -22,6 +22,7 @@ from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.events.statements import BOUNDS, transactions
 from tracekit.inputs.read.mappings.events.timing import as_values
 from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.trace import OUTCOME_WORD
 from tracekit.vocabulary.history import MICRO_OPERATIONS
 
 ENDINGS = ("commit", "abort")
@@ -37,7 +38,7 @@ def group_statements(events: Events, log: Log, *, has_begins: bool) -> Events:
 
     Raises TracekitError TK213 for a call that cannot be a step of a transaction.
     """
-    events, calls = pair_calls(events, log)
+    events, calls = pair_calls(events, log, are_statements=True)
     statements = _list_statements(events, calls, log)
     statements["transaction"] = _name_transactions(statements)
     statements["process"] = _find_owners(statements)
@@ -175,6 +176,8 @@ def _as_events(operations: Mapping[str, Values], events: Events) -> Events:
         "value": operations["answer"].take(owners),
         "op": Values(owners.astype(np.int32), pa.array(np.arange(len(last)))),
     }
+    if OUTCOME_WORD in events.columns:
+        columns[OUTCOME_WORD] = events.columns[OUTCOME_WORD].take(positions).only(is_completion)
     time = end.take(positions).only(is_completion).or_else(start.take(positions))
     if time.present.any():
         columns["time_ns"] = time

@@ -22,11 +22,12 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import isin
+from tracekit.base.spelling import split_words
 from tracekit.base.words import clean
 from tracekit.history.models.objects import COUNTING
 from tracekit.inputs.parse.times.dates import UNITS
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.parse.words import WORDS, split_words
+from tracekit.inputs.parse.words import WORDS
 from tracekit.inputs.read.drafts.guesses import (
     CALLS,
     TIMELESS,

@@ -13,6 +13,8 @@ from typing import Any
 
 import pyarrow as pa
 
+from tracekit.base.outcomes import SUCCEEDED, is_negated_error
+from tracekit.base.spelling import split_words
 from tracekit.inputs.parse.numbers import (
     EITHER_MARK,
     FORMULA_ERROR,
@@ -21,10 +23,9 @@ from tracekit.inputs.parse.numbers import (
     may_have_separators,
     notation_of,
 )
-from tracekit.inputs.parse.outcomes import is_negated_error
 from tracekit.inputs.parse.times.dates import NO_TIME, without_exponent
 from tracekit.inputs.parse.times.spellings import TIMES, unit_of_times
-from tracekit.inputs.parse.words import WORDS, split_words
+from tracekit.inputs.parse.words import WORDS
 from tracekit.trace.columns import matching
 
 
@@ -151,7 +152,7 @@ def is_plural(word: str) -> bool:
 
 def outcome_of(text: str) -> str | None:
     """Returns ok, fail or info if a word or an HTTP status says how a call ended."""
-    if MISSING.fullmatch(text) or text.lower() in listed("@succeeded") or is_negated_error(text):
+    if MISSING.fullmatch(text) or text.lower() in SUCCEEDED or is_negated_error(text):
         return "ok"
     if re.fullmatch(r"[2-5]\d\d", text):
         if text < "300" and text != "202":

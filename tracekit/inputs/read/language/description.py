@@ -10,8 +10,10 @@ from collections.abc import Collection, Iterable, Iterator
 from functools import cached_property
 
 from tracekit.base.immutable import immutable
-from tracekit.base.spelling import near_miss
+from tracekit.base.outcomes import Meaning
+from tracekit.base.spelling import near_miss, split_words
 from tracekit.errors import nearest
+from tracekit.history.intervals import READS
 from tracekit.inputs.read.language.line import REFERENCE, Clause, Line, invalid_line
 from tracekit.inputs.read.language.verbs import HEADER
 from tracekit.trace.schema import FIELD
@@ -44,6 +46,10 @@ thing."""
 OWN_STATE = ("term", "raft.term", "token", "lamport", "vclock")
 """The fields that a header about one process sets for no other."""
 RESPONSES = ("ok", "fail", "info")
+RESULT_NAMES = {"result", "res", "ret", "reply", "response", "resp"}
+ERROR_NAMES = {"error", "err", "errno", "exception"}
+OUTCOME_NAMES = {*RESULT_NAMES, *ERROR_NAMES, "outcome", "status", "code", "rc", "success", "ok"}
+"""The last words of the names that stand for `outcome`, as in ``{http_status}``."""
 
 
 @immutable
@@ -66,6 +72,12 @@ class Description:
             if line.has("")
             for name, value in line.clauses[0].settings.items()
         }
+
+    @cached_property
+    def stated_outcomes(self) -> dict[str, Meaning]:
+        """What words mean as the outcome of any line."""
+        clauses = (line.clauses[0] for line in self.lines if line.has(""))
+        return {word: meaning for clause in clauses for word, meaning in clause.outcomes.items()}
 
     @cached_property
     def of_headers(self) -> set[str]:
@@ -121,7 +133,33 @@ class Description:
 
     def is_read(self, name: str, events: Iterable[tuple[Line, Clause]]) -> bool:
         """Whether a value becomes a field of one of some events, or a part of a setting."""
-        return name in self.references or any(self.column_of(*event, name) for event in events)
+        return name in self.references or any(
+            self.column_of(*event, name) or name in self.outcome_names(*event) for event in events
+        )
+
+    def outcome_names(self, line: Line, clause: Clause) -> list[str]:
+        """Returns the fields that say how a call, or an attempt to take a lock, ended."""
+        if "outcome" not in clause.verb.fields.values():
+            return []
+        if "outcome" in self.fields_of(line, clause):
+            return ["outcome"]
+        settings = {**self.defaults, **clause.settings}
+        used = {*self.references} - settings.keys()
+        if clause.verb.constants.get("f") in READS:
+            used.add("result")
+        names = dict.fromkeys([*line.placeholders, *settings])
+        return [name for name in names if name not in used and _stands_for_outcome(name)]
+
+    def columns_fed_by(self, line: Line, clause: Clause, placeholder: str) -> dict[str, str]:
+        """Returns the columns that get a placeholder's text, by field, as with ``key={k}``."""
+        defaults = {
+            name: one for name, one in self.defaults.items() if name not in line.placeholders
+        }
+        settings = {placeholder: f"{{{placeholder}}}", **defaults, **clause.settings}
+        fields = (field for field, value in settings.items() if f"{{{placeholder}}}" in value)
+        return {
+            field: column for field in fields if (column := self.column_of(line, clause, field))
+        }
 
     def column_of(self, line: Line, clause: Clause, field: str) -> str | None:
         """Returns the column that a field goes to, or None if the verb has no such field."""
@@ -227,6 +265,13 @@ class Description:
             if not self.is_read(name, self.events) and (meant := near_miss(name, lacking)):
                 advice = f"write `{meant}`, or choose a less similar name"
                 raise invalid_line(f"`{clause.name}` has no field `{name}`", line.at, help=advice)
+
+
+def _stands_for_outcome(name: str) -> bool:
+    words = split_words(name)
+    if words[1:] == ["code"]:  # A status code is an outcome, but a country code is not.
+        return words[0] in (*OUTCOME_NAMES, "http", "return", "exit")
+    return "." not in name and not OUTCOME_NAMES.isdisjoint(words[-1:])
 
 
 def own_column(name: str) -> str:

@@ -10,6 +10,7 @@ from functools import cached_property
 from tracekit.base import shell
 from tracekit.base.immutable import immutable_value
 from tracekit.base.line_options import OPTION
+from tracekit.base.outcomes import Meaning
 from tracekit.base.words import clean, shorten
 from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.open.escape_codes import SEQUENCE
@@ -28,6 +29,7 @@ EVERY_LINE = "*"
 COUNTER = "#"
 MAX_TEMPLATE = 1000
 MAX_PLACEHOLDERS = 30
+OUTCOME_SETTINGS = {f"{meaning}_if": meaning for meaning in Meaning if not meaning.is_presumed}
 MANUAL = "tracekit explain lines"
 PART = re.compile(
     r"\{(?P<slot>[A-Za-z_](?:[\w-]|\.\w)*|)(?P<many>,?\.\.\.)?\}"
@@ -43,11 +45,15 @@ REFERENCE = re.compile(r"\{([^{}]+?)(?:\.\.\.)?\}")
 
 @immutable_value
 class Clause:
-    """One verb of a line, with its ``field=value`` settings. After ``*``, the name may be empty."""
+    """One verb of a line, with its ``field=value`` settings. After ``*``, the name may be empty.
+
+    outcomes: what settings such as ``fail_if=NotLeader`` say that words mean, in lower case.
+    """
 
     name: str
     verb: Verb
     settings: Mapping[str, str]
+    outcomes: Mapping[str, Meaning]
 
     @property
     def is_event(self) -> bool:
@@ -158,14 +164,26 @@ def _split_clauses(meaning: str, at: str) -> list[list[str]]:
 
 def _parse_clause(words: list[str], template: str, at: str) -> Clause:
     if "=" in words[0] and template == EVERY_LINE:
-        return Clause("", Verb(), _parse_settings(words, at))
+        return _build_clause("", Verb(), _parse_settings(words, at))
     if "=" in words[0]:
         raise invalid_line("the line has no verb", at, want=describe_verbs())
     name = words[0].removesuffix("?").lower()
     verb = find_verb(name)
     if verb is None:
         raise _unknown_verb(words[0], at)
-    return Clause(name, verb, _parse_settings(words[1:], at))
+    return _build_clause(name, verb, _parse_settings(words[1:], at))
+
+
+def _build_clause(name: str, verb: Verb, settings: Mapping[str, str]) -> Clause:
+    """Tells the settings of fields from those that say what outcomes mean."""
+    fields = {field: value for field, value in settings.items() if field not in OUTCOME_SETTINGS}
+    outcomes = {
+        word.strip().lower(): meaning
+        for setting, meaning in OUTCOME_SETTINGS.items()
+        if setting in settings
+        for word in settings[setting].split(",")
+    }
+    return Clause(name, verb, fields, outcomes)
 
 
 def _unknown_verb(word: str, at: str) -> TracekitError:

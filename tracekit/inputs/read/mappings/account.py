@@ -63,7 +63,8 @@ def require_events(path: Path, mapping: MappingFile, table: LogTable, data: byte
     ):
         return
 
-    from tracekit.inputs.parse.words import WORDS, split_words
+    from tracekit.base.spelling import split_words
+    from tracekit.inputs.parse.words import WORDS
 
     if calls:
         verbs = {word for words in WORDS["calls"].values() for word in words.split()}

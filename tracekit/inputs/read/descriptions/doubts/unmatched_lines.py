@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property, partial
 
@@ -40,12 +40,14 @@ class Leftovers:
         remains of a described line.
     mistyped: those of them that have a word in place of a number.
     undecoded: rows that are not text.
+    breaks: by place, where a line breaks off that may be a shorter message (`Shape.breaks_at`).
     """
 
     near_misses: Sequence[Matches]
     misfits: Int64
     mistyped: Sequence[Matches]
     undecoded: Int64
+    breaks: Mapping[str, str]
 
     @property
     def near_rows(self) -> Int64:
@@ -60,6 +62,7 @@ class UnmatchedLines:
         self.matcher = matcher
         self.log = matcher.log
         self.matches = matches
+        self.breaks: dict[str, str] = {}
         # Sharing only punctuation with a template means nothing.
         self.worded = [
             some for some in matches if not some.line.has(IGNORE) and has_letters(some.line)
@@ -88,7 +91,7 @@ class UnmatchedLines:
         if not is_drafted:
             damaged = self._find_damaged(is_left, ends_with_feed=data.endswith((b"\n", b"\r")))
             is_misfit[damaged] = True
-        return Leftovers(near_misses, np.flatnonzero(is_misfit), mistyped, undecoded)
+        return Leftovers(near_misses, np.flatnonzero(is_misfit), mistyped, undecoded, self.breaks)
 
     def _find_near_misses(self) -> list[Matches]:
         """Returns what the templates would match if case, punctuation and endings did not count."""
@@ -144,6 +147,8 @@ class UnmatchedLines:
         is_cut = (rows == len(self.log) - 1) & (not ends_with_feed)
         texts = self.log.texts_at(rows)
         damaged = [rows[:0], *self._find_cut_off("lines", rows, texts, is_cut)]
+        if is_cut.any():  # Writers that are killed together may stop at the same word.
+            self.breaks.pop(self.log.place(rows[-1]), None)
         for own, lead_ins in self.matcher.lead_ins:
             is_cut = np.zeros(len(own), np.bool_)
             damaged += self._find_cut_off("lead-ins", own, lead_ins, is_cut)
@@ -227,7 +232,10 @@ class UnmatchedLines:
         for length in unique(lengths).tolist():
             alike = rows[lengths == length]
             numbers = self.log.numbers[alike]
-            if scope.tally(f"fragments of {length} words in {sort}", numbers) != 1:
+            name = f"fragments of {length} words in {sort}"
+            if sort.startswith("lines"):
+                self.breaks[self.log.place(alike[0])] = name
+            if scope.tally(name, numbers) != 1:
                 continue
             scope.keep += numbers.tolist()
             if scope.is_last and scope.owns(numbers).any():

@@ -7,7 +7,6 @@ from dataclasses import replace
 from functools import partial
 
 import numpy as np
-import pyarrow as pa
 
 from tracekit.base.arrays import unique
 from tracekit.base.nobody import find_nobodies
@@ -15,7 +14,8 @@ from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.base.words import clean, listed, shorten
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.descriptions.doubts.placeholders import without_refuted_doubts
+from tracekit.inputs.read.descriptions.doubts.cut_values import settle_cut_values
+from tracekit.inputs.read.descriptions.doubts.shorter_messages import without_shorter_messages
 from tracekit.inputs.read.descriptions.linking.names import (
     NAMES,
     number_of,
@@ -36,13 +36,14 @@ from tracekit.trace.trace import Trace
 
 def link_run(trace: Trace) -> Trace:
     """Completes the joined logs of a run. Raises TracekitError TK213 if a name makes no sense."""
-    return in_every_reading(_link, without_refuted_doubts(trace))
+    return in_every_reading(_link, settle_cut_values(trace))
 
 
 def _link(trace: Trace) -> Trace:
     facts = trace.run.other.get(UNLINKED)
     if facts is None:
         return trace
+    trace = without_shorter_messages(trace)
     active = first_seqs(trace)
 
     # Joining has taken each unresolved name for a process without a log.
@@ -71,14 +72,7 @@ def _link(trace: Trace) -> Trace:
 
 
 def _strings(trace: Trace, name: str) -> Values:
-    column = trace.get(name)
-    if column is None:
-        return Values.absent(len(trace))
-    if column.texts is None:
-        return Values.of_texts(column.to_arrow().cast(pa.string()))
-    return Values(
-        np.where(column.filled, column.array, -1).astype(np.int32), column.texts, unique=True
-    )
+    return Values.of_column(trace.get(name), len(trace))
 
 
 def _resolve_names(trace: Trace, processes: Collection[str]) -> Trace:

@@ -12,11 +12,11 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Bool, order_by
+from tracekit.base.outcomes import is_negated_error
+from tracekit.base.spelling import split_words
 from tracekit.history.models import MODELS
 from tracekit.history.models.objects import COUNTING
-from tracekit.inputs.parse.outcomes import is_negated_error
 from tracekit.inputs.parse.times.dates import nanoseconds
-from tracekit.inputs.parse.words import split_words
 from tracekit.inputs.read.drafts.guesses import (
     ANSWERED,
     CALLS,

@@ -14,9 +14,10 @@ from typing import NamedTuple
 import numpy as np
 
 from tracekit.base.arrays import Bool
+from tracekit.base.outcomes import NOT_FOUND, Meaning, find_meaning, read_outcome
 from tracekit.base.words import listed
 from tracekit.history.sessions import READS
-from tracekit.inputs.parse.outcomes import read_outcome
+from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.mappings.guessing import Guesses
@@ -25,6 +26,7 @@ from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.guesses import Alternative
 from tracekit.trace.schema import KINDS
+from tracekit.trace.trace import OUTCOME_WORD
 
 SYNONYMS = {
     "outcome": (
@@ -41,7 +43,6 @@ them."""
 WRITES = ("write", "put", "append", "add", "cas", "enqueue", "push")
 RETURNS = (*READS, "dequeue", "pop", "generate")
 NIL = r"nil|null|none|undefined"
-NOT_FOUND = r"404|miss(?:ing)?|not.?(?:found|exist|set)\w*|no.?(?:such.?)?(?:key|value|node)|absent|empty|enoent"
 DELETES = r"del|delet\w*|remov\w*|rm|unset|evict\w*|invalidat\w*|clear\w*|expir\w*|unlink"
 EMPTY_SLOT = r"""(?:=|[-=]>|:|returned|got)\s*$|=[\s,;]|""|''|\[\]|(?:found|exists|hit)\W+false"""
 
@@ -78,13 +79,16 @@ class Blanks:
     def of_operations(self, columns: Mapping[str, Values]) -> dict[str, Values]:
         """Returns the columns of an [operation] table, with each outcome as ok, fail or info."""
         f = columns["f"].map(str.lower)
+        columns = _with_negative_outcomes(columns, f)
+        is_nil = finds_nil(columns.get(OUTCOME_WORD, Values.absent(len(f))))
+        self.states_nil |= bool(is_nil.any())
         kinds = self._kinds(columns)
         self._offer_own_columns(columns)
         may_have_happened = ~kinds.among(("fail",))
         unknown = self._unwritten(columns, "argument", f.among(WRITES) & may_have_happened)
         unknown |= self._keyless(columns, f.among((*WRITES, *READS)) & may_have_happened & ~unknown)
         silent = self._unreturned(
-            columns, "answer", f.among(RETURNS) & kinds.among(("ok",)) & ~unknown
+            columns, "answer", f.among(RETURNS) & kinds.among(("ok",)) & ~unknown & ~is_nil
         )
         # a transaction stays whole, and its statements have fixed names
         if "transaction" not in columns:
@@ -330,6 +334,23 @@ class Blanks:
 
     def _place(self, rows: Bool) -> str:
         return f"{self.rejects.source}:{self.rejects.line_of(self.table.lines[rows][:1])[0]}"
+
+
+def _with_negative_outcomes(columns: Mapping[str, Values], f: Values) -> Mapping[str, Values]:
+    """Reads ``false`` and missing keys as a description does, and keeps these words."""
+    if "outcome" not in columns or "transaction" in columns:
+        return columns
+    words = Values.of(columns["outcome"].codes, columns["outcome"].labels)
+    negative = [word for word in words.labels if find_meaning(word) is Meaning.PRESUMED_FAIL]
+    if not negative:
+        return columns
+    labels = words.only(words.among(negative)).map(Meaning.PRESUMED_FAIL.label)
+    answer = columns.get("answer", Values.absent(len(f)))
+    labels = fit_to_calls(labels, f, answer.present)
+    changed = {OUTCOME_WORD: labels, "outcome": as_kinds(labels).or_else(words).without_unused()}
+    if "answer" in columns:
+        changed["answer"] = answer.only(~finds_nil(labels))
+    return {**columns, **changed}
 
 
 def _as_info(kinds: Values, rows: Bool) -> Values:

@@ -28,7 +28,7 @@ from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, m
 from tracekit.trace.join import index_from_line_order
 from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.schema import FIELD, Type
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import OUTCOME_WORD, Trace
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields
 
@@ -120,7 +120,7 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
 
     The strings are JSON for `value`, and for keys of mixed types.
     """
-    wanted = type_of(target)
+    wanted = Type.TEXT if target == OUTCOME_WORD else type_of(target)
     if wanted is not None:
         return _expand(values, values.distinct, _ARROW[wanted])
     if not typed and target == "value" and are_decimals(values):

@@ -1,0 +1,129 @@
+"""The words with which programs say how a call ended.
+
+A call succeeded (ok), certainly had no effect (fail), or may have had one (info). Most errors mean
+info: a write that "failed" may have timed out after it took effect.
+"""
+
+from __future__ import annotations
+
+import re
+from enum import StrEnum
+
+from tracekit.base.spelling import split_words
+
+
+class Meaning(StrEnum):
+    """What a word was taken to mean. Traces store the values, so they never change."""
+
+    OK = "ok"
+    FAIL = "fail"
+    INFO = "info"
+    NIL = "nil"
+    """A read has found no such key."""
+    PRESUMED_OK = "ok?"
+    PRESUMED_FAIL = "fail?"
+    PRESUMED_NIL = "nil?"
+
+    @property
+    def is_presumed(self) -> bool:
+        """Whether the word may also mean that the outcome is unknown."""
+        return self.endswith("?")
+
+    @property
+    def plain(self) -> Meaning:
+        """The same meaning, without doubt."""
+        return Meaning(self.removesuffix("?"))
+
+    def label(self, word: str) -> str:
+        """Returns a word with this meaning, as a trace stores it: ``fail?:false``."""
+        return f"{self}:{word}"
+
+
+TIMEOUT = r"time.{0,3}out"
+TROUBLE_WORDS = (
+    f"{TIMEOUT}|err|fail|unknown|indeterm|refus|reset|unavail|unreach|exception|abort|cancel|lost"
+    "|crash|pending|deadline|denied|reject|conflict|busy|closed|broken|eof|mismatch"
+)
+TROUBLE = re.compile(rf"(?i)info|false|{TROUBLE_WORDS}|^(?!404)[45]\d\d\b")
+"""Finds the outcomes after which nobody knows whether the call took effect."""
+NOT_SERVED = re.compile(
+    rf"(?i){TIMEOUT}|deadline|unavail|not.?avail|unreach|connect|leader|quorum|primary"
+    r"|read.?only|no.?route|\bdown\b"
+)
+"""Finds the errors of failed calls that say nothing about the data, unlike that of a failed cas."""
+SUCCEEDED = ("hit", "found", "done", "completed", "yes", "granted", "acquired")
+SUCCESS = re.compile(
+    r"(?i)ok|true|success(?:ful(?:ly)?)?|succeeded|2(?!02)\d\d(?: ok)?"
+    rf"|{'|'.join(SUCCEEDED)}|stored|created|updated|replaced|inserted|deleted|committed"
+)
+"""Matches a plain success. HTTP's 202 only promises one."""
+FALSE = re.compile(r"(?i)false|no")
+NOT_FOUND = (
+    r"404|miss(?:ing)?|not.?(?:found|exist|set)\w*|no.?(?:such.?)?(?:key|value|node)|absent|empty"
+    r"|enoent"
+)
+MISSING_KEY = re.compile(
+    rf"(?i)^(?:404 )?(?:{NOT_FOUND})$|(?:err(?:or)?|key)\W?_?(?:does.?)?not.?(?:found|exist)"
+    r"|no.?(?:such.?)?key"
+)
+"""Finds ``NotFound`` and ``ErrNoKey``, but not ``LeaderNotFound``."""
+IN_DRAFTS = {
+    "ok": "ok success successful successfully succeeded true",
+    "fail": "fail conflict rejected refused denied mismatch aborted busy",
+    "info": "info failed failure false error err exception timeout timed timedout unknown "
+    "unavailable deadline",
+}
+"""The whole words that a draft looks for. It searches all of a line, where `TROUBLE` would find too
+much."""
+
+_NEGATIONS = {"no", "not", "non", "cannot", "wrong", "bad", "invalid", "maybe", "retry", "again"}
+_NOTHING = re.compile(r"(?i)[<(]?(?:nil|null|none|undefined|)[>)]?")
+_ERROR = r"(?:err(?:ors?|no)?|exceptions?|fail(?:ures?|ed)?)"
+_NEGATED_ERROR = re.compile(
+    rf"\b(?:(?:no|not|without) ?{_ERROR}|{_ERROR}(?: code)? (?:none|ok|success))$"
+)
+"""Matches the last words of ``NO_ERROR`` or ``Errors.NONE``, but not of ``ErrNoLeader``."""
+_EMPTY_ERROR = re.compile(rf"(?i){_ERROR}(?:.?code)? ?[=:] ?[<(]?(?:nil|null|false|0)[>)]?")
+"""Matches ``err=<nil>``. The sign is needed, since ``ErrNil`` is the name of an error."""
+
+
+def read_outcome(text: str) -> str | None:
+    """Returns ok, fail or info, or None if the text is not understood."""
+    if SUCCESS.fullmatch(text):
+        return "ok"
+    if text.lower() == "fail":
+        return "fail"
+    if not TROUBLE.search(text):
+        return None
+    return "ok" if is_negated_error(text) else "info"
+
+
+def find_meaning(word: str) -> Meaning:
+    """Returns what a word means after a write. A read that "fails" in this way has found nil."""
+    if FALSE.fullmatch(word) or MISSING_KEY.search(word):
+        return Meaning.PRESUMED_FAIL
+    if _NOTHING.fullmatch(word):  # Go prints `<nil>` in place of an error.
+        return Meaning.OK
+    return Meaning(read_outcome(word) or Meaning.PRESUMED_OK)
+
+
+def split_label(label: str) -> tuple[Meaning, str]:
+    """Undoes `Meaning.label`. Any other string is a word whose outcome is unknown."""
+    meaning, _, word = label.partition(":")
+    return (Meaning(meaning), word) if meaning in list(Meaning) else (Meaning.INFO, label)
+
+
+def sounds_like_failure(word: str) -> bool:
+    """Whether an unknown word, such as ``NotLeader`` or ``-1``, is hardly a success."""
+    is_negated = not _NEGATIONS.isdisjoint(split_words(word))
+    return is_negated or bool(NOT_SERVED.search(word) or re.fullmatch(r"-\d+", word))
+
+
+def is_negated_error(text: str) -> bool:
+    """Whether a text says that there was no error, and names no other trouble."""
+    if _EMPTY_ERROR.fullmatch(text):
+        return True
+    prefix, negations = _NEGATED_ERROR.subn("", " ".join(split_words(text)))
+    # All of a library's codes may have the same prefix, as in RD_KAFKA_RESP_ERR_NO_ERROR.
+    other_words = re.sub(r"\berr(?:ors?)?\b", "", prefix)
+    return negations > 0 and not TROUBLE.search(other_words)

@@ -1,0 +1,309 @@
+"""Finds the fields whose placeholder may take only the start of their text.
+
+    ann put cart milk,eggs          ann put cart milk, saved on n1
+    bob get cart milk,eggs          bob get cart milk, served by n3
+
+`{value}` takes "milk" in both logs. On the left, the tail belongs to the value, since the read
+repeats that of a write. On the right, it is a remark.
+
+The two lines may be in different files. So each log offers to read the field with its tails, and
+notes some of them. Once the logs are joined, only the offers that fit the whole run are kept.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import NamedTuple
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.statements import Assumed
+from tracekit.base.words import clean, shorten
+from tracekit.history.intervals import READS
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.descriptions.columns import NIL
+from tracekit.inputs.read.descriptions.fields import Batch
+from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.matching import Matches
+from tracekit.inputs.read.descriptions.templates import VALUE, compile_line
+from tracekit.inputs.read.language.description import Description
+from tracekit.inputs.read.language.line import Line
+from tracekit.trace.accounts import MAX_TAILS, Tail, joint_uses
+from tracekit.trace.columns import numbers_of
+from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess, guesses_among
+from tracekit.trace.trace import Trace
+from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND
+
+COMPARED = ("command", "value", "digest")
+IDENTIFYING = ("key", "lock", "holder", "txn", "message", "request", "group", "instance")
+OF_CALLS = ("value", "old", "answer")
+"""These columns hold the same values."""
+REPEATING = ("ok", "fail", "info", "release", "committed", "aborted", "deliver", "receive")
+"""Like a read, these verbs repeat a text that another line has introduced."""
+EXTENTS = {
+    "it goes on to the next blank": r'^(?P<tail>(?:[^\s"]*[^\s",;.:])?)',
+    "it goes on to the next comma": r'^(?P<tail>(?:[^,;("]*[^\s,;(".])?)',
+    "it takes the rest of the message": r'^(?P<tail>.*?)[\s.]*(?:"\s*[,}]\s*"[^"]*"\s*:|"[\s}]*$|" \w+=|$)',
+}
+"""For each longer reading, the part of a tail that it takes."""
+CUT = "cut_field"
+"""The fact of these guesses that names the field."""
+MAX_SEARCHED = 1000
+MAX_LENGTH = 200
+MOST = 0.8
+_STORED = {ENTRY_COMMAND: "raft.entry_digests", "transaction": "txn"}
+_ARGUMENTS = r"[=(\[{]"
+_MORE_WORDS = rf"""{_ARGUMENTS}|[:,]? *[\w(\[{{"']"""
+_WORD = re.compile(r"(?:[^\W\d]|-)+")
+
+
+class Longer(NamedTuple):
+    """A reading of a field with a part of its tails."""
+
+    field: str
+    reading: str
+
+
+class _Cut(NamedTuple):
+    """A placeholder that no fixed text follows, and a field that it gives."""
+
+    placeholder: str
+    field: str
+    column: str
+
+
+# In one log
+
+
+class Tails:
+    """The text that follows the placeholders of one log, where a template does not say."""
+
+    def __init__(self, log: Log, description: Description, *, is_drafted: bool) -> None:
+        self.log = log
+        self.description = description
+        # A draft has suspicions of its own about names.
+        self.fields = COMPARED if is_drafted else (*COMPARED, *IDENTIFYING)
+
+    def lengthen(self, some: Matches, longer: Longer) -> Matches:
+        """Returns the matches as another reading has them."""
+        values = dict(some.values)
+        for cut in self._find_cuts(some.line):
+            if cut.field == longer.field and len(some.rows):
+                short = some.values[cut.placeholder].texts()
+                tails = self._read(some, cut, np.arange(len(some.rows)))
+                taken = pc.extract_regex(tails, EXTENTS[longer.reading]).flatten()[0]
+                taken = pc.if_else(pc.match_substring_regex(short, NIL), "", taken)
+                values[cut.placeholder] = Values.joined([short, taken])
+        return replace(some, values=values)
+
+    def sample(self, some: Matches, batches: Sequence[Batch]) -> tuple[Tail, ...]:
+        """Returns the first distinct tails of a template's lines."""
+        batch = next((batch for batch in batches if batch.line is some.line), None)
+        cuts = self._find_cuts(some.line)
+        if batch is None or not cuts:
+            return ()
+        lengths = numbers_of(pc.binary_length(some.behind))
+        longer_than_usual = np.flatnonzero(lengths > lengths.min())[: MAX_TAILS // 2]
+        chosen = np.append(longer_than_usual, np.arange(min(len(lengths), MAX_SEARCHED)))
+        repeats = _find_repeating(batch, chosen).tolist()
+        tails: list[Tail] = []
+        for cut in cuts:
+            values = some.values[cut.placeholder].take(chosen).texts()
+            texts = (
+                pc.utf8_slice_codeunits(part, 0, MAX_LENGTH).to_pylist()
+                for part in (values, self._read(some, cut, chosen))
+            )
+            own = ((cut.field, *tail) for tail in zip(repeats, *texts, strict=True))
+            tails += list(dict.fromkeys(own))[:MAX_TAILS]
+        return tuple(tails)
+
+    def offer(self, read: Callable[[Longer], Trace]) -> Iterator[Guess]:
+        """Yields a guess for each field that may be cut, to be settled by `settle_cut_values`."""
+        cuts = [(line, cut) for line in self.description.templates for cut in self._find_cuts(line)]
+        for field in dict.fromkeys(cut.field for _, cut in cuts):
+            own = [(line, cut) for line, cut in cuts if cut.field == field]
+            name = own[0][1].placeholder
+            columns = tuple(dict.fromkeys(cut.column for _, cut in own))
+            advice = f"write {{{name}...}}, followed by any fixed text that ends it"
+            others = [
+                Alternative(one, "", advice, partial(read, Longer(field, one)), fields=columns)
+                for one in EXTENTS
+            ]
+            is_agreed_on = field in COMPARED and any(
+                clause.verb.compares and line.template.endswith(f"{{{cut.placeholder}}}")
+                for line, cut in own
+                for clause in line.clauses
+            )
+            facts = {CUT: field, "is_agreed_on": is_agreed_on}
+            chosen = f"{{{name}}} is one word"
+            declare = f"mark the text that follows, as in {{{name}}} {{...}}"
+            yield Guess(Assumed.READER, chosen, "as written", declare, others, **facts)
+
+    def _find_cuts(self, line: Line) -> list[_Cut]:
+        cuts = []
+        for name in line.placeholders:
+            clauses = line.clauses if re.search(_open_end(name), line.template) else ()
+            for clause in filter(lambda clause: clause.is_event, clauses):
+                for field, column in self.description.columns_fed_by(line, clause, name).items():
+                    if column in OF_CALLS:
+                        cuts.append(_Cut(name, "value", "value"))
+                    else:
+                        cuts.append(
+                            _Cut(name, field.rpartition(".")[2], _STORED.get(column, column))
+                        )
+        return [cut for cut in dict.fromkeys(cuts) if cut.field in self.fields]
+
+    def _read(self, some: Matches, cut: _Cut, chosen: Int64) -> pa.Array:
+        """Returns the tails of some matches."""
+        line = some.line
+        name = cut.placeholder
+        if not line.template.partition(f"{{{name}}}")[2].strip(". "):
+            return some.behind.take(chosen).cast(pa.string())
+        longer = replace(line, template=re.sub(_open_end(name), f"{{{name}...}}", line.template))
+        texts = self.log.texts.take(some.rows[chosen])
+        _, *groups, _ = compile_line(longer, self.description).exact.extract(texts).flatten()
+        with_gap = groups[line.placeholders.index(name)].cast(pa.string()).fill_null("")
+        return pc.replace_substring_regex(with_gap, f"^(?:{VALUE})", "")
+
+
+def _open_end(name: str) -> str:
+    """Returns an expression for a placeholder that ends its template, or precedes ``...``."""
+    return re.escape(f"{{{name}}}") + r"(?:\s*\.\.\.|$)"
+
+
+def _find_repeating(batch: Batch, chosen: Int64) -> Bool:
+    if "f" in batch.fields:
+        return batch.fields["f"].take(chosen).map(str.lower).among(READS)
+    return np.full(len(chosen), batch.clause.name in (*READS, *REPEATING))
+
+
+# In the whole run
+
+
+class _Text(NamedTuple):
+    """What a placeholder has taken, and what a longer reading would add."""
+
+    value: str
+    tail: str
+
+    @property
+    def whole(self) -> str:
+        return self.value + self.tail
+
+
+def settle_cut_values(run: Trace) -> Trace:
+    """Keeps the longer readings that the run's lines suggest, and drops the guesses without one."""
+    guesses = [guess for guess in guesses_among(run.inferred) if CUT in guess.facts]
+    if not guesses:
+        return run
+    settled = [guess.with_alternatives(_find_plausible(guess, run)) for guess in guesses]
+    others = (phrase for phrase in run.inferred if phrase not in guesses)
+    return replace(run, inferred=(*others, *(guess for guess in settled if guess.alternatives)))
+
+
+def _find_plausible(guess: Guess, run: Trace) -> Iterator[Alternative]:
+    field = guess.facts[CUT]
+    samples = [[one for one in use.tails if one[0] == field] for use in joint_uses(run.accounts)]
+    is_sample = any(len(tails) >= MAX_TAILS for tails in samples)
+    tails = [tail for tails in samples for tail in tails]
+    if not any(text for *_, text in tails):
+        return
+
+    tried = []
+    for other in reversed(guess.alternatives):
+        origins, repeats = (_take(tails, other.reading, repeats=own) for own in (False, True))
+        texts = origins | repeats
+        if texts in tried or not any(text.tail for text in texts):
+            continue
+        tried.append(texts)
+        if field in IDENTIFYING:
+            is_plausible = _may_be_names(origins, repeats, is_sample=is_sample)
+            reverses: tuple[str, ...] = (PASS, VIOLATION)
+        else:
+            takes_all = other is guess.alternatives[-1]
+            is_plausible = takes_all and _may_hide_differences(texts, guess, run)
+            is_plausible |= _are_repeated(origins, repeats, is_sample=is_sample)
+            reverses = (PASS, VIOLATION) if _are_cut_unevenly(origins, repeats) else (PASS,)
+        if is_plausible:
+            example = min(text.whole for text in texts if text.tail)
+            evidence = clean(f'more text follows it, as in "{shorten(example, 60)}"')
+            yield replace(other, evidence=evidence, reverses=reverses)
+
+
+def _take(tails: Sequence[Tail], reading: str, *, repeats: bool) -> set[_Text]:
+    """Returns the texts of the lines that introduce one, or of those that repeat one."""
+    extent = re.compile(EXTENTS[reading])
+    return {
+        _Text(value, extent.findall(tail)[0])
+        for _, is_repeat, value, tail in tails
+        if is_repeat == repeats and not re.match(NIL, value)
+    }
+
+
+def _are_repeated(origins: set[_Text], repeats: set[_Text], *, is_sample: bool) -> bool:
+    """Whether each read's longer text is also some write's, and the tails make a difference."""
+    if _are_cut_unevenly(origins, repeats):
+        return True
+    if not repeats or _are_remarks(origins | repeats):
+        return False
+    if is_sample:
+        return any(text.tail for text in origins & repeats)
+    values = {text.value for text in origins}
+    # What nobody has written, such as an initial value, shows nothing.
+    comparable = {text for text in repeats if text.value in values}
+    return bool(comparable) and comparable <= origins and len(origins) > len(values)
+
+
+def _are_cut_unevenly(origins: set[_Text], repeats: set[_Text]) -> bool:
+    """Whether one template takes all of a text, and another only its start."""
+    values = {text.whole: text.value for text in origins}
+    return any(values.get(text.whole, text.value) != text.value for text in repeats)
+
+
+def _are_remarks(texts: Collection[_Text]) -> bool:
+    """Whether most tails have the same words around their numbers, as ``took 5 ms`` does.
+
+    Among many lines, such tails repeat by chance. In ``printer p4``, however, the tail is a name.
+    """
+    worded = [text.tail for text in texts if re.search(r"[^\W\d]", text.tail)]
+    if _have_same_word(texts) and all(re.fullmatch(r"\W+[\w-]+", tail) for tail in worded):
+        return False
+    shapes = Counter(re.sub(r"[\da-f]*\d[\da-f.]*", "0", tail) for tail in worded)
+    return max(shapes.values(), default=0) > MOST * len(texts)
+
+
+def _have_same_word(texts: Collection[_Text]) -> bool:
+    """Whether the placeholder always takes the same word, and more text always follows."""
+    value, *others = {text.value for text in texts}
+    return not others and bool(_WORD.fullmatch(value)) and all(text.tail for text in texts)
+
+
+def _may_be_names(origins: set[_Text], repeats: set[_Text], *, is_sample: bool) -> bool:
+    texts = origins | repeats
+    if not all(re.fullmatch(r"[\w\s,#./-]*", text.tail) for text in texts):
+        return False
+    if _have_same_word(texts) and len(texts) > 1 and not _are_remarks(texts):
+        return bool(origins & repeats) or not origins or not repeats
+    return _are_repeated(origins, repeats, is_sample=is_sample)
+
+
+def _may_hide_differences(texts: set[_Text], guess: Guess, run: Trace) -> bool:
+    """Whether values may agree only because they are cut, as "set" is from ``set x=1``."""
+    goes_on = [
+        re.match(_MORE_WORDS if _WORD.fullmatch(text.value) else _ARGUMENTS, text.tail)
+        for text in texts
+    ]
+    if guess.facts["is_agreed_on"]:
+        return any(goes_on)
+    if len({text.value for text in texts}) > 1 or not all(goes_on):
+        return False
+    # Where each process decides once, a single value is the right outcome.
+    columns = filter(None, map(run.get, guess.alternatives[0].fields))
+    return any(np.bincount(run.process[column.filled]).max(initial=0) > 1 for column in columns)

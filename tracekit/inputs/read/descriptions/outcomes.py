@@ -1,0 +1,114 @@
+"""Finds the word with which each described line says how its call ended, and labels it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from fnmatch import fnmatchcase
+from functools import partial
+from http import HTTPStatus
+
+import numpy as np
+import pyarrow.compute as pc
+
+from tracekit.base.arrays import Bool
+from tracekit.base.outcomes import FALSE, Meaning, find_meaning, sounds_like_failure
+from tracekit.base.spelling import split_words
+from tracekit.inputs.parse.outcomes import has_meaning
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.descriptions.columns import NIL
+from tracekit.inputs.read.descriptions.fields import Batch
+from tracekit.inputs.read.language.description import ERROR_NAMES, RESULT_NAMES, Description
+from tracekit.trace.columns import matching, numbers_of
+
+ONLY_ACKNOWLEDGED = ("write", "put", "set")
+"""The calls whose result is nothing but their outcome."""
+MAX_CODES = 20
+MAX_WORD = 40
+_NUMBERED = r"(?i)^(?:\W?\pL?|\S*[=:]|[\da-f-]*)\d[\da-f.-]*\W?$"
+"""Matches a number, a version such as ``v17``, or a hash."""
+
+
+def label_outcomes(batch: Batch, description: Description, batches: Sequence[Batch]) -> Values:
+    """Returns the label of each line's outcome, if it has one. See `Meaning.label`.
+
+    batches: all of the log's, which show what its values are.
+    """
+    stated = {**description.stated_outcomes, **batch.clause.outcomes}
+    labels = Values.absent(len(batch.rows))
+    for name in description.outcome_names(batch.line, batch.clause):
+        words = batch.fields[name]
+        if name != "outcome":  # Some loggers call their level `status`.
+            words = words.only(~words.among(("INFO", "info")))
+        name_parts = set(split_words(name))
+        if name_parts <= RESULT_NAMES:
+            data = _find_data(words, batch, batches)
+            words = words.only(~data | _are_stated(words, stated))
+        is_error = not name_parts.isdisjoint(ERROR_NAMES)
+        own = words.map(partial(_label, stated, is_error=is_error))
+        # Of `status=200 error=timeout`, the word that is not a success counts.
+        labels = labels.only(~has_meaning(labels, Meaning.OK)).or_else(own).or_else(labels)
+    return labels.without_unused()
+
+
+def _label(stated: Mapping[str, Meaning], word: str, *, is_error: bool) -> str:
+    meaning = _find_stated(stated, word)
+    if meaning is None and is_error:
+        meaning = {"false": Meaning.OK, "0": Meaning.OK, "true": Meaning.INFO}.get(word.lower())
+    return (meaning or find_meaning(word)).label(_as_pattern(word))
+
+
+def _find_stated(stated: Mapping[str, Meaning], word: str) -> Meaning | None:
+    for pattern, meaning in stated.items():
+        if fnmatchcase(word.lower(), pattern.replace("[", "[[]")):
+            return meaning
+    return None
+
+
+def _are_stated(words: Values, stated: Mapping[str, Meaning]) -> Bool:
+    candidates = words.labels if stated else ()
+    return words.among([word for word in candidates if _find_stated(stated, word)])
+
+
+def _as_pattern(word: str) -> str:
+    """Returns a word as a description can state it, so that ``moved to n2`` is ``moved to n*``."""
+    if not re.fullmatch(r"\S*\d", word):
+        word = re.sub(r"\B\d+|(?<= )\d+", "*", word)
+    start = re.split(r"""[,"'{}]|=>""", word)[0][:MAX_WORD]
+    return start if start == word else f"{start}*"
+
+
+def _find_data(results: Values, batch: Batch, batches: Sequence[Batch]) -> Bool:
+    """Returns which results are not outcomes, but a version, an earlier value, or a yes or no."""
+    distinct = results.distinct
+    is_number = matching(distinct, _NUMBERED)
+    is_data = np.zeros(len(distinct), np.bool_)
+    for other in batches:
+        if "value" in other.fields:
+            values = other.fields["value"].distinct
+            echoed = values.filter(pc.is_in(values, value_set=distinct))
+            is_data |= numbers_of(pc.is_in(distinct, value_set=echoed))
+    is_data &= ~matching(distinct, "(?i)^(?:true|false)$")
+    is_data[is_number] = not _are_codes(distinct.filter(is_number)[: MAX_CODES + 1].to_pylist())
+    is_data |= matching(distinct, NIL)
+    rows: Bool = np.append(is_data, False)[results.codes]
+
+    if batch.clause.verb.constants.get("f") not in (None, *ONLY_ACKNOWLEDGED):
+        # The model checks the result of such a call, unless an error takes its place.
+        errors = list(filter(_is_error, results.only(~rows).labels))
+        return ~results.among(errors)
+    return rows
+
+
+def _are_codes(numbers: Sequence[str]) -> bool:
+    """Whether numbers are return codes or HTTP's statuses, as opposed to versions."""
+    if len(numbers) > MAX_CODES:
+        return False
+    has_return_code = any(number == "0" or number.startswith("-") for number in numbers)
+    return has_return_code or {str(status.value) for status in HTTPStatus}.issuperset(numbers)
+
+
+def _is_error(result: str) -> bool:
+    if FALSE.fullmatch(result) or result.lstrip("-").isdecimal():
+        return False
+    return find_meaning(result).plain is not Meaning.OK or sounds_like_failure(result)
