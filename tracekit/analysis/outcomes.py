@@ -23,7 +23,7 @@ import pyarrow.compute as pc
 
 from tracekit.base import shell
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, unique
-from tracekit.base.outcomes import FALSE, Meaning, sounds_like_failure, split_label
+from tracekit.base.outcomes import MISSING_KEY, Meaning, sounds_like_failure, split_label
 from tracekit.base.statements import Assumed
 from tracekit.base.words import clean, listed
 from tracekit.execution import Execution
@@ -61,11 +61,11 @@ def guess_outcomes(execution: Execution) -> Guess | None:
 
     # A window lacks the earlier calls, which could still take effect if their outcome is unknown.
     has_all_calls = outline is None or outline.by_column or outline.is_only_part
-    place = f" in {trace.place(int(is_doubtful.argmax()))}" if is_doubtful.any() else ""
+    place = f" (first at {trace.place(int(is_doubtful.argmax()))})" if is_doubtful.any() else ""
     unknown = [Meaning.INFO.label(split_label(label)[1]) for label in doubtful]
     other = Alternative(
         "the outcome of such calls is unknown",
-        f"nothing confirms that{place}",
+        f"nothing confirms this{place}",
         _how_to_state(unknown, trace),
         partial(_with_unknown_outcomes, trace, is_doubtful) if has_all_calls else None,
         reverses=(VIOLATION,),
@@ -108,7 +108,7 @@ def _find_doubtful_rows(labels: Values, execution: Execution) -> Bool:
 def _find_doubtful(labels: Sequence[str], execution: Execution) -> list[str]:
     """Returns the presumed meanings that the other labels give reason to doubt.
 
-    A program has one word for success. So an unknown word is believed if it is the only one, or if
+    Most programs have one word for success. So an unknown word is believed if it is the only one, or if
     all of them are numbered, as versions are.
     """
     words = {label: split_label(label) for label in labels}
@@ -125,7 +125,7 @@ def _find_doubtful(labels: Sequence[str], execution: Execution) -> list[str]:
         if meaning is Meaning.PRESUMED_OK:
             return sounds_like_failure(word) or (has_others and bool(successes))
         if meaning is Meaning.PRESUMED_NIL:  # A missing key's filler may be that initial value.
-            return has_initial_value or bool(FALSE.fullmatch(word))
+            return has_initial_value or not MISSING_KEY.search(word)
         return meaning.is_presumed
 
     return [label for label in labels if is_doubtful(*words[label])]

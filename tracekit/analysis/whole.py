@@ -119,6 +119,11 @@ def conclude(
         from tracekit.analysis.next_lines import advise_next_lines
 
         results = [advise_next_lines(result, execution.trace) for result in results]
+    is_violated = any(result.violations for result in results)
+    if is_violated and execution.trace.run.is_described and execution.trace.outline is None:
+        from tracekit.analysis.slips import suspect_description
+
+        results = [suspect_description(result, execution.trace) for result in results]
     accounts = note_unclaimed(request, execution, results)
     if OUTCOME_WORD in execution.trace:
         from tracekit.analysis.outcomes import note_outcomes

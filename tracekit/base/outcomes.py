@@ -54,7 +54,8 @@ NOT_SERVED = re.compile(
 SUCCEEDED = ("hit", "found", "done", "completed", "yes", "granted", "acquired")
 SUCCESS = re.compile(
     r"(?i)ok|true|success(?:ful(?:ly)?)?|succeeded|2(?!02)\d\d(?: ok)?"
-    rf"|{'|'.join(SUCCEEDED)}|stored|created|updated|replaced|inserted|deleted|committed"
+    rf"|{'|'.join(SUCCEEDED)}|stored|saved|(?:over)?written|created|updated?|replaced|inserted|added"
+    r"|deleted|applied|committed"
 )
 """Matches a plain success. HTTP's 202 only promises one."""
 FALSE = re.compile(r"(?i)false|no")
@@ -76,7 +77,7 @@ IN_DRAFTS = {
 """The whole words that a draft looks for. It searches all of a line, where `TROUBLE` would find too
 much."""
 
-_NEGATIONS = {"no", "not", "non", "cannot", "wrong", "bad", "invalid", "maybe", "retry", "again"}
+_NEGATIONS = {"no", "not", "non", "cannot", "wrong", "bad", "invalid", "maybe", "retry", "already"}
 _NOTHING = re.compile(r"(?i)[<(]?(?:nil|null|none|undefined|)[>)]?")
 _ERROR = r"(?:err(?:ors?|no)?|exceptions?|fail(?:ures?|ed)?)"
 _NEGATED_ERROR = re.compile(
@@ -104,7 +105,11 @@ def find_meaning(word: str) -> Meaning:
         return Meaning.PRESUMED_FAIL
     if _NOTHING.fullmatch(word):  # Go prints `<nil>` in place of an error.
         return Meaning.OK
-    return Meaning(read_outcome(word) or Meaning.PRESUMED_OK)
+    if outcome := read_outcome(word):
+        return Meaning(outcome)
+    ending = re.split("[_.:]", word)[-1]  # as in PUT_SUCCESS or Status.OK
+    is_success = ending.isalpha() and SUCCESS.fullmatch(ending) and not sounds_like_failure(word)
+    return Meaning.OK if is_success else Meaning.PRESUMED_OK
 
 
 def split_label(label: str) -> tuple[Meaning, str]:

@@ -117,12 +117,12 @@ def _describe_templates(accounts: Sequence[Account]) -> Iterator[str]:
 
 def _describe_unmatched(accounts: Sequence[Account], verbose: bool) -> Iterator[str]:
     """Yields the lines that are most like a template, since that may be too narrow."""
-    shapes: dict[str, Shape] = {}
+    shapes: dict[tuple[str, float], Shape] = {}
     for shape in (
         shape for account in accounts if account.is_described for shape in account.shapes
     ):
         if not shape.fields and (verbose or shape.likeness >= MIN_LIKENESS):
-            key = re.sub(r"[\W\d]+", " ", shape.example)
+            key = re.sub(r"[\W\d]+", " ", shape.example), shape.likeness
             earlier = shapes.get(key)
             shapes[key] = replace(earlier, count=earlier.count + shape.count) if earlier else shape
     ranked = sorted(shapes.values(), key=lambda shape: rank_unmatched(shape.likeness, shape.count))

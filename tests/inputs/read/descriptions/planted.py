@@ -265,7 +265,7 @@ CASES = {
             "{process} get => call f=read",
             "{process} got {value} => ok",
         ],
-        ("timeout", "memorized"),
+        ("timeout", "stored"),
     ),
     "failed responses": (
         "a put 1 / a done 204 / a put 2 / a done OK / b get / b got 2",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import cached_property
@@ -37,6 +38,10 @@ from tracekit.trace.trace import Trace
 MAX_SHAPES = 20
 MAX_COMPARED = 200
 MANY_ROWS = 20_000
+MAX_PREFIX = 200
+LEADING_VALUES = 2
+"""A template may begin with placeholders, such as the process, that take this many words."""
+ERROR_STATUS = r'(HTTP/[\d.]+"|[Ss]tatus\W?\W?|[Cc]ode\W?\W?) ?[45]\d\d\b'
 
 
 class Shapes:
@@ -55,7 +60,10 @@ class Shapes:
             stems += [words[-1] for words in _first_words(lines) if words[-1][:STEM] not in stems]
             related = rows[have_words(stems, log.texts)[rows]]
             rows = related if len(related) else rows[:1]
-        shapes = mask(log.texts_at(rows))
+        texts = log.texts_at(rows)
+        if len(rows) <= MANY_ROWS:  # Without its numbers, a 404 would count as one of many 200s.
+            texts = pc.replace_substring_regex(texts, ERROR_STATUS, r"\1 error")
+        shapes = mask(texts)
         self.texts = pc.utf8_lower(shapes.distinct)
         self.counts = np.bincount(shapes.codes, minlength=len(self.texts))
         self.firsts = np.zeros(len(self.texts), np.int64)
@@ -72,10 +80,10 @@ class Shapes:
             shared += len(word) * numbers_of(pc.match_substring(self.texts, word[:STEM]))
         return shared / max(sum(map(len, words)), 1)
 
-    def most_like(self, lines: Sequence[Line]) -> list[Shape]:
+    def most_like(self, lines: Sequence[Line], starts: Sequence[str] = ()) -> list[Shape]:
         """Returns the shapes that are most like any of the templates, as `rank_unmatched` does."""
         likeness = np.max([self.likeness(line) for line in lines], axis=0)
-        has_same_start = hold_any(_find_starts(lines), self.texts)
+        has_same_start = hold_any(starts, self.texts)
         bonus = (likeness + matching(self.texts, rf"\b(?:{TROUBLE_WORDS})")) / 3
         group = np.where(has_same_start, SAME_START, likeness)
         likeness = np.where(has_same_start, SAME_START + bonus, likeness)
@@ -109,9 +117,14 @@ def _first_words(lines: Sequence[Line]) -> list[list[str]]:
     return [words[: shared + 1] for words in wordings]
 
 
-def _find_starts(lines: Sequence[Line]) -> list[str]:
-    """Returns expressions for the shapes that begin like a template."""
-    return [r"(?:^|\PL)" + ".*".join(words) + r"(?:\PL|$)" for words in _first_words(lines)]
+def _find_starts(lines: Sequence[Line], example: str) -> list[str]:
+    """Returns expressions for the shapes that begin like a template.
+
+    example: the text before some match. A shape may have about as many words before it begins.
+    """
+    prefix_words = len(re.findall(r"[^\W\d_]+", example[:MAX_PREFIX]))
+    prefix = rf"^\PL*(?:\pL+\PL+){{0,{prefix_words + LEADING_VALUES}}}"
+    return [prefix + ".*".join(words) + r"(?:\PL|$)" for words in _first_words(lines)]
 
 
 class Accountant:
@@ -183,7 +196,11 @@ class Accountant:
 
     def _most_like(self, rows: Int64) -> list[Shape]:
         lines = [some.line for some in self.matches if not some.line.has(IGNORE)]
-        return Shapes(self.log, rows, lines).most_like(lines) if len(rows) else []
+        if not len(rows):
+            return []
+        prefixes = (some.before[0].as_py() for some in self.matches if len(some.before))
+        starts = _find_starts(lines, max(prefixes, key=len, default=""))
+        return Shapes(self.log, rows, lines).most_like(lines, starts)
 
     def _skip(self, rows: Int64, reason: str) -> None:
         self.ledger.add_many(

@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes
-from tracekit.base.outcomes import FALSE, Meaning, sounds_like_failure, split_label
+from tracekit.base.outcomes import MISSING_KEY, Meaning, sounds_like_failure, split_label
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls, with_meaning
 from tracekit.inputs.parse.values import Values
@@ -93,7 +93,7 @@ def _apply_outcomes(events: Events, calls: Int64, *, are_statements: bool) -> Ev
 def _may_be_error(label: str) -> bool:
     meaning, word = split_label(label)
     if meaning is Meaning.PRESUMED_NIL:
-        return bool(FALSE.fullmatch(word))
+        return not MISSING_KEY.search(word)
     return meaning is Meaning.PRESUMED_FAIL or (meaning.is_presumed and sounds_like_failure(word))
 
 

@@ -22,6 +22,7 @@ from tracekit.inputs.read.descriptions.templates import (
     MIN_STEM,
     Expressions,
     compile_line,
+    find_quoted,
     fixed_words,
     stem_of,
 )
@@ -84,11 +85,25 @@ class Matcher:
 
     def match_all(self) -> list[Matches]:
         """Returns the matches of each template."""
-        return [self._match(line, expressions) for line, expressions in self.compiled]
+        matches = [self._match(line, expressions) for line, expressions in self.compiled]
+        return list(map(self._with_empty_values, matches))
 
     def expressions_of(self, line: Line) -> Expressions:
         """Returns the expressions of one of the templates."""
         return next(expressions for own, expressions in self.compiled if own is line)
+
+    def _with_empty_values(self, some: Matches) -> Matches:
+        """Adds the lines with nothing between a template's quotes, unless another has taken them."""
+        line = some.line
+        if not find_quoted(line, self.description):
+            return some
+        more = self._match(line, compile_line(line, self.description, allows_empty=True))
+        return replace(
+            merge_matches(some, more) if len(more.rows) else some,
+            before=some.before if len(some.rows) else more.before,
+            glued=np.append(some.glued, more.glued),
+            damaged=np.append(some.damaged, more.damaged),
+        )
 
     def _match(self, line: Line, expressions: Expressions) -> Matches:
         rows, texts = self.search(line, expressions.found, self.is_free)

@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
-from tracekit.base.outcomes import FALSE, Meaning, find_meaning, sounds_like_failure
+from tracekit.base.outcomes import FALSE, NOT_SERVED, Meaning, find_meaning, sounds_like_failure
 from tracekit.base.spelling import split_words
 from tracekit.inputs.parse.outcomes import has_meaning
 from tracekit.inputs.parse.values import Values
@@ -23,6 +23,7 @@ from tracekit.trace.columns import matching, numbers_of
 
 ONLY_ACKNOWLEDGED = ("write", "put", "set")
 """The calls whose result is nothing but their outcome."""
+AS_ERROR = {"false": Meaning.OK, "0": Meaning.OK, "true": Meaning.INFO}
 MAX_CODES = 20
 MAX_WORD = 40
 _NUMBERED = r"(?i)^(?:\W?\pL?|\S*[=:]|[\da-f-]*)\d[\da-f.-]*\W?$"
@@ -35,6 +36,7 @@ def label_outcomes(batch: Batch, description: Description, batches: Sequence[Bat
     batches: all of the log's, which show what its values are.
     """
     stated = {**description.stated_outcomes, **batch.clause.outcomes}
+    states_nil = re.match(NIL, batch.clause.settings.get("value", "")) is not None
     labels = Values.absent(len(batch.rows))
     for name in description.outcome_names(batch.line, batch.clause):
         words = batch.fields[name]
@@ -45,17 +47,24 @@ def label_outcomes(batch: Batch, description: Description, batches: Sequence[Bat
             data = _find_data(words, batch, batches)
             words = words.only(~data | _are_stated(words, stated))
         is_error = not name_parts.isdisjoint(ERROR_NAMES)
-        own = words.map(partial(_label, stated, is_error=is_error))
+        own = words.map(partial(_label, stated, is_error=is_error, states_nil=states_nil))
         # Of `status=200 error=timeout`, the word that is not a success counts.
         labels = labels.only(~has_meaning(labels, Meaning.OK)).or_else(own).or_else(labels)
     return labels.without_unused()
 
 
-def _label(stated: Mapping[str, Meaning], word: str, *, is_error: bool) -> str:
-    meaning = _find_stated(stated, word)
-    if meaning is None and is_error:
-        meaning = {"false": Meaning.OK, "0": Meaning.OK, "true": Meaning.INFO}.get(word.lower())
-    return (meaning or find_meaning(word)).label(_as_pattern(word))
+def _label(stated: Mapping[str, Meaning], word: str, *, is_error: bool, states_nil: bool) -> str:
+    """Returns the label of one word.
+
+    is_error: whether it is marked as an error, so that ``false`` is a success.
+    states_nil: whether the template says ``value=nil``, so that an error may be the missing key.
+    """
+    meaning = find_meaning(word)
+    if is_error:
+        meaning = AS_ERROR.get(word.lower(), meaning)
+    if states_nil and meaning is Meaning.INFO and not NOT_SERVED.search(word):
+        meaning = Meaning.PRESUMED_FAIL
+    return (_find_stated(stated, word) or meaning).label(_as_pattern(word))
 
 
 def _find_stated(stated: Mapping[str, Meaning], word: str) -> Meaning | None:

@@ -60,6 +60,7 @@ VECTOR = (
 EDGE = r"(?:\b|[^\w\n])"
 GAP = rf"{EDGE}(?:|.*?{EDGE})"
 """Matches any text that neither begins nor ends inside a word."""
+_IN_QUOTES = re.compile(r"""(["'])\{([^{}]+?)(?:\.\.\.)?\}\\?\1""")
 _TAKES_REST = re.compile(r"\.\.\.$|[^,]\.\.\.\}$")
 
 
@@ -85,10 +86,17 @@ class Expressions:
     takes_rest: bool
 
 
-def compile_line(line: Line, description: Description) -> Expressions:
-    """Compiles the template of a line."""
+def compile_line(
+    line: Line, description: Description, *, allows_empty: bool = False
+) -> Expressions:
+    """Compiles the template of a line.
+
+    allows_empty: whether the placeholders of `find_quoted` also match nothing.
+    """
     parts = parts_of(line)
     forms = forms_of(line, description)
+    if allows_empty:
+        forms |= dict.fromkeys(find_quoted(line, description), VALUE_OR_NOTHING)
     untyped = {
         name: VALUE if form in (NUMBER, MEASURE, VECTOR) else form for name, form in forms.items()
     }
@@ -114,6 +122,13 @@ def parts_of(line: Line) -> list[Part]:
 def forms_of(line: Line, description: Description) -> dict[str, str]:
     """Returns what each placeholder of a template matches."""
     return {name: _form_of(name, line, description) for name in line.placeholders}
+
+
+def find_quoted(line: Line, description: Description) -> list[str]:
+    """Returns the placeholders for text that a template has in quotes, which JSON may escape."""
+    forms = forms_of(line, description)
+    quoted = (name for _, name in _IN_QUOTES.findall(line.template))
+    return [name for name in quoted if name != "process" and forms.get(name) in (VALUE, STATE)]
 
 
 def has_letters(line: Line) -> bool:
@@ -181,10 +196,7 @@ def translate_part(parts: list[Part], position: int, forms: Mapping[str, str]) -
     neighbors = parts[max(position - 1, 0) : position + 2]
     if part["slot"] is not None:
         is_last = part is parts[-1] or bool(neighbors[-1]["feed"])
-        form = _placeholder(part, forms, is_first=position == 0, is_last=is_last)
-        if _may_be_empty(neighbors, forms):
-            form = f"|{form}" if part["many"] else f"{form}|"
-        return f"(?P<_{list(forms).index(part['slot'])}>{form})" if part["slot"] else f"(?:{form})"
+        return _placeholder(part, forms, is_first=position == 0, is_last=is_last)
     if part["feed"]:
         return rf"(?:{EDGE}.*|)\n(?:|.*?{EDGE})"
     if part["gap"]:
@@ -207,7 +219,9 @@ def _up_to(character: Part) -> str:
 
 def _placeholder(part: Part, forms: Mapping[str, str], *, is_first: bool, is_last: bool) -> str:
     form = forms.get(part["slot"], VALUE)
-    if part["many"] == "...":
+    if part["many"] == "..." and form == VALUE_OR_NOTHING and not is_last:
+        form = ".*?"
+    elif part["many"] == "...":
         form = r"\S.*" if is_last else ".+?"
     elif part["many"]:
         form = f"(?:{VALUE}){MORE_WORDS}"
@@ -215,17 +229,7 @@ def _placeholder(part: Part, forms: Mapping[str, str], *, is_first: bool, is_las
         form = f"{form}|{PHRASE}"
     elif form == VALUE_OR_NOTHING and not is_last:
         form = f"{VALUE}|{PHRASE}|"
-    return form
-
-
-def _may_be_empty(neighbors: list[Part], forms: Mapping[str, str]) -> bool:
-    """Whether a template has quotes around a placeholder for text. JSON may escape them."""
-    if len(neighbors) < 3:
-        return False
-    opening, placeholder, closing = neighbors
-    name = placeholder["slot"]
-    is_text = name not in ("process", "peer") and forms.get(name, VALUE) in (VALUE, STATE)
-    return is_text and opening[0] + closing[0] in ("''", '""', '"\\')
+    return f"(?P<_{list(forms).index(part['slot'])}>{form})" if part["slot"] else f"(?:{form})"
 
 
 def _end(parts: list[Part], forms: Mapping[str, str]) -> str:

@@ -17,6 +17,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import product
 from typing import NamedTuple
 
 import numpy as np
@@ -43,8 +44,6 @@ from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND
 
 COMPARED = ("command", "value", "digest")
 IDENTIFYING = ("key", "lock", "holder", "txn", "message", "request", "group", "instance")
-OF_CALLS = ("value", "old", "answer")
-"""These columns hold the same values."""
 REPEATING = ("ok", "fail", "info", "release", "committed", "aborted", "deliver", "receive")
 """Like a read, these verbs repeat a text that another line has introduced."""
 EXTENTS = {
@@ -58,7 +57,13 @@ CUT = "cut_field"
 MAX_SEARCHED = 1000
 MAX_LENGTH = 200
 MOST = 0.8
-_STORED = {ENTRY_COMMAND: "raft.entry_digests", "transaction": "txn"}
+_STORED = {
+    ENTRY_COMMAND: "raft.entry_digests",
+    "transaction": "txn",
+    "old": "value",
+    "answer": "value",
+}
+"""Where the trace has what the reader keeps in columns of its own."""
 _ARGUMENTS = r"[=(\[{]"
 _MORE_WORDS = rf"""{_ARGUMENTS}|[:,]? *[\w(\[{{"']"""
 _WORD = re.compile(r"(?:[^\W\d]|-)+")
@@ -71,12 +76,13 @@ class Longer(NamedTuple):
     reading: str
 
 
-class _Cut(NamedTuple):
-    """A placeholder that no fixed text follows, and a field that it gives."""
+class _Slot(NamedTuple):
+    """A placeholder, a field that it gives, and whether no fixed text says where it ends."""
 
     placeholder: str
     field: str
     column: str
+    is_open: bool
 
 
 # In one log
@@ -90,55 +96,57 @@ class Tails:
         self.description = description
         # A draft has suspicions of its own about names.
         self.fields = COMPARED if is_drafted else (*COMPARED, *IDENTIFYING)
+        self.open_slots: dict[str, list[tuple[Line, _Slot]]] = {}
+        for line in description.templates:
+            for slot in filter(lambda slot: slot.is_open, self._find_slots(line)):
+                self.open_slots.setdefault(slot.field, []).append((line, slot))
 
     def lengthen(self, some: Matches, longer: Longer) -> Matches:
         """Returns the matches as another reading has them."""
         values = dict(some.values)
-        for cut in self._find_cuts(some.line):
-            if cut.field == longer.field and len(some.rows):
-                short = some.values[cut.placeholder].texts()
-                tails = self._read(some, cut, np.arange(len(some.rows)))
+        for slot in self._find_slots(some.line):
+            if slot.field == longer.field and len(some.rows):
+                short = some.values[slot.placeholder].texts()
+                tails = self._read(some, slot, np.arange(len(some.rows)))
                 taken = pc.extract_regex(tails, EXTENTS[longer.reading]).flatten()[0]
                 taken = pc.if_else(pc.match_substring_regex(short, NIL), "", taken)
-                values[cut.placeholder] = Values.joined([short, taken])
+                values[slot.placeholder] = Values.joined([short, taken])
         return replace(some, values=values)
 
     def sample(self, some: Matches, batches: Sequence[Batch]) -> tuple[Tail, ...]:
         """Returns the first distinct tails of a template's lines."""
         batch = next((batch for batch in batches if batch.line is some.line), None)
-        cuts = self._find_cuts(some.line)
-        if batch is None or not cuts:
+        slots = [slot for slot in self._find_slots(some.line) if slot.field in self.open_slots]
+        if batch is None or not slots:
             return ()
         lengths = numbers_of(pc.binary_length(some.behind))
         longer_than_usual = np.flatnonzero(lengths > lengths.min())[: MAX_TAILS // 2]
         chosen = np.append(longer_than_usual, np.arange(min(len(lengths), MAX_SEARCHED)))
         repeats = _find_repeating(batch, chosen).tolist()
         tails: list[Tail] = []
-        for cut in cuts:
-            values = some.values[cut.placeholder].take(chosen).texts()
+        for slot in slots:
+            values = some.values[slot.placeholder].take(chosen).texts()
             texts = (
                 pc.utf8_slice_codeunits(part, 0, MAX_LENGTH).to_pylist()
-                for part in (values, self._read(some, cut, chosen))
+                for part in (values, self._read(some, slot, chosen))
             )
-            own = ((cut.field, *tail) for tail in zip(repeats, *texts, strict=True))
+            own = ((slot.field, *tail) for tail in zip(repeats, *texts, strict=True))
             tails += list(dict.fromkeys(own))[:MAX_TAILS]
         return tuple(tails)
 
     def offer(self, read: Callable[[Longer], Trace]) -> Iterator[Guess]:
         """Yields a guess for each field that may be cut, to be settled by `settle_cut_values`."""
-        cuts = [(line, cut) for line in self.description.templates for cut in self._find_cuts(line)]
-        for field in dict.fromkeys(cut.field for _, cut in cuts):
-            own = [(line, cut) for line, cut in cuts if cut.field == field]
+        for field, own in self.open_slots.items():
             name = own[0][1].placeholder
-            columns = tuple(dict.fromkeys(cut.column for _, cut in own))
+            columns = tuple(dict.fromkeys(slot.column for _, slot in own))
             advice = f"write {{{name}...}}, followed by any fixed text that ends it"
             others = [
                 Alternative(one, "", advice, partial(read, Longer(field, one)), fields=columns)
                 for one in EXTENTS
             ]
             is_agreed_on = field in COMPARED and any(
-                clause.verb.compares and line.template.endswith(f"{{{cut.placeholder}}}")
-                for line, cut in own
+                clause.verb.compares and line.template.endswith(f"{{{slot.placeholder}}}")
+                for line, slot in own
                 for clause in line.clauses
             )
             facts = {CUT: field, "is_agreed_on": is_agreed_on}
@@ -146,24 +154,23 @@ class Tails:
             declare = f"mark the text that follows, as in {{{name}}} {{...}}"
             yield Guess(Assumed.READER, chosen, "as written", declare, others, **facts)
 
-    def _find_cuts(self, line: Line) -> list[_Cut]:
-        cuts = []
-        for name in line.placeholders:
-            clauses = line.clauses if re.search(_open_end(name), line.template) else ()
-            for clause in filter(lambda clause: clause.is_event, clauses):
-                for field, column in self.description.columns_fed_by(line, clause, name).items():
-                    if column in OF_CALLS:
-                        cuts.append(_Cut(name, "value", "value"))
-                    else:
-                        cuts.append(
-                            _Cut(name, field.rpartition(".")[2], _STORED.get(column, column))
-                        )
-        return [cut for cut in dict.fromkeys(cuts) if cut.field in self.fields]
+    def _find_slots(self, line: Line) -> list[_Slot]:
+        slots = []
+        events = [clause for clause in line.clauses if clause.is_event]
+        for name, clause in product(line.placeholders, events):
+            is_open = re.search(_open_end(name), line.template) is not None
+            for written, column in self.description.columns_fed_by(line, clause, name).items():
+                stored = _STORED.get(column, column)
+                field = "value" if stored == "value" else written.rpartition(".")[2]
+                slots.append(_Slot(name, field, stored, is_open))
+        return [slot for slot in dict.fromkeys(slots) if slot.field in self.fields]
 
-    def _read(self, some: Matches, cut: _Cut, chosen: Int64) -> pa.Array:
+    def _read(self, some: Matches, slot: _Slot, chosen: Int64) -> pa.Array:
         """Returns the tails of some matches."""
         line = some.line
-        name = cut.placeholder
+        name = slot.placeholder
+        if not slot.is_open:
+            return pa.repeat("", len(chosen))
         if not line.template.partition(f"{{{name}}}")[2].strip(". "):
             return some.behind.take(chosen).cast(pa.string())
         longer = replace(line, template=re.sub(_open_end(name), f"{{{name}...}}", line.template))
@@ -216,6 +223,12 @@ def _find_plausible(guess: Guess, run: Trace) -> Iterator[Alternative]:
     if not any(text for *_, text in tails):
         return
 
+    if whole := _find_uneven_cut(tails):
+        evidence = clean(f'another template takes all of "{shorten(whole, 60)}"')
+        reading = "this one cuts it short"
+        yield replace(guess.alternatives[0], reading=reading, evidence=evidence, reread=None)
+        return
+
     tried = []
     for other in reversed(guess.alternatives):
         origins, repeats = (_take(tails, other.reading, repeats=own) for own in (False, True))
@@ -230,7 +243,7 @@ def _find_plausible(guess: Guess, run: Trace) -> Iterator[Alternative]:
             takes_all = other is guess.alternatives[-1]
             is_plausible = takes_all and _may_hide_differences(texts, guess, run)
             is_plausible |= _are_repeated(origins, repeats, is_sample=is_sample)
-            reverses = (PASS, VIOLATION) if _are_cut_unevenly(origins, repeats) else (PASS,)
+            reverses = (PASS,)
         if is_plausible:
             example = min(text.whole for text in texts if text.tail)
             evidence = clean(f'more text follows it, as in "{shorten(example, 60)}"')
@@ -249,8 +262,6 @@ def _take(tails: Sequence[Tail], reading: str, *, repeats: bool) -> set[_Text]:
 
 def _are_repeated(origins: set[_Text], repeats: set[_Text], *, is_sample: bool) -> bool:
     """Whether each read's longer text is also some write's, and the tails make a difference."""
-    if _are_cut_unevenly(origins, repeats):
-        return True
     if not repeats or _are_remarks(origins | repeats):
         return False
     if is_sample:
@@ -261,10 +272,14 @@ def _are_repeated(origins: set[_Text], repeats: set[_Text], *, is_sample: bool) 
     return bool(comparable) and comparable <= origins and len(origins) > len(values)
 
 
-def _are_cut_unevenly(origins: set[_Text], repeats: set[_Text]) -> bool:
-    """Whether one template takes all of a text, and another only its start."""
-    values = {text.whole: text.value for text in origins}
-    return any(values.get(text.whole, text.value) != text.value for text in repeats)
+def _find_uneven_cut(tails: Sequence[Tail]) -> str | None:
+    """Returns a text that one line gives as a whole, while only its start is taken from another."""
+    values = {value for _, _, value, _ in tails}
+    for _, _, value, tail in tails:
+        ends = (end.start() for end in re.finditer(r"(?<=\S)(?:\W|$)", tail))
+        if wholes := values.intersection(value + tail[:end] for end in ends):
+            return max(wholes)
+    return None
 
 
 def _are_remarks(texts: Collection[_Text]) -> bool:
