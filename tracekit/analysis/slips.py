@@ -81,7 +81,7 @@ def _count_comparisons(result: CheckResult, trace: Trace, is_alike: Bool) -> int
 
 def _gives(use: TemplateUse, trace: Trace, row: int) -> bool:
     """Whether one of a template's verbs makes events like that of a row."""
-    fields = {**trace.fields(row), "kind": KINDS[trace.kind[row]]}
+    fields = {**trace.fields(row), "kind": list(KINDS)[trace.kind[row]]}
     if "value" in fields and not re.search(r"\b(?:value|result)=", use.understood):
         return False
     verbs = (find_verb(name) for name in use.verbs if name not in DIRECTIVES)

@@ -68,6 +68,8 @@ MISSING_KEY = re.compile(
     r"|no.?(?:such.?)?key"
 )
 """Finds ``NotFound`` and ``ErrNoKey``, but not ``LeaderNotFound``."""
+PHRASES = r"(?i:no errors?|no such key|(?:key )?not found|timed out)\b"
+"""Matches the outcomes whose first word alone would mean something else."""
 IN_DRAFTS = {
     "ok": "ok success successful successfully succeeded true",
     "fail": "fail conflict rejected refused denied mismatch aborted busy",

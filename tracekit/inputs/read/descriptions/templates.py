@@ -9,9 +9,10 @@ import re
 from collections.abc import Mapping
 
 from tracekit.base.immutable import immutable_value
+from tracekit.base.outcomes import PHRASES
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.times.finding import TIMESTAMP
-from tracekit.inputs.read.language.description import TIME_FIELD, Description
+from tracekit.inputs.read.language.description import TIME_FIELD, Description, stands_for_outcome
 from tracekit.inputs.read.language.line import EVERY_LINE, PART, Line
 from tracekit.inputs.read.language.message_templates import (
     DURATION,
@@ -229,6 +230,8 @@ def _placeholder(part: Part, forms: Mapping[str, str], *, is_first: bool, is_las
         form = f"{form}|{PHRASE}"
     elif form == VALUE_OR_NOTHING and not is_last:
         form = f"{VALUE}|{PHRASE}|"
+    elif form == VALUE and is_last and stands_for_outcome(part["slot"]):
+        form = f"{PHRASES}|{VALUE}"
     return f"(?P<_{list(forms).index(part['slot'])}>{form})" if part["slot"] else f"(?:{form})"
 
 

@@ -148,7 +148,7 @@ class Description:
         if clause.verb.constants.get("f") in READS:
             used.add("result")
         names = dict.fromkeys([*line.placeholders, *settings])
-        return [name for name in names if name not in used and _stands_for_outcome(name)]
+        return [name for name in names if name not in used and stands_for_outcome(name)]
 
     def columns_fed_by(self, line: Line, clause: Clause, placeholder: str) -> dict[str, str]:
         """Returns the columns that get a placeholder's text, by field, as with ``key={k}``."""
@@ -267,7 +267,8 @@ class Description:
                 raise invalid_line(f"`{clause.name}` has no field `{name}`", line.at, help=advice)
 
 
-def _stands_for_outcome(name: str) -> bool:
+def stands_for_outcome(name: str) -> bool:
+    """Whether a name is `outcome`, or one like it."""
     words = split_words(name)
     if words[1:] == ["code"]:  # A status code is an outcome, but a country code is not.
         return words[0] in (*OUTCOME_NAMES, "http", "return", "exit")
