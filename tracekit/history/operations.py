@@ -135,6 +135,7 @@ class Operations:
         their keys.
     real_time: where the times come from.
     problems: the rows that do not fit, by what is wrong with them.
+    start_row: if missing starts have been bounded, the row whose time each start has, or -1.
     """
 
     process: NDArray[np.int32]
@@ -150,6 +151,7 @@ class Operations:
     doubtful: Bool
     real_time: TimeSource
     problems: Mapping[str, Problem] = field(default_factory=dict)
+    start_row: Int64 | None = None
 
     def __len__(self) -> int:
         return len(self.process)

@@ -23,6 +23,9 @@ EXCERPT = "tracekit.excerpt"
 DESCRIBED = "tracekit.described"
 """A key of `Run.other`. It marks a run of which only the lines that the user has described were
 read."""
+ONE_LINE_CALLS = "tracekit.one_line_calls"
+"""A key of `Run.other`. It marks a run in which a response that names its function is a whole call,
+and no sign of a lost request."""
 UNLINKED = "tracekit.unlinked"
 """A key of `Run.other`. It marks a log that awaits the others of its run; see
 `tracekit.inputs.read.descriptions.linking.run`."""

@@ -30,6 +30,7 @@ from tracekit.checks.consistency.history import (
     transactional,
 )
 from tracekit.checks.consistency.lost_lines import time_of_first_loss
+from tracekit.checks.consistency.missing_starts import find_one_line_calls
 from tracekit.checks.rules.gaps import Gaps, without_gaps
 from tracekit.execution import Execution, Options
 from tracekit.history.models import ABSENT, ANY, COMPUTED, Actions
@@ -183,6 +184,7 @@ def _skipped_rows_are_halves(execution: Execution) -> bool:
     )
     order = execution.program_order
     halves = (operations.invoke < 0) | (operations.completion < 0)
+    halves &= ~find_one_line_calls(execution)
     rows = operations.row[halves]
     process = operations.process[halves]
 
@@ -201,8 +203,8 @@ def _first_seen_in_a_call(execution: Execution) -> list[str]:
     """The clients whose first recorded operation lacks its invocation, unlike their later ones."""
     trace = execution.trace
     operations = execution.operations
-    headless = np.flatnonzero(operations.invoke < 0)
-    if len(headless) in (0, len(operations)):
+    headless = np.flatnonzero((operations.invoke < 0) & ~find_one_line_calls(execution))
+    if not len(headless):
         return []
     _, first = np.unique(operations.process, return_index=True)
     late = operations.process[first[isin(first, headless)]]

@@ -181,19 +181,25 @@ def _are(subhistories: Subhistories, name: str) -> Bool:
 
 
 def _allow_for_skew(subhistories: Subhistories, entry: int) -> Subhistories:
-    """Widens all other clients' operations by the skew, to compare them with one operation."""
+    """Widens all other clients' operations by the skew, to compare them with one operation.
+
+    Its own client's earlier operations precede it even within one tick of the clock.
+    """
     actions = subhistories.actions
-    skew = subhistories.history.skew
-    process = subhistories.history.operations.process
-    if skew == 0:
-        return subhistories
-    own = process[actions.operation] == process[actions.operation[entry]]
+    history = subhistories.history
+    operations = history.operations
+    skew = history.skew
+    chosen = actions.operation[entry]
+    own = operations.process[actions.operation] == operations.process[chosen]
+    seq = history.execution.trace.seq
+    is_earlier = seq[operations.completion[actions.operation]] < seq[operations.row[chosen]]
+    own_end = actions.end - (is_earlier & (actions.end == actions.start[entry]))
     start = BEGINNING if skew is None else np.maximum(actions.start, BEGINNING + skew) - skew
     end = NEVER if skew is None else np.minimum(actions.end, NEVER - skew) + skew
     return replace(
         subhistories,
         actions=replace(
-            actions, start=np.where(own, actions.start, start), end=np.where(own, actions.end, end)
+            actions, start=np.where(own, actions.start, start), end=np.where(own, own_end, end)
         ),
     )
 

@@ -125,6 +125,7 @@ class _Audit:
         skew = operations.real_time.skew_ns
         margin = skew or 0
         self.client = operations.process.astype(np.int64)
+        self.operations = operations
         self.start = operations.start
         self.latest_end = np.minimum(operations.end, NEVER - margin) + margin
 
@@ -148,7 +149,7 @@ class _Audit:
             survivors.key, self.latest_end[survivors.at], writes.key, BEGINNING - 1
         )
 
-        is_newer = self.is_read & (self.start[writes.at] > last_end)
+        is_newer = self.is_read & ((self.start[writes.at] > last_end) | self._follow_own(survivors))
         is_obscured = is_newer & isin(writes.key, reads.key[is_unwritten])
         is_missing = is_newer & ~is_obscured
         lost = writes[is_missing & self.is_due]
@@ -162,6 +163,17 @@ class _Audit:
             undue=int(is_missing.sum()) - len(lost),
             obscured=int(is_obscured.sum()),
         )
+
+    def _follow_own(self, survivors: Accesses) -> Bool:
+        """Which writes follow their key's only survivor in its client, if only within one tick."""
+        operations = self.operations
+        at = self.writes.at
+        survivor = _find_largest(survivors.key, survivors.at, self.writes.key, -1)
+        follows: Bool = _count_equal(survivors.key, self.writes.key) == 1
+        follows &= self.client[survivor] == self.client[at]
+        follows &= operations.end[survivor] <= self.start[at]
+        follows &= operations.completion[survivor] < operations.invoke[at]
+        return follows
 
     def judge_replicas(self, keeps_order: bool, settle_ns: int | None) -> Losses:
         """Judges registers without comparing the times of different clients' writes.

@@ -12,6 +12,7 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.consistency.client_check import client_check
 from tracekit.checks.consistency.history import GIVE_SKEW, history_of, transactional
 from tracekit.checks.consistency.ladder import FAMILIES, in_turn
+from tracekit.checks.consistency.missing_starts import judge_with_any_starts
 from tracekit.checks.isolation.levels import LEVELS, Level
 from tracekit.checks.rules.check import Check
 from tracekit.execution import Execution, Options
@@ -112,9 +113,13 @@ def _register(level: Level) -> None:
     def check(execution: Execution, options: Options) -> CheckResult:
         from tracekit.checks.isolation.verdicts import judge
 
-        why = without_real_time(execution) if level.real_time else None
-        if why is None:
+        if not level.real_time:
             return judge(execution, level, options)
+        why = without_real_time(execution)
+        if why is None:
+            return judge_with_any_starts(
+                lambda timed, _: judge(timed, level, options), execution, options
+            )
         if why.code is Why.CLOCKS_DIFFER:
             # What violates the level without real time violates it with any clocks.
             untimed = judge(execution, replace(level, real_time=False), options)

@@ -21,13 +21,13 @@ from tracekit.checks.consistency.linearizability import (
     methods,
     readings,
     registers,
-    responses_only,
     skewed,
 )
 from tracekit.checks.consistency.linearizability.check import find_unclear
 from tracekit.checks.consistency.linearizability.search import exhaustive
 from tracekit.checks.consistency.linearizability.search.timeline import previous
 from tracekit.checks.consistency.linearizability.search.transitions import STEPS_PER_CALL
+from tracekit.checks.consistency.missing_starts import find_unknown_starts, with_starts
 from tracekit.checks.consistency.subhistories import (
     Subhistories,
     each_key,
@@ -92,8 +92,8 @@ def timed_subhistories(execution: Execution) -> Subhistories | None:
     Use `execution.derive`.
     """
     operations = execution.operations
-    if not (operations.invoke >= 0).any():
-        execution = responses_only.with_starts(execution, longest=False)
+    if execution.derive(find_unknown_starts).any():
+        execution = with_starts(execution, longest=False)
     elif (
         operations.real_time.refuted
         and (corrected := execution.derive(correct_clocks))

@@ -24,7 +24,7 @@ from tracekit.analysis.parts.splitter import (
     last_of_each,
 )
 from tracekit.analysis.parts.splitters.registers import carry_registers
-from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.consistency.history import history_of, transactional
 from tracekit.checks.consistency.ladder import LINEARIZABLE
@@ -71,9 +71,19 @@ def has_separate_objects(sample: Execution) -> bool:
         and not history.model.by_answer
         and not transactional(sample)
         and bool(sample.trace.is_kind(Kind.INVOKE).any())
+        and not _has_one_line_calls(sample)
         and is_timed
         and _keeps_program_order(sample)
     )
+
+
+def _has_one_line_calls(sample: Execution) -> bool:
+    """Such a call may have begun at its client's previous one, on any key and however long ago."""
+    f = sample.trace.get("f")
+    if f is None:
+        return False
+    invoked = f.array[sample.trace.is_kind(Kind.INVOKE) & f.filled]
+    return not isin(f.array[client_rows(sample.trace) & f.filled], invoked).all()
 
 
 def _has_one_clock(sample: Execution) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -22,6 +23,7 @@ from tracekit.checks.consistency.convergence.final_reads import (
 )
 from tracekit.checks.consistency.convergence.picture import final_values
 from tracekit.checks.consistency.history import BEFORE, transactional
+from tracekit.checks.consistency.missing_starts import judge_with_any_starts
 from tracekit.checks.consistency.session_history import (
     MAX_LISTED,
     SessionHistory,
@@ -103,6 +105,10 @@ def _judge_clients(execution: Execution, options: Options) -> CheckResult:
     unusable = filter(None, map(execution.unusable, ("f", "value")))
     if reasons := tuple(Statement(Why.FIELD_MISSING, why) for why in unusable):
         return CheckResult(reasons=reasons)
+    run = execution.trace.run
+    if run.quiescent or SETTLE in run.bounds:
+        judge = partial(judge_with_any_starts, _judge_final_reads)
+        return judge_clients(NAME, judge, execution, options)
     return judge_clients(NAME, _judge_final_reads, execution, options)
 
 

@@ -20,9 +20,13 @@ from tracekit.checks.consistency.effort import OptionalSearches
 from tracekit.checks.consistency.examined import FINER_TIMES, why_no_real_time, why_no_response
 from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
 from tracekit.checks.consistency.history import GIVE_SKEW, History, history_of, unordered_calls
-from tracekit.checks.consistency.linearizability import readings, responses_only, skewed
+from tracekit.checks.consistency.linearizability import readings, skewed
 from tracekit.checks.consistency.linearizability.picture import operations_around
 from tracekit.checks.consistency.linearizability.readings import Judgement
+from tracekit.checks.consistency.missing_starts import (
+    BY_CLIENT_ORDER,
+    judge_with_any_starts,
+)
 from tracekit.checks.consistency.subhistories import Subhistories, of_keys, split_by_key
 from tracekit.execution import Budget, Execution, Interrupted, Options
 from tracekit.history.models import ANY, has_known_call, why_none
@@ -84,24 +88,18 @@ def linearizable(execution: Execution, options: Options) -> CheckResult:
     """Every operation appears to take effect atomically at some point between its invocation and
     its response.
     """
-    operations = execution.operations
-    if operations.real_time.is_unknown:
+    if execution.operations.real_time.is_unknown:
         return _judge_without_times(execution, options)
-    if len(operations) and not (operations.invoke >= 0).any():
-        return responses_only.judge_without_invocations(execution, options, _judge)
-    return _judge(execution, options)
+    return judge_with_any_starts(_judge, execution, options, (BY_CLIENT_ORDER,))
 
 
 def _judge_without_times(execution: Execution, options: Options) -> CheckResult:
     """Finds only the violations that remain however the logs interleave."""
-    if (execution.operations.invoke >= 0).any():
-        result = _judge(execution, options)
-        if result.violations:
-            return result
+    result = judge_with_any_starts(_judge, execution, options)
+    if result.violations:
+        return result
     why = "the logs have no timestamps, so calls in different logs cannot be ordered"
-    return CheckResult(
-        reasons=(Statement(Why.ORDER_UNKNOWN, why),), tried=responses_only.ADVICE[1:]
-    )
+    return CheckResult(reasons=(Statement(Why.ORDER_UNKNOWN, why),), tried=(BY_CLIENT_ORDER,))
 
 
 def _judge(execution: Execution, options: Options) -> CheckResult:
@@ -283,7 +281,7 @@ def _why_vacuous(history: History) -> tuple[list[Statement], tuple[str, ...]]:
     if (history.actions.effect != ANY).any():
         too_coarse = why_no_real_time(operations)
         if too_coarse:
-            return [too_coarse], (FINER_TIMES, *responses_only.ADVICE[1:])
+            return [too_coarse], (FINER_TIMES, BY_CLIENT_ORDER)
     return [], ()
 
 

@@ -15,6 +15,7 @@ from tracekit.base.words import count, duration
 from tracekit.checks.consistency.client_check import client_check
 from tracekit.checks.consistency.examined import why_no_real_time
 from tracekit.checks.consistency.history import BEFORE, GIVE_SKEW, READS_FROM, Tie
+from tracekit.checks.consistency.missing_starts import judge_with_any_starts
 from tracekit.checks.consistency.session_history import (
     SessionFindings,
     applies,
@@ -59,6 +60,12 @@ def _why_not(execution: Execution) -> str:
 )
 def bounded_staleness(execution: Execution, options: Options) -> CheckResult:
     """No read lags behind by more than the declared number of versions or length of time."""
+    if _declared(execution):
+        return judge_with_any_starts(_judge, execution, options)
+    return _judge(execution, options)
+
+
+def _judge(execution: Execution, options: Options) -> CheckResult:
     history = execution.derive(session_history)
     bounds = execution.trace.run.bounds
     real_time = execution.operations.real_time
@@ -177,7 +184,7 @@ def _remark(staleness: Staleness) -> str:
         return "no stale reads" if staleness.rules_out_stale_reads else ""
     versions = count(int(staleness.versions.max()), "version")
     worst = int(staleness.behind_ns.max())
-    lag = f"{duration(worst)}, {versions}" if worst >= 0 else versions
+    lag = f"{duration(worst)}, {versions}" if worst > 0 else versions
     return (
         f"{count(len(staleness.stale), 'stale read')} "
         f"({'worst lag' if len(staleness.stale) > 1 else 'lag'}: {lag})"
@@ -203,7 +210,7 @@ def _describe_stale_read(staleness: Staleness, at: int, bounds: Any) -> Violatio
     behind = int(staleness.behind_ns[at])
     declared = [count(bounds[VERSIONS], "version")] if VERSIONS in bounds else []
     declared += [duration(bounds[TIME])] if TIME in bounds else []
-    since = f" at least {duration(behind)} earlier" if behind >= 0 else ""
+    since = f" at least {duration(behind)} earlier" if behind > 0 else ""
     text = (
         f"{history.did(read)}, which was {count(versions, 'version')} old, "
         f"since {history.who(newer)} had written {history.value(newer)}{since}. "

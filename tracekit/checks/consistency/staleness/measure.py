@@ -2,19 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from functools import cached_property
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, order_by
+from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.examined import why_no_real_time
 from tracekit.checks.consistency.history import rank_times, unordered_calls
 from tracekit.checks.consistency.session_history import SessionHistory, session_history
 from tracekit.execution import Execution
-from tracekit.history.operations import BEGINNING, NEVER
+from tracekit.history.operations import BEGINNING, NEVER, out_of_turn
 from tracekit.history.sessions import INITIAL
 from tracekit.kernels import atomicity
 from tracekit.kernels.engine import kernels
@@ -32,7 +33,7 @@ class Staleness:
 
     A write is *done* as soon as it has ended or a read of its value has. A read is behind by those
     writes of its key that began after its own write was done, and that were done before the read
-    began.
+    began. Between calls of one client, its own order counts as well as the clock.
 
     Attributes
     ----------
@@ -81,8 +82,10 @@ class Staleness:
         return np.where(known, np.maximum(column.array[begun] - column.array[done], 0), -1)
 
     def begun(self, entries: Int64) -> Int64:
-        """The rows of the entries' invocations, or -1."""
-        return self.history.operations.invoke[self.history.sessions.operation[entries]]
+        """The rows of the entries' invocations, or of the bounds that replace them, or -1."""
+        operations = self.history.operations
+        rows = operations.invoke if operations.start_row is None else operations.start_row
+        return rows[self.history.sessions.operation[entries]]
 
     def ended(self, entries: Int64) -> Int64:
         """The rows of the entries' completions, or -1."""
@@ -101,7 +104,7 @@ class Staleness:
         time = self.done[self.replaced_by[self.stale]]
         low = _after(sessions.session[order], base[order], wanted_session, time)
         place = inverse_permutation(order)
-        return place[self.reads[self.stale]] - low + 1
+        return np.maximum(place[self.reads[self.stale]] - low + 1, 1)
 
     @cached_property
     def most_versions(self) -> int | None:
@@ -141,6 +144,8 @@ class Staleness:
         """
         least = 1 + int(self.versions.max(initial=0))
         most = self.most_versions
+        if most is not None and most < least:  # The greedy order ignores the clients' own.
+            return least, None
         while most is not None and least < most and least <= 2:
             outcome = self._is_atomic(least)
             if outcome == atomicity.UNDECIDED:
@@ -240,15 +245,17 @@ def _measure(history: SessionHistory, start: Int64, end: Int64) -> Staleness:
         # Without a bound on skew, only times of the same session can be compared.
         reads_own_write = sessions.session[source[reads]] == sessions.session[reads]
         reads = reads[(source[reads] == INITIAL) | reads_own_write]
-        key_and_session = sessions.key.astype(np.int64) * sessions.count + sessions.session
-        group = factorize(key_and_session)[1].astype(np.int32)
-        del key_and_session
+        group = _group_by_key_and_session(history)
 
     too_early = (source[reads] >= 0) & (_later(end[reads], skew) < start[source[reads]])
     early = reads[too_early]
     reads = reads[~too_early]
     done, done_by = _done(source, sessions.write, end, reads)
     versions, replaced_by = _behind(history, group, reads, start, done, skew)
+    if skew or history.execution.derive(unordered_calls).any():
+        for missed, first_missed in _behind_in_sessions(history, reads, start, done, skew):
+            versions += missed
+            replaced_by = np.where((replaced_by < 0) & (missed > 0), first_missed, replaced_by)
     return Staleness(
         history,
         reads,
@@ -343,6 +350,49 @@ def _behind(
     )
     versions[stale] = missed
     return versions, replaced_by
+
+
+def _behind_in_sessions(
+    history: SessionHistory, reads: Int64, start: Int64, done: Int64, skew: int
+) -> Iterator[tuple[Int64, Int64]]:
+    """Yields how many more writes each read missed by a client's own order, and the first one.
+
+    A client's writes of a key form a chain, and a read has missed a stretch of it. In the writer's
+    chain, that begins right after the read's source. In the reader's, it lasts until the read.
+    """
+    sessions = history.sessions
+    operations = history.operations
+    is_unordered = out_of_turn(history.execution.trace, operations, 0)
+    is_unordered[sessions.overlapping] = True
+    is_sequential = ~isin(sessions.process, operations.process[is_unordered])[sessions.session]
+    is_link = sessions.write & ~sessions.open & is_sequential & (start != BEGINNING)
+    writes = np.flatnonzero(is_link)
+    if not len(writes) or not len(reads):
+        return
+    chain = _group_by_key_and_session(history)
+    writes = writes[order_by(chain[writes])]
+    links = chain[writes]
+    link_done = _later(done[writes[_first_done(links, done[writes])]], skew)
+
+    source = sessions.source[reads].astype(np.int64)
+    source_done = _later(np.where(source >= 0, done[source], -(2**63)), skew)
+    has_writer = (source >= 0) & is_link[source]
+    has_other_writer = has_writer & (chain[source] != chain[reads])
+    for own, counts in ((chain[reads], True), (chain[source], has_other_writer)):
+        first = _after(links, start[writes], own, source_done)
+        last = _after(links, link_done, own, start[reads], strictly=False)
+        by_clock = np.maximum(last - first, 0)
+        is_writer = has_writer & (own == chain[source])
+        first = np.where(is_writer, _after(links, writes, own, source), first)
+        last = np.where(own == chain[reads], _after(links, writes, own, reads), last)
+        missed = np.where(counts, np.maximum(last - first - by_clock, 0), 0)
+        yield missed, writes.take(first, mode="clip")
+
+
+def _group_by_key_and_session(history: SessionHistory) -> NDArray[np.int32]:
+    sessions = history.sessions
+    key_and_session = sessions.key.astype(np.int64) * sessions.count + sessions.session
+    return factorize(key_and_session)[1].astype(np.int32)
 
 
 def _later(time: Int64, skew: int) -> Int64:

@@ -37,7 +37,7 @@ from tracekit.order.real_time import break_ties
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.guesses import Guess
 from tracekit.trace.join import without_line_order
-from tracekit.trace.run import DESCRIBED, UNLINKED, Run
+from tracekit.trace.run import DESCRIBED, ONE_LINE_CALLS, UNLINKED, Run
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
@@ -182,6 +182,8 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
         run = replace(run, claims=claims, undecidable=undecidable)
     repeats = run.repeats or (None if mapping.drafted else "keep")
     marks = {UNLINKED: facts} if mapping.drafted else {UNLINKED: facts, DESCRIBED: True}
+    if any("f" in clause.verb.constants for _, clause in description.events):
+        marks[ONE_LINE_CALLS] = True
     return replace(run, repeats=repeats, other={**run.other, **marks})
 
 
