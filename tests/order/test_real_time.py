@@ -211,8 +211,9 @@ def test_a_wrapper_shows_that_containers_use_different_zones():
 
 def test_different_names_of_zones_are_not_taken_for_one():
     text = "10:00:01 UTC w1 takes\n10:00:05 UTC w1 frees\n11:00:03 CET w2 takes\n"
-    result = judge(text, LOCK)
-    assert result.exit_code == 3 and "UTC and CET" in explanation(result)
+    assert judge(text, LOCK).exit_code == 1
+    result = judge(text.replace("CET", "BST"), LOCK)
+    assert result.exit_code == 3 and "BST and UTC" in explanation(result)
 
 
 def test_the_pages_of_an_export_are_reversed_too():

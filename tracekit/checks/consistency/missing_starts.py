@@ -151,6 +151,9 @@ def _may_overlap(execution: Execution) -> Bool:
     """The calls that have a request id, or whose client is seen to make several at once."""
     operations = execution.operations
     concurrent = operations.process[overlapping(execution.trace, operations)]
-    is_concurrent = isin(operations.process, concurrent)
-    op = execution.trace.get("op")
-    return is_concurrent if op is None else is_concurrent | op.has(operations.row)
+    may_overlap = isin(operations.process, concurrent)
+    # A template for a whole call has nothing to pair, and keeps {request} under that name.
+    for ids in map(execution.trace.get, ("op", "request")):
+        if ids is not None:
+            may_overlap |= ids.has(operations.row)
+    return may_overlap

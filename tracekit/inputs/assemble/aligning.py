@@ -17,7 +17,9 @@ import numpy as np
 from tracekit.base.statements import Assumed, facts_of
 from tracekit.base.words import count
 from tracekit.inputs.parse.times import rollovers
+from tracekit.inputs.parse.times.dates import zone_offset
 from tracekit.inputs.parse.times.rollovers import DAY, HOUR, YEAR, nearest_multiple
+from tracekit.inputs.parse.times.zones import doubt_one_zone
 from tracekit.inputs.read.formats.jepsen.line_times import keep_line_order, past_rollovers
 from tracekit.trace.guesses import Alternative, Guess, in_every_reading
 from tracekit.trace.trace import Trace
@@ -40,7 +42,43 @@ def align(logs: Sequence[Trace]) -> list[Trace]:
     """Returns the logs on one time axis."""
     if len(logs) < 2:
         return list(logs)
-    return keep_line_order(on_nearest_days(logs))
+    return keep_line_order(on_nearest_days(_with_doubt_of_zones(logs)))
+
+
+def _with_doubt_of_zones(logs: Sequence[Trace]) -> Sequence[Trace]:
+    """A name such as CST is harmless only if no log is known to be in another zone."""
+    timed = [log for log in logs if "time_ns" in log]
+    compared = [log for log in timed if "f" in log or "lock.name" in log] or timed
+    zones = [names for log in compared if (names := _name_zones(log))]
+    if not any(_fact(log, "unread_zones") for log in compared) or set.intersection(*zones):
+        return logs
+    doubt = doubt_one_zone(set.union(*zones))
+    return [replace(log, inferred=(*log.inferred, doubt)) for log in logs]
+
+
+def _name_zones(log: Trace) -> set[str]:
+    if _fact(log, "local_times"):
+        return set(_fact(log, "unread_zones") or ())
+    offset = _fact(log, "zone_ns")
+    return {f"UTC{zone_offset(offset)}" if offset else "UTC"}
+
+
+def _in_named_zone(logs: Sequence[Trace]) -> Sequence[Trace]:
+    """Puts the logs that name no zone in the one that all the others name."""
+    unnamed = [log for log in logs if not _name_zones(log)]
+    offsets = {_fact(log, "zone_ns") for log in logs if "time_ns" in log and log not in unnamed}
+    if len(offsets) != 1 or None in offsets:
+        return logs
+    offset = offsets.pop()
+    chosen = f"logs that name no zone are in UTC{zone_offset(offset)}"
+    declare = 'write zone = "+HH:MM" in their mapping'
+    guess = Guess(Assumed.READER, chosen, "as in the other logs", declare, zone_ns=offset)
+
+    def shift(log: Trace) -> Trace:
+        return replace(_shifted(log, -offset), inferred=(*log.inferred, guess))
+
+    unmoved = [log for log in unnamed if not _fact(log, "zone_ns")]
+    return [in_every_reading(shift, log) if log in unmoved else log for log in logs]
 
 
 def on_nearest_days(logs: Sequence[Trace]) -> list[Trace]:
@@ -49,7 +87,7 @@ def on_nearest_days(logs: Sequence[Trace]) -> list[Trace]:
     may_move = (_fact(log, "period_ns") or _fact(log, "local_times") for log in logs)
     if len(logs) < 2 or not any(may_move):
         return list(logs)
-    logs = _on_one_calendar(logs)
+    logs = list(_in_named_zone(_on_one_calendar(logs)))
 
     ranges = {log: times for log in logs if (times := time_range(log))}
     if not ranges:

@@ -102,7 +102,8 @@ def _listed_late(window: Window, operations: Operations, time: Int64, horizon: i
     old_times = time[~window.new]
     earliest_expected = old_times[-horizon:].min() if len(old_times) else BEGINNING
     late: Bool = window.new[operations.row] & (time[operations.row] < earliest_expected)
-    if window.forgot:  # A call without an invocation may have begun at any earlier time.
+    if window.forgot or len(old_times):
+        # A call without an invocation may have begun at any earlier time.
         late |= window.new[operations.row] & (operations.invoke < 0)
     return late
 

@@ -31,12 +31,16 @@ from tracekit.base.arrays import Bytes, Int64
 from tracekit.base.exact_json import Numeral
 from tracekit.inputs.parse.numbers import Notation, in_plain_notation, parse_decimal
 from tracekit.inputs.parse.regex.captures import bytes_of
-from tracekit.inputs.parse.times.rollovers import LEAP_YEAR
+from tracekit.inputs.parse.times.looks import ZONE_NAME
+from tracekit.inputs.parse.times.rollovers import DAY, LEAP_YEAR
 from tracekit.inputs.parse.values import Values, are_int64, label
 from tracekit.trace.columns import matching, numbers_of
 
-UNITS = {"ns": 1, "us": 1_000, "ms": 1_000_000, "s": 1_000_000_000, "iso": 0}
+UNITS = {"ns": 1, "us": 1_000, "ms": 1_000_000, "s": 1_000_000_000, "days": DAY, "iso": 0}
 """The units that a mapping can name, in nanoseconds."""
+SERIAL_1970 = 25_569
+SERIAL_DATES = range(36_526, 54_789)
+"""Spreadsheets count days since 1900. These are the first of 1970, and the years 2000 to 2049."""
 SUFFIXES = {
     "ns": 1,
     "us": 10**3,
@@ -71,7 +75,7 @@ _ISO = re.compile(
 _WITH_EXPONENT = re.compile(r"^[-+]?\d+(?:\.\d*)?[eE][-+]?\d{1,3}(?!\d)")
 _DURATION = re.compile(r"([0-9.]+)\s*(ns|us|µs|μs|ms|s|m|h)")
 _LAST_DIGITS = re.compile(
-    r"\d(?:[.,](\d+))?\s*(ns|us|µs|μs|ms|s|m|h)?(?: ?(?:Z|UTC|GMT|[+-]\d\d:?\d\d.*))?$"
+    r"\d(?:[.,](\d+))?\s*(ns|us|µs|μs|ms|s|m|h)?(?: ?(?:Z|UTC|GMT|[+-]\d\d:?\d\d.*|[A-Z]{3,4}))?$"
 )
 _ZONE = r"[T ]\d[\d:.,]* ?(?:Z|UTC|GMT|[+-][\d:]+)(?:\s|$)"
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
@@ -88,6 +92,8 @@ def nanoseconds(values: Values, unit: str, zone: int | None = None) -> pa.Array:
     """
     if zone:
         return _in_zone(nanoseconds(values, unit), values, unit, zone)
+    if unit == "days":
+        return _from_days(values)
     if unit == "iso" and values.are_instants:
         with suppress(pa.ArrowInvalid):
             return values.distinct.cast(pa.timestamp("ns", values.distinct.type.tz)).cast(
@@ -152,7 +158,7 @@ def resolution(values: Values, unit: str) -> int:
             fraction, suffix = ending.groups()
             unit_ns = SUFFIXES.get(suffix) or UNITS.get(unit) or last_field_ns
             decimals = min(len(fraction or ""), 18)
-            precisions.append(max(unit_ns // 10**decimals, 1))
+            precisions.append(max(unit_ns // 10**decimals, 1000 if unit == "days" else 1))
     return min(precisions, default=1)
 
 
@@ -380,6 +386,18 @@ def scale(number: float, unit: str) -> int:
     return int(whole) * factor + round(fraction * factor)
 
 
+def _from_days(values: Values) -> pa.Array:
+    """Converts serial dates, and durations in days. Their floats are exact to a microsecond."""
+    texts = pa.array(values.labels) if isinstance(values.distinct, list) else values.distinct
+    texts = pc.utf8_trim_whitespace(texts.cast(pa.string()))
+    is_number = matching(texts, r"^\d+(?:\.\d*)?(?:[eE][-+]?\d\d?)?$")
+    days = numbers_of(pc.if_else(is_number, texts, "0").cast(pa.float64()))
+    days = np.where(days >= SERIAL_1970, days - SERIAL_1970, days)
+    fits = is_number & (days < 2**62 / DAY)
+    microseconds = np.rint(np.where(fits, days, 0) * (DAY // 1000)).astype(np.int64)
+    return pa.array(microseconds * 1000, mask=~fits)
+
+
 def _scale_floats(numbers: NDArray[np.float64], factor: int) -> pa.Array | None:
     """Does what `scale` does for an array. Returns None if a number is too large."""
     if np.abs(numbers).max() * factor >= 2**62:
@@ -465,6 +483,8 @@ def _parse(text: str, unit: str) -> int | None:
     if unit in UNITS:
         number = parse_decimal(text)
         return None if number is None else int((number * UNITS[unit]).to_integral_value())
+    if "%Z" in unit:  # strptime knows only this machine's names, so `zones` reads them.
+        text = re.sub(rf"\b(?:{ZONE_NAME})\b", "UTC", text)
     lacks_year = re.search("%[dmbBj]", unit) and not re.search("%[YyGcx]", unit)
     time = _in_some_year(text, unit) if lacks_year else datetime.strptime(text, unit)
     if not time.tzinfo:

@@ -5,7 +5,7 @@ This module is cheap to import, so every file can be asked whether it may have t
 
 from __future__ import annotations
 
-FIELDS = ("time", "time_ns", "time_us", "time_ms", "time_s")
+FIELDS = ("time", "time_ns", "time_us", "time_ms", "time_s", "time_days")
 COLUMNS = (*FIELDS, "timestamp", "ts", "@timestamp", "datetime", "asctime", "@t", "event_time")
 """The usual names of a column with each line's time."""
 NAME = r"(?i:@?(?:\w*(?:time|stamp)|(?:\w*_)?(?:ts|date|at|when|t))(?:[_ ]?\(?(?:[mun]?s|utc)\)?)?)"
@@ -34,8 +34,16 @@ DATES = (
     rf"{CLOCK}(?:{_MERIDIEM})?",
 )
 """Each matches a family of spellings. If two match a line, the earlier one has more of its time."""
-ZONE_NAME = rf"{CLOCK} (?P<time>(?:UTC|GMT)(?:[+-][\d:]+)?|[CEW]ES?T|(?:A[CEW]|[BCEIJKMP])[SD]T)\b"
-"""Matches the name of a zone. Many stand for several offsets, so they are not read."""
+ZONE_HOURS = {
+    "UTC": 0, "GMT": 0, "WET": 0, "WEST": 1, "CET": 1, "CEST": 2, "MEZ": 1, "MESZ": 2, "EET": 2,
+    "EEST": 3, "MSK": 3, "WAT": 1, "SAST": 2, "EAT": 3, "IDT": 3, "PKT": 5, "ICT": 7, "WIB": 7,
+    "HKT": 8, "SGT": 8, "AWST": 8, "JST": 9, "KST": 9, "ACST": 9.5, "ACDT": 10.5, "AEST": 10,
+    "AEDT": 11, "NZST": 12, "NZDT": 13, "BRT": -3, "EDT": -4, "EST": -5, "MDT": -6, "MST": -7,
+    "PDT": -7, "AKDT": -8, "AKST": -9, "HST": -10,
+}  # fmt: skip
+"""The UTC offsets of the names that stand for only one."""
+ZONE_NAME = "|".join([*ZONE_HOURS, "[ABCGINPS]ST", "[ACN]DT"])
+"""Also matches the others. CST is used in Chicago and in China, and PST in Seattle and Manila."""
 SINCE_1970 = r"1[2-9]\d{8}(?:\d{3}){0,3}(?:\.\d+)?"
 """Matches seconds, or a smaller unit, in the years 2008 to 2033."""
 

@@ -13,7 +13,7 @@ from functools import partial
 import pyarrow as pa
 
 from tracekit.inputs.parse.times.dates import MAX_LENGTH, nanoseconds
-from tracekit.inputs.parse.times.looks import MONTH
+from tracekit.inputs.parse.times.looks import MONTH, ZONE_NAME
 from tracekit.inputs.parse.values import Values
 
 TIMES = (
@@ -60,6 +60,7 @@ _DIRECTIVES = (
     (r"(?<=%S[.,])\d+", "%f"),
     (r"(%[Sf] ?)[AaPp][Mm]", r"\1%p"),
     (r"(%S.*?)(?:Z$|[+-][\d:]{4,5})", r"\1%z"),
+    (rf"(?<= )(?:{ZONE_NAME})(?= |$)", "%Z"),
     (r"^[A-Z][a-z]{2,5}day", "%A"),
     (r"^(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)", "%a"),
     (MONTH, "%b"),

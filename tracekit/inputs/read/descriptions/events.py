@@ -151,6 +151,7 @@ class Translator:
         role, _, unit = field.partition("_")
         times = parse_times(written, unit or None, self.zone)
         advice = f"a number needs a unit: write {role}_s, {role}_ms, {role}_us or {role}_ns"
+        advice += f"\nfor a spreadsheet's serial dates, write {role}_days"
         if role == "time":
             advice += "\na logical time is `lamport`; to leave a value out, write {}"
         is_read = times.ns.present if times else np.zeros(len(written), np.bool_)

@@ -36,7 +36,7 @@ from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Fields
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matcher, merge_matches
-from tracekit.inputs.read.descriptions.times import doubt_zone_names, find_line_times
+from tracekit.inputs.read.descriptions.times import find_line_times
 from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import COUNTER
@@ -117,14 +117,12 @@ def _read(
         ledger.notes += describe_unread(description)
 
     traces = []
-    doubts_of_zones = list(doubt_zone_names(log, translator.line_times))
     near_rows = leftovers.near_rows
     announcements = find_announcements(fields, batches, leftovers.near_misses)
     doubts_of_late_lines = doubt_late_lines(log, events, fields.runs)
     for number, own in split_runs(events, fields.runs, near_rows):
         guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
         guesses.made += doubt_short_values(log, description, matches, guesses)
-        guesses.made += doubts_of_zones
         guesses.made += dict.fromkeys(fields.doubt_headers(number))
         if number in doubts_of_late_lines:
             guesses.made.append(doubts_of_late_lines[number])

@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator, Sequence
 
 import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, unique
-from tracekit.base.statements import Assumed
-from tracekit.base.words import listed
 from tracekit.inputs.parse.times.columns import SAMPLE, Times, parse_times
 from tracekit.inputs.parse.times.finding import (
     TIMESTAMP,
@@ -20,7 +17,7 @@ from tracekit.inputs.parse.times.finding import (
     extract_times,
     find_spelling,
 )
-from tracekit.inputs.parse.times.looks import COLUMNS, FIELDS, ZONE_NAME
+from tracekit.inputs.parse.times.looks import COLUMNS, FIELDS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.fields import Batch
@@ -28,7 +25,6 @@ from tracekit.inputs.read.descriptions.log import Log, scatter
 from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.language.description import Description
 from tracekit.trace.columns import matching
-from tracekit.trace.guesses import Alternative, Guess
 
 
 def find_line_times(
@@ -63,23 +59,6 @@ def find_line_times(
             )
         return parsed
     return None
-
-
-def doubt_zone_names(log: Log, times: Times | None) -> Iterator[Guess]:
-    """Questions the times of a log whose lines name different zones."""
-    if (
-        times is None
-        or None not in times.zones
-        or not matching(log.texts[:SAMPLE], ZONE_NAME).any()
-    ):
-        return
-    names = extract_times(log.texts, ZONE_NAME).labels
-    without_seasons = {re.sub(r"[SD]T$", "T", name).replace("GMT", "UTC") for name in names}
-    if len(without_seasons) > 1:
-        advice = "write the zones as offsets, such as +01:00"
-        evidence = f"{log.name} has times in {listed(names[:3])}"
-        other = Alternative("they differ", evidence, advice, fields=("time_ns",))
-        yield Guess(Assumed.READER, "all times are in one zone", "assumed", advice, [other])
 
 
 def _find_candidates(

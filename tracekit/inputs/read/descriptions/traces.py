@@ -244,5 +244,7 @@ def _on_one_axis(events: Events, translator: Translator, guesses: Guesses) -> Ev
     ):
         # Such a time says when the event happened. Its line may have been written much later.
         guesses.mapping = replace(guesses.mapping, in_order=False)
-    Timeline([columns], zones, translator.log.numbers[events.rows], guesses).settle()
+    log = translator.log
+    timeline = Timeline([columns], zones, log.numbers[events.rows], guesses)
+    timeline.settle(lambda rows: log.texts.take(events.rows[rows]))
     return replace(events, columns=columns)

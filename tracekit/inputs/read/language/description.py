@@ -23,7 +23,7 @@ OF_EVERY_VERB = ("process", "lamport", "vclock")
 ONLY_IF_SET = ("kind", "name", "seq")
 """Columns of a trace that a setting can fill. A placeholder with such a name is more likely a
 coincidence."""
-TIME_FIELD = re.compile(r"(?P<role>time|start|took)(?:_(?P<unit>ns|us|ms|s))?")
+TIME_FIELD = re.compile(r"(?P<role>time|start|took)(?:_(?P<unit>ns|us|ms|s|days))?")
 TIME_COLUMNS = {"time": "time_ns", "start": "start", "took": "duration"}
 TAKEN = (
     *FIELD,

@@ -19,7 +19,7 @@ from tracekit.inputs.parse.values import Codes, Values
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.mappings.events.statements import transactions
-from tracekit.inputs.read.mappings.events.timing import as_values, numbers
+from tracekit.inputs.read.mappings.events.timing import as_values, doubt_serial_dates, numbers
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import numbers_of
@@ -130,6 +130,8 @@ def operations_as_events(
     if {"start", "duration"} & columns.keys():
         stamp = "start" if "start" in columns else "end"
         columns["start"], columns["end"], error_ns = _times(columns, resolutions)
+        if error_ns:
+            doubt_serial_dates(columns, error_ns, guesses)
         rounding = error_ns or max(resolutions["start"], resolutions["end"])
         columns |= _one_after_another(columns, table, stamp, rounding, guesses)
     if "transaction" in columns:

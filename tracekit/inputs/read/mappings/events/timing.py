@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 from functools import reduce
@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.statements import Assumed
 from tracekit.base.words import duration
 from tracekit.inputs.parse.numbers import (
@@ -26,8 +26,9 @@ from tracekit.inputs.parse.numbers import (
     notation_of,
 )
 from tracekit.inputs.parse.times import rollovers
-from tracekit.inputs.parse.times.dates import as_typed, has_words, zone_offset
+from tracekit.inputs.parse.times.dates import SERIAL_DATES, UNITS, as_typed, has_words, zone_offset
 from tracekit.inputs.parse.times.rollovers import DAY, HOUR, YEAR
+from tracekit.inputs.parse.times.zones import doubt_one_zone, find_zone_names, offset_of
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.language.mapping import Source
 from tracekit.inputs.read.mappings.guessing import Guesses
@@ -39,6 +40,8 @@ INSTANTS = ("start", "end", "time_ns")
 UNIT_IN_NAME = re.compile(
     r"(?:[_. (\[-]|(?<=[a-z])(?=[A-Z]))(?i:(us|ms|s)|(micros|millis|secs?|seconds))[)\]]?$"
 )
+MANY_AT_ONCE = 3
+"""If each client seems to have this many calls open, the unit of the times is in doubt."""
 REPEATS = {
     YEAR: "times without a year enter a new year when they go from December to January",
     DAY: "times without a date enter a new day when they pass midnight",
@@ -129,13 +132,61 @@ def written_times(times: Values, table: LogTable, guesses: Guesses | None = None
 
 def doubt_rounded_times(source: Source, times: Values, guesses: Guesses) -> None:
     """Times that were rounded together make calls look concurrent, and then any order passes."""
-    if times.is_text and are_rounded_together(times.distinct, int(times.present.sum())):
+    if not times.is_text:
+        return
+    total = int(times.present.sum())
+    may_be_serial = guesses.mapping.drafted and source.unit == "s"
+    if may_be_serial and _are_short_serial_dates(times.distinct, total):
+        evidence = f"many are equal, and look like {times.labels[0]}"
+        advice = 'save the times with all their digits, and map them with unit = "days"'
+        reading = "they are a spreadsheet's serial dates, rounded to 8.64 s"
+        other = Alternative(reading, evidence, advice, reverses=(PASS,), fields=("time_ns",))
+        guesses.add("the times are in seconds", "assumed", "drafted = false", other)
+    if are_rounded_together(times.distinct, total):
         evidence = f"`{source.target}` has times such as {times.labels[0]}"
         advice = "use the original log, or save the times with all their digits"
         other = Alternative("a spreadsheet has rounded them", evidence, advice)
         guesses.made.append(
             Guess(Assumed.READER, "equal times are exact", "assumed", advice, [other])
         )
+
+
+def _are_short_serial_dates(texts: pa.Array, total: int) -> bool:
+    look = r"^4\d{4}\.\d{1,4}$"
+    if not matching(texts[:50], r"^4\d{4}\.\d{4}$").any() or not matching(texts, look).all():
+        return False
+    return 2 * len(texts.unique()) <= total
+
+
+def doubt_serial_dates(calls: Mapping[str, Values], error_ns: int, guesses: Guesses) -> None:
+    """Days that are taken for seconds bring calls so close that their durations make all overlap."""
+    sources = guesses.mapping.sources
+    source = next((one for one in sources if one.target in INSTANTS and one.unit == "s"), None)
+    if source is None or guesses.mapping.sequential is False:
+        return
+    rows = np.flatnonzero(calls["start"].present & calls["end"].present)
+    times = calls["start" if source.target == "start" else "end"].integers()[rows]
+    if len(rows) < 2 or int(times[0]) // UNITS["s"] not in SERIAL_DATES:
+        return
+    process = calls["process"].codes[rows]
+    order = order_by(process, times)
+    gaps = np.diff(times[order])[np.diff(process[order]) == 0]
+    gap = np.median(gaps) if len(gaps) else np.ptp(times)
+    took = np.median(calls["duration"].integers()[rows])
+    has_fractions = (times % UNITS["s"]).any()
+    if not has_fractions or took + error_ns < MANY_AT_ONCE * gap:
+        return
+
+    reading = "they are a spreadsheet's serial dates, which count days"
+    evidence = "most calls would overlap, even those of one client"
+    if guesses.mapping.lines:
+        advice = "mark them as {time_days} or {start_days}"
+        other = Alternative(reading, evidence, advice, fields=("time_ns",))
+    else:
+        changes = guesses.with_options(source.target, unit="days")
+        other = guesses.other(reading, evidence, _with_unit(source, "days"), **changes)
+    other = replace(other, reverses=(PASS,))
+    guesses.add("the times are in seconds", "assumed", "sequential = false", other)
 
 
 def without_formula_errors(ends: Values, lines: Int64, source: str, guesses: Guesses) -> Values:
@@ -186,6 +237,7 @@ class Timeline:
         self.present = [table[name].present for table, name in self.places]
         has_time = np.logical_or.reduce([np.zeros(len(lines), np.bool_), *self.present])
         self.rows = slice(None) if has_time.all() else np.flatnonzero(has_time)
+        self.has_time = has_time
         self.lines = lines[self.rows]
         columns = [
             (table[name].integers()[self.rows], table[name].present[self.rows])
@@ -201,9 +253,13 @@ class Timeline:
         ]
         self.process = _process_codes(tables)[self.rows]
         self.has_moved = False
+        self.unread_zones: list[str] = []
 
-    def settle(self) -> None:
-        """Unwraps the times where that is unambiguous, and offers both readings where it is not."""
+    def settle(self, texts_at: Callable[[Int64], pa.Array]) -> None:
+        """Unwraps the times where that is unambiguous, and offers both readings where it is not.
+
+        texts_at: returns the source text of some rows.
+        """
         if not len(self.lines):
             return
         sources = (
@@ -215,6 +271,8 @@ class Timeline:
         period = periods.pop() if len(periods) == 1 else 0
         written = self.times[0]
         scope = self.guesses.scope
+        if self.zones & {None, 0}:
+            self._read_zone_names(texts_at)
         if period:
             self._unwrap(period)
         if not scope.is_whole:
@@ -232,6 +290,41 @@ class Timeline:
                 spread = np.zeros(len(present), np.int64)
                 spread[self.rows] = times
                 table[name] = as_values(spread, present)
+
+    def _read_zone_names(self, texts_at: Callable[[Int64], pa.Array]) -> None:
+        """Moves the times to UTC if the names of their zones say how."""
+        declared = (self.mapping.zone or 0) if None in self.zones else 0
+        written = [times + declared for times in self.times] if declared else self.times
+        names = find_zone_names(texts_at, np.flatnonzero(self.has_time), written)
+        if names is None:
+            return
+        scope = self.guesses.scope
+        seen = sorted({*names.labels, *scope.memory.get("zones", ())})
+        scope.memory["zones"] = seen
+        unread = [name for name in seen if offset_of(name) is None]
+        if len(unread) > 1 or (unread and self.mapping.zone is None):
+            # `_guess_zone` recognizes the end of daylight saving time.
+            places = {re.sub("[SD]T$", "", name) for name in seen} if scope.is_whole else seen
+            if len(places) > 1 or self.zones != {None}:
+                self.guesses.made.append(doubt_one_zone(seen))
+            self.unread_zones = seen
+            return
+
+        offsets = [declared if name in unread else offset_of(name) or 0 for name in names.labels]
+        shifts = declared - np.array(offsets)
+        if 0 in self.zones and "UTC" in names.labels:  # The parser has read this one.
+            shifts[names.labels.index("UTC")] = 0
+        # A time without a name is in the zone of the others, unless it may have its own offset.
+        is_one_zone = self.zones == {None} and len(offsets) == 1
+        self._move(np.append(shifts, shifts[0] if is_one_zone else 0)[names.codes])
+        if is_one_zone or names.present.all():
+            self.zones = set(offsets)
+        else:
+            self.zones = self.zones | set(offsets)
+        for name, offset in zip(names.labels, offsets, strict=True):
+            if offset:
+                sentence = f"{name} is UTC{zone_offset(offset)}"
+                self.guesses.add(sentence, "by its name", "the zones as offsets", zone_ns=offset)
 
     def _continue(self, written: Int64, period: int) -> None:
         """Moves the earlier lines of a chunk to the times that they had.
@@ -314,7 +407,12 @@ class Timeline:
             for zone in sorted(zone for zone in self.zones if zone)
         ]
         self.guesses.add(
-            "times without a zone are UTC", "assumed", 'zone = "+00:00"', *others, local_times=True
+            "times without a zone are UTC",
+            "assumed",
+            'zone = "+00:00"',
+            *others,
+            local_times=True,
+            unread_zones=self.unread_zones,
         )
         if self.zones != {None} or self.mapping.in_order is False:
             return
