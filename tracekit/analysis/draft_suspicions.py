@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 
@@ -59,10 +59,11 @@ def sift_violations(
     is_read: whether the check reads a field.
     list_more: returns the violations, including those that the result only counts.
     """
+    trace = replace(trace, files=trace.whole.files)
     listed = result.violations
     has_more = result.violations_total > len(listed)
-    repeats = [one for one in listed if _repeats_time(one, trace)]
-    witnesses = _witnesses(repeats[:1], trace, is_read)[0] if repeats else []
+    repeats = [one for one in listed if _repeats_time(one, trace)][:1]
+    witnesses = _witnesses(repeats, _quote(repeats, trace), trace, is_read)[0] if repeats else []
     if not any(witness.line.is_prose for witness in witnesses):
         plain, reason = _sift_by_lines(result, trace, is_read)
         absences = (*WITHOUT_ORIGIN, *WITHOUT_STEP)
@@ -93,7 +94,8 @@ def _sift_by_lines(
     result: CheckResult, trace: Trace, is_read: Callable[[str], bool]
 ) -> tuple[tuple[Violation, ...], str]:
     """Does what `sift_violations` does, by reading each violation's lines once more."""
-    witnesses = _witnesses(result.violations, trace, is_read)
+    texts = _quote(result.violations, trace)
+    witnesses = _witnesses(result.violations, texts, trace, is_read)
     reasons = [next(misreadings(some, trace), "") for some in witnesses]
     first_reason = clean(next(filter(None, reasons), ""))
     is_of_sentences = any(one.line.positions for some in witnesses for one in some)
@@ -109,7 +111,7 @@ def _sift_by_lines(
     for violation, some, shape in zip(result.violations, witnesses, shapes, strict=True):
         if shape in doubted:
             continue
-        if reason := absences.doubt(violation, some):
+        if reason := _lost_line(violation, texts, trace) or absences.doubt(violation, some):
             first_reason = first_reason or clean(reason)
         else:
             plain.append(violation)
@@ -161,13 +163,34 @@ def _line_numbers(violation: Violation) -> list[int]:
     return [int(number) for number in numbers if number.isdecimal()]
 
 
+def _list_places(violation: Violation) -> list[str]:
+    return [one.source for one in violation.events[-MAX_WITNESSES:] if one.source]
+
+
+def _quote(violations: Sequence[Violation], trace: Trace) -> dict[str, str]:
+    return LogFiles(trace).quote(place for one in violations for place in _list_places(one))
+
+
+def _lost_line(violation: Violation, texts: Mapping[str, str], trace: Trace) -> str:
+    """Names a line that a followed pipe or file no longer has, so that it cannot be vouched for."""
+    if not any(map(guesses_from_prose, drafts_of(trace))):
+        return ""
+    files = LogFiles(trace)
+    unquoted = [place for place in _list_places(violation) if place not in texts]
+    sources = {files.name(path) for path in trace.files if unquoted and files.has_lines(path)}
+    lost = [place for place in unquoted if place.rpartition(":")[0] in sources]
+    return f"{lost[0]} cannot be read again" if lost else ""
+
+
 def _witnesses(
-    violations: Sequence[Violation], trace: Trace, is_read: Callable[[str], bool]
+    violations: Sequence[Violation],
+    texts: Mapping[str, str],
+    trace: Trace,
+    is_read: Callable[[str], bool],
 ) -> list[list[Witness]]:
     """Returns the events of each violation that a draft took from prose."""
     stories = [violation.events[-MAX_WITNESSES:] for violation in violations]
     places = {one.event: one.source for story in stories for one in story if one.source}
-    texts = LogFiles(trace).quote(places.values())
     drafts = drafts_of(trace)
 
     by_event = {}

@@ -89,6 +89,7 @@ def encode(value: Any, tables: list[pa.Buffer]) -> Any:
         case Log():
             return encode(StoredLog.of(value), tables)
         case Trace():
+            value = replace(value, files=())  # Each round finds them anew.
             tables.append(_as_stream(value))
             return {"trace": [len(tables) - 1, members()]}
         case np.ndarray():

@@ -12,7 +12,7 @@ from tracekit.analysis.parts.stats import ChunkSummary
 from tracekit.base.immutable import immutable
 from tracekit.trace.trace import Trace
 
-_COPIED = [field.name for field in fields(Log) if field.name != "state"]
+_COPIED = [field.name for field in fields(Log) if field.name not in ("state", "lines")]
 
 
 @immutable

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from tracekit.analysis.follow.inputs import Arrival
+from tracekit.analysis.follow.recent import Lines
 from tracekit.analysis.follow.state import Event, LogState, Loss, Mode
 from tracekit.analysis.parts.linking import as_one_log, is_unlinked, without_open_links
 from tracekit.analysis.parts.rows import stack
@@ -47,6 +48,7 @@ class Log:
     chunks: the rows that have not been handed to the windows.
     summary: has the log's sample with its latest metadata, and its clients' overlap so far.
     repeats: the guess that no line was shipped twice, if two chunks have given cause for one.
+    lines: the last lines, which a pipe does not give twice. They are not saved.
     """
 
     name: str
@@ -57,6 +59,14 @@ class Log:
     chunks: list[Trace] = field(default_factory=list)
     summary: ChunkSummary | None = None
     repeats: tuple[str, ...] = ()
+    lines: Lines | None = None
+
+    @property
+    def file(self) -> Path | None:
+        """Where its lines can be read again."""
+        if Path(self.name).is_file():
+            return Path(self.name)
+        return self.lines.as_file() if self.lines else None
 
     @property
     def sample(self) -> Trace:
@@ -88,6 +98,7 @@ class Log:
         """Takes what has been read."""
         self.state.handle(arrival.outcome)
         self.position = arrival.position or self.position
+        self.lines = arrival.lines or self.lines
         self.logs_calls_at_end = arrival.logs_calls_at_end
 
         if arrival.is_reread:
@@ -215,6 +226,8 @@ def whole_run(logs: Sequence[Log], config: Config) -> Trace:
     """Joins logs that have handed no row to the windows, as if they had been read at once."""
 
     def read_at_once(rows: Trace) -> Trace:
+        if rows.run.is_described:  # Only the reader saw the text that its guess rests on.
+            return without_repetitions(rows)
         inferred = tuple(
             phrase for phrase in rows.inferred if facts_of(phrase).get("about") != "repeats"
         )
@@ -232,8 +245,7 @@ def _join(traces: Mapping[str, Trace], logs: Sequence[Log], config: Config) -> T
     run = as_run(_only_run(origins), config)
     if any(account.reader == DRAFTED for account in run.accounts):
         # A violation's lines are read again, to see whether the draft has misread them.
-        paths = (Path(log.name) for log in logs)
-        run = replace(run, files=tuple(path for path in paths if path.is_file()))
+        run = replace(run, files=tuple(filter(None, (log.file for log in logs))))
     for log in logs:
         if log.state.lost:
             entry = SetAside(log.name, LOST_LINES, log.state.lost)

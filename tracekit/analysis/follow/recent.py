@@ -1,4 +1,4 @@
-"""Keeps the last lines and events of a log, for the search for a stall. None of it is saved."""
+"""Keeps the last lines and events of a log, to look at them again. None of it is saved."""
 
 from __future__ import annotations
 
@@ -14,6 +14,7 @@ import pyarrow as pa
 from tracekit.analysis.parts.rows import compacted, stack, with_columns
 from tracekit.base.arrays import Int64, combine_codes, factorize
 from tracekit.base.immutable import immutable
+from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import clean_text
 from tracekit.inputs.parse.lines import after_last_line, split_lines, with_line_feeds
 from tracekit.order.episodes import FAULTS
@@ -55,17 +56,44 @@ class Lines:
         """The number of the first line."""
         return int(self._split[0].min(initial=self.last + 1))
 
+    def as_file(self) -> Path:
+        """Returns a file in which these lines have their numbers, and earlier ones are empty."""
+        file = _RecentFile(self.path)
+        file.lines = self
+        return file
+
     @cached_property
     def _split(self) -> tuple[Int64, pa.Array]:
+        dropped, text = self.join()
+        numbers, texts = split_lines(text)
+        return numbers + dropped, texts
+
+    def join(self) -> tuple[int, bytes]:
+        """Returns how many lines precede these, and their text."""
         data = b"".join(self.pieces)
         start = data.find(b"\n") + 1 if self.is_cut else 0
         end = max(start, len(data) - self.unread)
         text = with_line_feeds(clean_text(data[start:end]))
-        numbers, texts = split_lines(text)
-        if self.is_cut:
-            length = text.count(b"\n") + (not text.endswith(b"\n"))
-            numbers = numbers + self.last - length
-        return numbers, texts
+        if not self.is_cut:
+            return 0, text
+        length = text.count(b"\n") + (not text.endswith(b"\n"))
+        return self.last - length, text
+
+
+class _RecentFile(MemoryPath):
+    """Its text is put together only if somebody opens it, which takes a violation."""
+
+    lines: Lines | None = None
+
+    @cached_property
+    def _text(self) -> bytes | None:
+        if self.lines is None:
+            return None
+        dropped, text = self.lines.join()
+        return b"\n" * dropped + text
+
+    def _entry(self) -> bytes | None:
+        return self._text
 
 
 class RecentBytes:
