@@ -13,7 +13,13 @@ from tracekit.cli.completion import checks, consistency, models, offer
 from tracekit.cli.delivery import OUTPUTS, Delivery, Report, split_outputs
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.grouped import Brief, GroupedCommand
-from tracekit.cli.reading_options import BRIEF_READING, from_option, line_option, order_option
+from tracekit.cli.reading_options import (
+    BRIEF_READING,
+    from_option,
+    line_option,
+    order_option,
+    repeats_option,
+)
 from tracekit.cli.text import (
     Bytes,
     Seconds,
@@ -279,15 +285,7 @@ Exit codes:
     ),
 )
 @order_option
-@click.option(
-    "--repeats",
-    type=click.Choice(["keep", "drop"]),
-    help=(
-        "Treat identical lines as separate events (keep), or as one line that was shipped twice "
-        "(drop). Default: decided from sequence numbers and timestamps. "
-        "If that is unclear and the verdict depends on it, the verdict is UNKNOWN."
-    ),
-)
+@repeats_option
 @click.option(
     "--settle",
     type=Seconds(),

@@ -11,7 +11,7 @@ from tracekit.base import shell
 from tracekit.cli.completion import exports, offer
 from tracekit.cli.encoding import write_for_programs
 from tracekit.cli.output import emit
-from tracekit.cli.reading_options import from_option, line_option, order_option
+from tracekit.cli.reading_options import from_option, line_option, order_option, repeats_option
 from tracekit.cli.text import read_one, status
 from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.recognize.choice import Choice, with_lines
@@ -58,6 +58,7 @@ Examples:
 @line_option
 @from_option
 @order_option
+@repeats_option
 @click.option(
     "--to",
     "target",
@@ -90,6 +91,7 @@ def command(
     lines: tuple[str, ...],
     from_: tuple[Choice, ...],
     order: str | None,
+    repeats: str | None,
     target: str | None,
     infer: bool,
     where: str | None,
@@ -102,6 +104,7 @@ def command(
     """
     from tracekit.base.statements import facts_of
     from tracekit.base.words import clean, count
+    from tracekit.trace.repetitions import declare_repeats
 
     if infer:
         _print_draft(sources)
@@ -122,6 +125,8 @@ def command(
         )
 
     trace = read_one(sources, with_lines(from_, lines), output, order)
+    if repeats:
+        trace = declare_repeats(trace, repeats)
     if any("mapping" in facts_of(phrase) for phrase in trace.inferred):
         from tracekit.analysis.converted_drafts import with_suspicions
         from tracekit.inputs.read.mappings.guessing import with_open_questions

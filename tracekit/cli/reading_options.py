@@ -37,6 +37,15 @@ from_option = click.option(
     callback=lambda _context, _option, names: parse_choices(names),
     shell_complete=offer(formats, files=True),
 )
+repeats_option = click.option(
+    "--repeats",
+    type=click.Choice(["keep", "drop"]),
+    help=(
+        "Treat identical lines as separate events (keep), or as one line that was shipped twice "
+        "(drop). Default: decided from sequence numbers and timestamps. "
+        "If that is unclear and the verdict depends on it, the verdict is UNKNOWN."
+    ),
+)
 order_option = click.option(
     "--order",
     type=click.Choice(["lines", "times"]),

@@ -3,6 +3,9 @@
 Equal lines are one line shipped twice if they share a recorded `seq` or `index`, or if they are
 adjacent in their process and carry a time finer than a millisecond. Other equal lines may be two
 events. Both are kept, with a guess that makes UNKNOWN any violation that rests only on the repeat.
+
+Templates read only parts of a line, so equal rows prove nothing there. Their reader makes the
+guess; see `tracekit.inputs.read.descriptions.repeated_blocks`.
 """
 
 from __future__ import annotations
@@ -31,6 +34,8 @@ def without_repetitions(trace: Trace) -> Trace:
 
     O(n), unless times go back.
     """
+    if trace.run.repeats == "drop":
+        trace = declare_repeats(trace, "drop")
     return in_every_reading(_without_repetitions, trace)
 
 
@@ -248,5 +253,10 @@ def _without(trace: Trace, again: Int64) -> Trace:
         )
     line = trace.get("line")
     lines = len(again) if line is None else len(np.unique(line.array[again]))
-    note = f"{count(lines, 'duplicate line')} counted once"
+    note = describe_dropped(lines)
     return replace(kept, inferred=(*kept.inferred, note), fragment=trace.fragment)
+
+
+def describe_dropped(lines: int) -> str:
+    """Returns the note that this many repeated lines were left out."""
+    return f"{count(lines, 'duplicate line')} counted once"

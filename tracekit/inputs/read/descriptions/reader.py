@@ -36,6 +36,7 @@ from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Fields
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matcher, merge_matches
+from tracekit.inputs.read.descriptions.repeated_blocks import doubt_copies, find_copies
 from tracekit.inputs.read.descriptions.times import doubt_zone_names, find_line_times
 from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.language.description import Description
@@ -133,6 +134,10 @@ def _read(
         if len(rows := near_rows[fields.runs[near_rows] == number]):
             read_all = partial(_read_one, partial(reread, reads_near_misses=True), number, mapping)
             guesses.made.append(doubt_near_misses(log, rows, announcements, read_all))
+        may_repeat = not mapping.drafted and mapping.run.repeats != "keep"
+        if may_repeat and len(copies := find_copies(log, own)):
+            read_run = partial(_read_one, reread, number, mapping)
+            guesses.made.append(doubt_copies(log, copies, ledger.data, read_run))
         traces.append(build_run(path, own, translator, guesses, number))
     accountant = Accountant(log, ledger, matches, matcher.is_free, leftovers, announcements)
     last = accountant.close(traces.pop(), mapping, batches)
@@ -155,10 +160,10 @@ def _with_run_bounds(traces: Sequence[Trace], log: Log, runs: Int64) -> list[Tra
 
 
 def _read_one(
-    read: Callable[[MappingFile], list[Trace]], number: int, mapping: MappingFile
+    read: Callable[..., list[Trace]], number: int, mapping: MappingFile, **text: bytes
 ) -> Trace:
     """Returns the run that so many `new-run` lines precede."""
-    traces = read(replace(mapping, events=()))
+    traces = read(replace(mapping, events=()), **text)
     return min(traces, key=lambda trace: abs(trace.run.other[UNLINKED]["run"] - number))
 
 
