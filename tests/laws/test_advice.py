@@ -2,10 +2,12 @@
 
 import json
 import re
+import shlex
 
 import pytest
 
 from tests.case_manifests import CASES
+from tests.inputs.read.descriptions.support import write
 from tests.laws.command import run
 from tests.laws.drafted import PROSE, planted
 from tracekit.inputs.whole.many_files import draft_for
@@ -13,6 +15,58 @@ from tracekit.inputs.whole.many_files import draft_for
 OPEN = [
     case for case in CASES if case["exit"] in ([0, 3], [1, 3]) and "--follow" not in case["run"]
 ]
+CORRECT = [
+    case
+    for case in CASES
+    if case["exit"] in (0, [0], [0, 3], [0, 2, 3]) and "--follow" not in case["run"]
+]
+RUNNABLE = re.compile(r"(?:^|: )(?:tracekit analyze (?P<command>.*)|(?P<options>--.*?)(?:, .*)?)$")
+UNTRUE = (
+    "if these templates are right, or once you have corrected them: ",
+    "if the guess is right: --repeats keep",
+)
+"""These steps confirm a suspected violation, so what they presume is false of a correct run."""
+DECLARES = re.compile(r"--(complete|repeats|order|settle|skew)\b")
+
+
+def runnable_steps(arguments, result):
+    """Yields each step that can be pasted as it is, with the arguments that follow it."""
+    checks = [check for one in result.get("runs", [result]) for check in one.get("checks", ())]
+    for step in dict.fromkeys(step for check in checks for step in check["tried"]):
+        match = RUNNABLE.search(step)
+        if not match or re.search(r"\b(VERB|DURATION|NAME)\b", step):
+            continue
+        if match["command"]:
+            yield step, shlex.split(match["command"])
+        else:
+            yield step, [*arguments, *shlex.split(match["options"])]
+
+
+@pytest.mark.sweep(quick=2, slow=120)
+@pytest.mark.parametrize("case", CORRECT, ids=lambda case: case["name"])
+def test_no_step_gives_a_correct_run_an_error_or_a_violation(case, monkeypatch, capsys):
+    monkeypatch.chdir(case["folder"])
+    for step, arguments in runnable_steps(case["run"], run(case["run"], capsys)[1]):
+        assert re.search(r"\bif |however long", step) or not DECLARES.search(step), step
+        allowed = (0, 1, 3) if step.startswith(UNTRUE) else (0, 3)
+        assert run(arguments, capsys)[0] in allowed, step
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.usefixtures("in_own_folder")
+@pytest.mark.parametrize(
+    ("last", "expected"), [("n2 runs 5 e", 0), ("n2 runs 5 x", 1), ("n2 leads 1", 1)]
+)
+def test_replicas_with_unlogged_snapshots_are_told_how_to_pass(last, expected, capsys):
+    log = "n1 leads 1 / n2 leads 2 / n2 runs 1 a / n2 runs 4 d / "
+    log += " / ".join(f"n1 runs {index} {command}" for index, command in enumerate("abcde", 1))
+    arguments = [*write(log), "--line", "{process} runs {index} {command} => apply"]
+    arguments += ["--line", "{process} leads {term} => leader"]
+    steps = dict(runnable_steps(arguments, run(arguments, capsys)[1]))
+    assert all("snapshot" in step for step in steps)
+
+    write(f"{log} / {last}")
+    assert run(next(iter(steps.values())), capsys)[0] == expected
 
 
 def after_advice(arguments, folder, scratch, capsys):

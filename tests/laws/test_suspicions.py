@@ -7,8 +7,11 @@ import pytest
 
 import tracekit
 from tests.analysis.follow.compare import Script, follow
+from tests.analysis.parts.forcing import force_parts
+from tests.case_manifests import CASES
 from tests.inputs.read.descriptions.support import command, write
 from tests.laws.drafted import analyze
+from tracekit.analysis.follow import recent
 from tracekit.inputs.read.drafts.infer import draft
 from tracekit.inputs.recognize.choice import INFER
 
@@ -104,6 +107,67 @@ def test_a_suspicion_stays_one_while_its_log_is_followed():
     result, screen = follow({name: Script([Path(name).read_bytes()])}, from_=(INFER,))
     assert result.exit_code == 3 and not screen.violations
     assert "may have been misread" in result["lock.mutual-exclusion"].reasons[0]
+
+
+def through_pipe(data, **options):
+    """Follows a log that no file has."""
+    return follow({"stdin": Script([data])}, from_=(INFER,), **options)[0]
+
+
+def exit_codes_by_way(log, monkeypatch, part_rows=10):
+    codes = {"piped": through_pipe(log.read_bytes()).exit_code}
+    codes["in windows"] = through_pipe(log.read_bytes(), horizon=4).exit_code
+    assert command("convert", str(log), "-o", "run.parquet")[0] == 0
+    codes["converted"] = tracekit.analyze("run.parquet").exit_code
+    force_parts(monkeypatch, part_rows)
+    codes["in parts"] = command("analyze", str(log))[0]
+    return codes
+
+
+@pytest.mark.sweep(quick=1, slow=8)
+@pytest.mark.usefixtures("in_own_folder")
+@pytest.mark.parametrize("name", [*DOUBTFUL, *PLAIN])
+def test_every_way_of_reading_tells_suspicions_from_violations(name, monkeypatch):
+    (log,) = write(" / ".join(timed((DOUBTFUL | PLAIN)[name])))
+    part_rows = 100 if name == "comparisons fail" else 10  # Each part counts its own failures.
+    codes = exit_codes_by_way(Path(log), monkeypatch, part_rows)
+    assert codes == dict.fromkeys(codes, 3 if name in DOUBTFUL else 1)
+
+
+@pytest.mark.sweep(slow=15)
+@pytest.mark.usefixtures("in_own_folder")
+@pytest.mark.parametrize(
+    "case",
+    [case for case in CASES if len(case["run"]) == 1 and case["run"][0].endswith(".log")],
+    ids=lambda case: case["name"],
+)
+def test_no_way_of_reading_a_drafted_case_gives_another_verdict(case, monkeypatch):
+    log = case["folder"] / case["run"][0]
+    code, output = command("analyze", str(log), "-v")
+    if "as drafted" in output:
+        codes = exit_codes_by_way(log, monkeypatch)
+        assert set(codes.values()) <= {code, 3}, codes
+
+
+@pytest.mark.usefixtures("in_own_folder")
+def test_a_converted_suspicion_stays_one_beside_a_plain_violation():
+    write(" / ".join(timed([*DOUBTFUL["the word `refused`"], *leaders()])))
+    command("convert", "run.log", "-o", "run.parquet")
+    result = tracekit.analyze("run.parquet")
+    assert result["raft.election-safety"].violations
+    assert result["raft.one-vote-per-term"].suspected
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize(
+    ("second", "is_last", "expected"), [(6, False, 3), (6, True, 3), (4, True, 1)]
+)
+def test_a_pipe_that_has_lost_its_first_lines(second, is_last, expected, monkeypatch):
+    monkeypatch.setattr(recent, "MAX_BYTES", 300)
+    turns = [f"w{k} {did} desk 4" for k in (1, 2) for did in ("acquired", "released")] * 10
+    lines = timed([*turns, *desks(second)] if is_last else [*desks(second), *turns])
+    script = Script("\n".join([*lines[k : k + 11], ""]).encode() for k in range(0, len(lines), 11))
+    assert follow({"stdin": script}, from_=(INFER,))[0].exit_code == expected
 
 
 def test_a_saved_draft_accuses_only_once_it_is_confirmed(tmp_path):

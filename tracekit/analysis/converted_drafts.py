@@ -9,9 +9,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 from tracekit.analysis.draft_suspicions import drafts_of
-from tracekit.analysis.weighing import MAY_BE_MISREAD
+from tracekit.analysis.weighing import MAY_BE_MISREAD, ONE_CHECK
 from tracekit.analysis.whole import analyze
-from tracekit.results import Verdict
+from tracekit.trace.run import about_subjects
 from tracekit.trace.trace import Trace
 
 
@@ -20,14 +20,18 @@ def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
     if not any(draft.layout.templates or draft.layout.pattern for draft in drafts_of(trace)):
         return trace, []
     result = analyze(trace)
-    if result.verdict is Verdict.VIOLATED:  # A question would also withdraw the plain violations.
-        return trace, []
+    suspects: dict[str, set[str]] = {}
+    for check in result.checks:
+        for reason in check.reasons:
+            if reason.startswith(MAY_BE_MISREAD):
+                question = f"{reason} To resolve this, convert again with --line"
+                suspects.setdefault(question, set()).add(ONE_CHECK + check.check)
 
-    reasons = dict.fromkeys(reason for check in result.required for reason in check.reasons)
+    # Other options may run other checks on the misread lines, so only plain violations are spared.
+    has_plain = any(check.violations for check in result.checks)
     questions = [
-        f"{reason} To resolve this, convert again with --line"
-        for reason in reasons
-        if reason.startswith(MAY_BE_MISREAD)
+        about_subjects(question, checks if has_plain else ())
+        for question, checks in suspects.items()
     ]
     run = replace(trace.run, unsure=(*trace.run.unsure, *questions))
     return replace(trace, run=run), questions

@@ -92,7 +92,9 @@ def steps_to_confirm(
             if lines and any(map(is_confirmed, _read(lines, files))):
                 options += [word for line in lines for word in ("--line", line)]
                 command = shell.command("analyze", *shell.inputs(files.paths), *options)
-                return (f"correct these templates, or confirm them as they are: {command}",)
+                return (
+                    f"if these templates are right, or once you have corrected them: {command}",
+                )
     return (
         "say what the lines mean with --line (tracekit explain lines)",
         "if the draft is right, save it, delete its line `drafted = true`, and pass it with --from",

@@ -19,12 +19,12 @@ from tracekit.base.words import count, shorten
 from tracekit.checks.rules.gaps import Gaps
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
+from tracekit.registry import find_check
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.accounts import DRAFTED, Shape
 from tracekit.trace.excerpt import Mark
 from tracekit.trace.guesses import ANY_FIELD, PASS, RIVALS, Alternative, Guess, guesses_among
-from tracekit.trace.run import NOT_READ_BACK
-from tracekit.trace.subjects import SUBJECTS
+from tracekit.trace.run import NOT_READ_BACK, SUBJECTS
 from tracekit.trace.trace import MAY_BE_TORN, Trace
 from tracekit.vocabulary.near_misses import misspellings
 
@@ -45,6 +45,17 @@ FAMILIES_READING = {
 }
 """By field or domain, the families that read it, apart from the family that has the domain's
 name."""
+IGNORING_VALUES = {
+    "smr.command": ("smr.prefix",),
+    "raft.entry_digests": (
+        "raft.election-safety",
+        "raft.one-vote-per-term",
+        "raft.term-monotonic",
+        "raft.commit-index-monotonic",
+    ),
+}
+"""By field, the checks of its family to which its values make no difference. `lock.token` has none,
+because it pairs each release with its grant."""
 OPEN_FAMILIES = ("monitor", "predicate")
 """Their checks are the user's own, and may read anything."""
 
@@ -69,6 +80,8 @@ MAX_EVENTS_TO_TRY = 100_000
 MAX_SIFTED = 10_000
 """Among this many violations of a drafted log, one is looked for that is not in doubt."""
 MAY_BE_MISREAD = "The log may have been misread"
+ONE_CHECK = "check:"
+"""Starts a subject of a question that is the name of a check, and not of a field."""
 DECIDED = (Verdict.HOLDS, Verdict.VIOLATED)
 
 
@@ -99,12 +112,13 @@ def weigh(results: Sequence[CheckResult], execution: Execution, judge: Judge) ->
                 if error.code != "TK213":
                     raise
                 # A line contradicts the meaning that only this reading gives it.
-                doubts += _possible_reversals(affected, guess, other)
+                doubts += _possible_reversals(_exposed(affected, other, trace), guess, other)
 
     weighed = apply_doubts(doubts, results)
     if execution.excerpt is not None:
         return _as_excerpt(weighed, execution.excerpt)
     advised = _suggest_complete(list(weighed.values()), execution, judge)
+    advised = [_allow_for_jumps(result, advised, trace) for result in advised]
     return [_suggest_meaning(result, execution) for result in advised]
 
 
@@ -117,7 +131,7 @@ def _try_reading(
     judge: Judge,
 ) -> Iterable[Doubt]:
     if not other.can_be_tried or not other.fields:
-        return _possible_reversals(results, guess, other)
+        return _possible_reversals(_exposed(results, other, execution.trace), guess, other)
     if guess.facts.get(RIVALS):
         return _disagreements(results, judge(_under(other, execution), None), guess, other)
     if PASS in other.reverses:
@@ -133,6 +147,8 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
     """Keeps the plain violations of a drafted log. If there is none, the others become suspects."""
     trace = execution.trace
     if not result.violations or all(account.reader != DRAFTED for account in trace.accounts):
+        return result
+    if _is_sample(trace):  # The parts have sifted their violations, whose events it lacks.
         return result
     from tracekit.analysis.draft_advice import steps_to_confirm
     from tracekit.analysis.draft_suspicions import sift_violations
@@ -169,8 +185,9 @@ def weigh_against(
     """
     (other,) = guess.alternatives
     if otherwise is None:
+        readers = [result for result in results if reads(result.check, other.fields)]
         doubts = _possible_reversals(
-            [result for result in results if result.verdict in DECIDED], guess, other
+            [result for result in readers if result.verdict in DECIDED], guess, other
         )
     else:
         doubts = _reversals(results, otherwise, guess, other)
@@ -320,6 +337,24 @@ def _suggest_complete(
     ]
 
 
+def _allow_for_jumps(
+    result: CheckResult, results: Sequence[CheckResult], trace: Trace
+) -> CheckResult:
+    """Shows how replicas pass that skip or repeat commands for a reason that they do not log."""
+    if not result.required or not any(facts_of(why).get("jumps") for why in result.reasons):
+        return result
+    others = {one.check for one in results if one.required and not _examined_nothing(one)}
+    if trace.outline:  # A part has only some of the results.
+        others |= set(filter(find_check, trace.run.claims or ())) - set(trace.run.undecidable)
+    names = sorted((others | {"smr.slot-agreement"}) - {result.check})
+    options = " ".join(f"--check {name}" for name in names)
+    steps = [f"{options}, if replicas restart or install snapshots without logging it"]
+    for step in result.tried:
+        is_complete = step.startswith("--complete")
+        steps.append(f"{step}, including each restart and snapshot" if is_complete else step)
+    return replace(result, tried=tuple(steps))
+
+
 def _suggest_meaning(result: CheckResult, execution: Execution) -> CheckResult:
     """Shows the way from an undecided draft to ``--line``."""
     is_drafted = any(account.reader == DRAFTED for account in execution.trace.accounts)
@@ -362,12 +397,15 @@ def _whole_lines(execution: Execution) -> Guess | None:
     The run's sample cannot.
     """
     trace = execution.trace
-    is_sample = trace.outline is not None and trace.process is trace.outline.sample.process
-    if is_sample or MAY_BE_TORN not in trace:
+    if _is_sample(trace) or MAY_BE_TORN not in trace:
         return None
     from tracekit.trace.torn import guess_whole_lines
 
     return guess_whole_lines(trace)
+
+
+def _is_sample(trace: Trace) -> bool:
+    return trace.outline is not None and trace.process is trace.outline.sample.process
 
 
 def _misspellings(execution: Execution) -> Guess | None:
@@ -382,6 +420,15 @@ def reads(check: str, fields: Collection[str]) -> bool:
     if ANY_FIELD in domains or family in domains or (domains and family in OPEN_FAMILIES):
         return True
     return any(family in FAMILIES_READING.get(domain, ()) for domain in domains)
+
+
+def _concerns(check: str, subjects: Collection[str], trace: Trace) -> bool:
+    """Whether a doubt about some fields, domains or checks may change a check's verdict."""
+    if ONE_CHECK + check in subjects:
+        return True
+    if trace.run.is_described:  # A draft's doubt may also mean that such events are missing.
+        subjects = [name for name in subjects if check not in IGNORING_VALUES.get(name, ())]
+    return reads(check, subjects)
 
 
 def _withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
@@ -412,7 +459,7 @@ def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Do
     for result in results:
         at_stake = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread, Verdict.UNKNOWN: both}
         for question in at_stake.get(result.verdict, ()) if _is_shown(result) else ():
-            if not reads(result.check, facts_of(question).get(SUBJECTS, (ANY_FIELD,))):
+            if not _concerns(result.check, facts_of(question).get(SUBJECTS, (ANY_FIELD,)), trace):
                 continue
             if question.startswith(NOT_READ_BACK):
                 step = (
@@ -612,6 +659,18 @@ def _outcome(result: CheckResult) -> str:
     return "it is violated."
 
 
+def _exposed(results: Sequence[CheckResult], other: Alternative, trace: Trace) -> list[CheckResult]:
+    """Returns the results that a reading which cannot be tried may change."""
+    # A field that the run lacks may bring checks of its own, so nothing passes without it.
+    adds_field = trace.run.is_described and any(name not in trace.whole for name in other.fields)
+    return [
+        result
+        for result in results
+        if _concerns(result.check, other.fields, trace)
+        or (adds_field and result.verdict is Verdict.HOLDS)
+    ]
+
+
 def _possible_reversals(
     results: Sequence[CheckResult], guess: Guess, other: Alternative
 ) -> Iterator[Doubt]:
@@ -626,8 +685,7 @@ def _possible_reversals(
             outcome = "it may be violated." if result.verdict is Verdict.HOLDS else "it may hold."
         else:
             continue
-        if reads(result.check, other.fields):
-            yield _ambiguity(result, guess, other, outcome)
+        yield _ambiguity(result, guess, other, outcome)
 
 
 def _ambiguity(result: CheckResult, guess: Guess, other: Alternative, outcome: str) -> Doubt:

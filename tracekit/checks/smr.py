@@ -47,6 +47,7 @@ MAY_HAVE_JUMPED = Statement(
     "the replica skipped or repeated a command, unless it restarted or installed a snapshot "
     "(describe such lines with `restart` or `install`)",
     excusable=False,
+    jumps=True,
 )
 
 

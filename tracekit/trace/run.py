@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import field, fields, replace
 from fnmatch import fnmatchcase
 from typing import Any
@@ -11,6 +11,7 @@ from typing import Any
 from tracekit.base.field_order import rejects_old_order
 from tracekit.base.immutable import public_value
 from tracekit.base.nesting import NestingError, parse_shallow
+from tracekit.base.statements import Statement, Why, facts_of
 from tracekit.errors import TracekitError
 
 SAMPLED = "sampled"
@@ -37,6 +38,11 @@ NOT_READ_BACK = "the recording did not read back"
 """How an entry of `Run.unread` starts if it comes from ``tracekit record`` and not from a
 mapping."""
 
+SUBJECTS = "subjects"
+"""The fact of an open question that concerns only the checks of some subjects."""
+STORED_SUBJECTS = "tracekit.subjects"
+"""The key of the stored entry that has those subjects, by question."""
+
 DEFAULTS = "defaults"
 """The claim that keeps the default checks. A protocol's other rules then count as far as the run
 has the evidence."""
@@ -50,6 +56,13 @@ DECLARED = "one_recorder"
 """The fact that the user has declared line order to be real time."""
 UNORDERED = "unordered"
 """The fact that line order says nothing about different processes."""
+
+
+def about_subjects(question: str, subjects: Collection[str]) -> str:
+    """Limits a question to the checks of some subjects. Without any, it concerns every check."""
+    if not subjects:
+        return question
+    return Statement(Why.OPEN_QUESTION, question, **{SUBJECTS: tuple(sorted(subjects))})
 
 
 def names_check(claim: str, check: str) -> bool:
@@ -202,6 +215,11 @@ class Run:
                     want=name,
                 )
             known[entry.name] = tuple(value) if isinstance(value, list) else value
+
+        subjects = raw.pop(STORED_SUBJECTS, None)
+        if isinstance(subjects, dict) and all(map(_is_texts, subjects.values())):
+            for key in known.keys() & {"unsure", "unread"}:
+                known[key] = tuple(about_subjects(one, subjects.get(one, ())) for one in known[key])
         return cls(**known, other=raw)
 
     def to_json(self) -> str:
@@ -216,7 +234,19 @@ class Run:
             ):
                 continue
             out[entry.name] = list(value) if isinstance(value, tuple) else value
+        if subjects := _subjects_by_question((*self.unsure, *self.unread)):
+            out[STORED_SUBJECTS] = subjects
         return json.dumps(out, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
+
+
+def _subjects_by_question(questions: Collection[str]) -> dict[str, list[str]]:
+    """Leaves out the questions that concern every check, even if only once."""
+    general = {question for question in questions if SUBJECTS not in facts_of(question)}
+    subjects: dict[str, set[str]] = {}
+    for question in questions:
+        if question not in general:
+            subjects.setdefault(question, set()).update(facts_of(question)[SUBJECTS])
+    return {question: sorted(own) for question, own in subjects.items()}
 
 
 def _is_texts(value: object) -> bool:

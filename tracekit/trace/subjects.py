@@ -5,15 +5,13 @@ What one log declares must not weaken the checks of another one's subject.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 
-from tracekit.base.statements import Statement, Why, facts_of
-from tracekit.trace.run import DEFAULTS
+from tracekit.base.statements import facts_of
+from tracekit.trace.run import DEFAULTS, SUBJECTS, about_subjects
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-SUBJECTS = "subjects"
-"""The fact of an open question that concerns only the checks of some subjects."""
 CALLS = "f"
 CORE_SUBJECTS = (CALLS, "txn", "lamport", "vclock", "message", "peer")
 """The fields outside of any domain that bring checks of their own."""
@@ -52,13 +50,6 @@ def joint_claims(logs: Sequence[Trace]) -> tuple[str, ...] | None:
         return (*claims, DEFAULTS)
     has_model = any(claim.startswith(("consistency", "session")) for claim in claims)
     return (*claims, LINEARIZABLE) if CALLS in unclaimed and not has_model else claims
-
-
-def about_subjects(question: str, subjects: Collection[str]) -> str:
-    """Limits a question to the checks of some subjects. Without any, it concerns every check."""
-    if not subjects:
-        return question
-    return Statement(Why.OPEN_QUESTION, question, **{SUBJECTS: tuple(sorted(subjects))})
 
 
 def joint_questions(logs: Sequence[Trace]) -> tuple[str, ...]:

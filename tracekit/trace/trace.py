@@ -22,7 +22,7 @@ from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.fingerprints import Fingerprint, digest_of
 from tracekit.trace.guesses import PASS, SETTLED, VIOLATION, guesses_among, in_every_reading
-from tracekit.trace.run import DECLARED, EXCERPT, UNORDERED, Run
+from tracekit.trace.run import DECLARED, EXCERPT, UNORDERED, Run, about_subjects
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 from tracekit.trace.skip_codes import count_by_code, skip_code
 
@@ -682,7 +682,8 @@ def _run_to_store(trace: Trace) -> Run:
     order = dict.fromkeys(sorted(facts & {DECLARED, UNORDERED}), True)
     run = replace(trace.run, other={**trace.run.other, **order}) if order else trace.run
     for guess in guesses_among(trace.inferred):
-        if guess.facts.get("about") == "repeats":  # The stored rows still show it.
+        is_about_repeats = guess.facts.get("about") == "repeats"
+        if is_about_repeats and not run.is_described:  # The stored rows still show it.
             run = replace(run, repeats="unknown")
             continue
         for other in guess.alternatives:
@@ -690,8 +691,11 @@ def _run_to_store(trace: Trace) -> Run:
                 f"{guess.chosen}, but {other.evidence}. To resolve this, convert again with "
                 f"{guess.declare}"
             )
-            if SETTLED in guess.facts:
+            if SETTLED in guess.facts or is_about_repeats:
                 question += f" if that is right; if not: {other.declare}"
+            # A field that the run lacks may bring checks of its own, so nothing passes without it.
+            if run.is_described and all(name in trace for name in other.fields):
+                question = about_subjects(question, other.fields)
             if VIOLATION in other.reverses:
                 run = replace(run, unsure=(*run.unsure, question))
             run = replace(run, unread=(*run.unread, question)) if PASS in other.reverses else run
