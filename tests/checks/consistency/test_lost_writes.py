@@ -301,3 +301,19 @@ def test_an_excerpt_shows_one_loss_and_counts_none(model: str, tmp_path: Path) -
     assert len(excerpt.trace) <= 6
     assert excerpt.violation.summary.startswith("An acknowledged write to ")
     assert not excerpt.proves
+
+
+@pytest.mark.parametrize(("second_writer", "lost"), [("a", 1), ("b", 0)])
+def test_writes_of_one_client_are_ordered_within_one_tick(second_writer: str, lost: int) -> None:
+    calls = [Call("a", "write", 1, 1), Call(second_writer, "write", 2, 2), Call("r", "read", 1, 9)]
+    assert count_lost(judge(build("register", calls))) == lost
+
+
+@pytest.mark.parametrize(("reader", "code"), [("a", 1), ("b", 0)])
+def test_a_final_read_follows_its_own_update_within_one_tick(reader: str, code: int) -> None:
+    calls = [
+        ("a", "add", "s", 1, 1, 1),
+        ("a", "add", "s", 2, 5, 5),
+        (reader, "read", "s", [1], 5, 5),
+    ]
+    assert tracekit.analyze(calls, check=DURABILITY, model="set-full").exit_code == code

@@ -181,7 +181,9 @@ def _declare(events: Events, description: Description, guesses: Guesses, number:
         undecidable = (*run.undecidable, *find_undecidable(description, claims))
         run = replace(run, claims=claims, undecidable=undecidable)
     repeats = run.repeats or (None if mapping.drafted else "keep")
-    marks = {UNLINKED: facts} if mapping.drafted else {UNLINKED: facts, DESCRIBED: True}
+    marks: dict[str, object] = (
+        {UNLINKED: facts} if mapping.drafted else {UNLINKED: facts, DESCRIBED: True}
+    )
     if any("f" in clause.verb.constants for _, clause in description.events):
         marks[ONE_LINE_CALLS] = True
     return replace(run, repeats=repeats, other={**run.other, **marks})
