@@ -26,7 +26,7 @@ def hold(process, stamp, zone, hour, seconds):
     return f"{process}.log"
 
 
-@pytest.mark.parametrize("lines", [LOCK, None], ids=["described", "drafted"])
+@pytest.mark.parametrize("lines", [LOCK, pytest.param(None, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("stamp", [ISO, "Mon Jan 12 {} {} 2026", "{} {}"])
 def test_names_of_zones_are_read(stamp, lines):
     first = hold("w1", stamp, "CET", 10, (1, 5))
