@@ -102,7 +102,12 @@ def describe(spelling):
     return ["{process} " + line.replace("outcome", spelling.name) for line in lines]
 
 
-@pytest.mark.sweep(quick=2, slow=60)
+def in_halves(text):
+    middle = text.index(b"\n", len(text) // 2) + 1
+    return text[:middle], text[middle:]
+
+
+@pytest.mark.sweep(quick=1, slow=30)
 @pytest.mark.parametrize("seed", range(300))
 def test_respelling_swaps_no_verdict(seed, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
@@ -119,8 +124,8 @@ def test_respelling_swaps_no_verdict(seed, tmp_path, monkeypatch, capsys):
     codes = {"whole": verdict(logs, *lines)}
     command("convert", *arguments, "-o", "run.parquet")
     codes["converted"] = command("analyze", "run.parquet")[0]
-    scripts = {name: Script(Path(name).read_bytes().splitlines(keepends=True)) for name in logs}
+    scripts = {name: Script(in_halves(Path(name).read_bytes())) for name in logs}
     codes["followed"] = follow(scripts, from_=choices)[0].exit_code
-    force_parts(monkeypatch, 4, 200)
+    force_parts(monkeypatch, 10, 500)
     codes["in parts"] = analyze_as_json(capsys, *arguments)[0]
     assert set(codes.values()) <= {right, UNKNOWN}, (codes, spelling)

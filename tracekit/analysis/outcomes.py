@@ -62,17 +62,17 @@ def guess_outcomes(execution: Execution) -> Guess | None:
     # A window lacks the earlier calls, which could still take effect if their outcome is unknown.
     has_all_calls = outline is None or outline.by_column or outline.is_only_part
     place = f" (first at {trace.place(int(is_doubtful.argmax()))})" if is_doubtful.any() else ""
-    unknown = [Meaning.INFO.label(split_label(label)[1]) for label in doubtful]
+    step = _how_to_state(doubtful, trace)
     other = Alternative(
         "the outcome of such calls is unknown",
         f"nothing confirms this{place}",
-        _how_to_state(unknown, trace),
+        step,
         partial(_with_unknown_outcomes, trace, is_doubtful) if has_all_calls else None,
         reverses=(VIOLATION,),
         fields=("f", "lock.name"),
     )
     chosen = listed(list(_describe(doubtful)))
-    return Guess(Assumed.READER, chosen, "assumed", _how_to_state(doubtful, trace), [other])
+    return Guess(Assumed.READER, chosen, "assumed", step, [other])
 
 
 def note_outcomes(accounts: Sequence[Account], trace: Trace) -> tuple[Account, ...]:
@@ -199,12 +199,14 @@ def _describe(labels: Sequence[str]) -> Iterator[str]:
 
 
 def _how_to_state(labels: Sequence[str], trace: Trace) -> str:
-    """Returns the step that gives some words their labels' meanings."""
+    """Returns the step that says what some words mean. Pasted as it is, it accuses nobody."""
     if not trace.run.is_described:
         return "translate such words with the `values` of `outcome` in the mapping"
-    settings = []
-    for meaning, words in _group_words(labels).items():
-        value = ",".join(words[:MAX_NAMED])
-        is_plain = re.fullmatch(r"[\w,*.-]+", value)
-        settings.append(f"{meaning}_if={value}" if is_plain else f'{meaning}_if="{value}"')
-    return clean(f"--line {shell.quoted('* => ' + ' '.join(settings))}")
+    groups = _group_words(labels)
+    words = ",".join(dict.fromkeys(word for own in groups.values() for word in own[:MAX_NAMED]))
+    value = words if re.fullmatch(r"[\w,*.-]+", words) else f'"{words}"'
+    line = shell.quoted(f"* => info_if={value}")
+    settings = listed([f"{meaning}_if" for meaning in groups], "or")
+    return clean(
+        f"--line {line}, if their outcome is unknown; to confirm the guess, use {settings}"
+    )

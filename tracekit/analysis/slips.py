@@ -22,13 +22,14 @@ MANY = 10
 NEARLY_ALL = 0.75
 ONCE_PER = {
     "raft.election-safety": "raft.term",
+    "raft.one-vote-per-term": "raft.term",
     "raft.state-machine-safety": "smr.index",
     "smr.slot-agreement": "smr.index",
     "atomic-commit.agreement": "commit.txn",
     "atomic-commit.validity": "commit.txn",
     "lock.fencing": "lock.token",
 }
-"""These rules are broken at most once for each value of a field."""
+"""These rules compare the events that share the value of a field."""
 
 
 def suspect_description(result: CheckResult, trace: Trace) -> CheckResult:

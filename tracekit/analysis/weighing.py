@@ -528,9 +528,11 @@ def _not_understood(result: CheckResult, shapes: Sequence[Shape], trace: Trace) 
     account = next(account for account in trace.accounts if first in account.shapes)
     reader = account.reader
     if account.is_described:
+        # A template for a part of a described line would also hide the whole lines after it.
+        place = "last" if first.breaks_at else "first"
         step = (
-            "repair such lines, or give them a template; if they do not matter, put it first, "
-            "with => ignore"
+            "repair such lines, or give them a template, with {name...} for a value of several "
+            f"words; if they do not matter, put it {place}, with => ignore"
         )
         return Doubt(result, reason, (step,))
 

@@ -97,8 +97,9 @@ def test_only_the_certain_violation_is_shown_even_after_converting():
 @pytest.mark.parametrize("word", ["NotLeader", "moved to [n2], sorry", "it's $gone; => x", "-1"])
 def test_the_advice_states_each_reading(word):
     log = overwrite("OK", word, "red")
-    steps = re.findall(r"--line ('\* => .*?')(?: |$)", analyze(log, PUT, GET)[1])
-    assert [verdict(log, PUT, GET, *shlex.split(step)) for step in steps] == [VIOLATED, HOLDS]
+    (line,) = shlex.split(re.search("try: --line (.*?), if", analyze(log, PUT, GET)[1])[1])
+    assert verdict(log, PUT, GET, line) == HOLDS
+    assert verdict(log, PUT, GET, line.replace("info_if", "ok_if")) == VIOLATED
 
 
 def test_a_verb_can_overrule_the_meaning_of_any_word():
