@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -17,6 +18,7 @@ import pyarrow.compute as pc
 
 from tracekit.base import exact_json
 from tracekit.base.arrays import Int64, order_by
+from tracekit.base.outcomes import Meaning
 from tracekit.base.statements import facts_of
 from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError
@@ -25,29 +27,20 @@ from tracekit.exports.text import as_json, batches, concatenate, write_lines
 from tracekit.history.operations import Operations, Outcome, operations_of
 from tracekit.history.sessions import READS
 from tracekit.history.spelling import settle_values
+from tracekit.inputs.parse.outcomes import has_meaning
+from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.output import write_whole
+from tracekit.trace.schema import Kind
 from tracekit.trace.steps import recorded_steps
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
 from tracekit.trace.whole_numbers import restore_spelling
 from tracekit.vocabulary.history import meaning_of
 
 TYPES = (":ok", ":fail", ":info", ":invoke")
-WRITTEN = (
-    "f",
-    "key",
-    "value",
-    "txn",
-    "time_ns",
-    "index",
-    "op",
-    "source",
-    "line",
-    MAY_BE_TORN,
-    OUTCOME_WORD,
-)
+WRITTEN = ("f", "key", "value", "txn", "time_ns", "index", "op", "source", "line", MAY_BE_TORN)
 ELLE = {"read": ":r", "write": ":w", "append": ":append"}
 """The only micro-operations that Elle's checkers of registers and lists accept."""
 
@@ -61,7 +54,7 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
     ------
     TracekitError: TK242 if the run has no operations.
     """
-    trace = _with_settled_values(trace)
+    trace = _without_presumed_failures(_with_settled_values(trace))
     operations = operations_of(trace)
     if not len(operations):
         raise TracekitError(
@@ -104,6 +97,14 @@ def write(trace: Trace, path: Path) -> tuple[str, ...]:
         *_left_out(trace, operations, split=used > len(np.unique(owner))),
         *_unknown_to_elle(steps, operations),
     )
+
+
+def _without_presumed_failures(trace: Trace) -> Trace:
+    """A history cannot store the doubt about ``false``, so such a call becomes `info`."""
+    labels = Values.of_column(trace.get(OUTCOME_WORD), len(trace))
+    kind = trace.kind.copy()
+    kind[has_meaning(labels, Meaning.PRESUMED_FAIL, Meaning.PRESUMED_NIL)] = Kind.INFO
+    return replace(trace, kind=kind)
 
 
 def _with_settled_values(trace: Trace) -> Trace:

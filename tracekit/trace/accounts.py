@@ -241,7 +241,9 @@ def accounts_from_json(entries: Any) -> tuple[Account, ...]:
 
 
 def _use_from_json(entry: Any) -> TemplateUse:
-    texts = {name: str(entry[name]) for name in ("line", "place", "example", "understood")}
+    texts: dict[str, Any] = {
+        name: str(entry[name]) for name in ("line", "place", "example", "understood")
+    }
     return TemplateUse(count=int(entry["count"]), **texts)
 
 

@@ -9,10 +9,9 @@ import pyarrow.compute as pc
 
 from tracekit.base import exact_json
 from tracekit.inputs.lines.levels import LEVEL_KEYS
-from tracekit.inputs.open.escape_codes import IN_JSON
+from tracekit.inputs.parse.json.messages import MESSAGE_KEYS
 from tracekit.inputs.parse.json.records import parse_object
 
-MESSAGE_KEYS = ("msg", "message", "@message", "@m", "event")
 ERROR_KEYS = ("error", "err", "errmsg", "error.message", "exception", "reason")
 NESTED_KEYS = ("attr", "fields")
 """MongoDB and Rust's tracing put a line's own keys under these."""
@@ -34,20 +33,6 @@ def read_records(lines: pa.Array) -> pa.Array:
     members = pc.replace_substring_regex(members, r',?(?:"":"",)?$', "")
     pairs = pc.binary_join_element_wise("{", members, "}", "")
     return pc.coalesce(objects, pc.if_else(pc.equal(members, ""), None, pairs))
-
-
-def without_colors(lines: pa.Array) -> pa.Array:
-    """Removes escaped colors from the messages of JSON lines. Under other keys, they may be data."""
-    for key in (*MESSAGE_KEYS, "log", "text"):
-        parts = rf'^(?P<head>.*?"(?i:{key})"\s*:\s*")(?P<message>{_STRING})(?P<rest>.*)'
-        if not pc.any(pc.match_substring(lines, f'"{key}"', ignore_case=True)).as_py():
-            continue
-        head, message, rest = pc.extract_regex(lines, parts).flatten()
-        # An escaped backslash is matched too, so that it cannot start a sequence.
-        plain = pc.replace_substring_regex(message, rf"(\\\\)|{IN_JSON}", r"\1")
-        joined = pc.binary_join_element_wise(head, plain, rest, pa.scalar("", head.type))
-        lines = pc.coalesce(joined, lines)
-    return lines
 
 
 def message_first(line: str) -> str | None:

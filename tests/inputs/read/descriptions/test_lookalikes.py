@@ -66,6 +66,10 @@ def test_every_reader_takes_a_negated_error_for_a_success(judge):
     assert judge("IO_ERROR", seen=1) != VIOLATED
 
 
+def test_a_mapping_reads_false_both_ways():
+    assert judge_mapped("false", seen=2) == UNKNOWN
+
+
 LIKE_TIMES = [
     "[{}]", "[{}00ms]", "@{}", "v+{}", "0.{}25", "2026-03-0{}", "0{}/03/2026", "10:0{}", "10:00:0{}",
     "2026-03-05T10:00:0{}.000Z", '"2026-03-05 10:00:0{}"', "177270480{}", "backup-2026-03-0{}.tar",

@@ -2,6 +2,7 @@
 
 import re
 import shlex
+from pathlib import Path
 
 import pytest
 
@@ -151,3 +152,9 @@ def test_the_outcome_of_a_transaction(word, right):
     log = f"a begin / a put 1: OK / a commit {word} / b begin / b got 1 / b commit OK"
     bounds = ("{process} begin => txn-begin", "{process} commit {outcome} => txn-commit")
     assert verdict(log, PUT, GET, *bounds) == right
+
+
+def test_a_jepsen_history_does_not_turn_a_doubt_into_a_failure():
+    assert verdict(overwrite("true", "false", "blue"), PUT, GET) == UNKNOWN
+    command("convert", "run.log", "--line", PUT, "--line", GET, "-o", "run.edn")
+    assert ":type :info" in Path("run.edn").read_text()

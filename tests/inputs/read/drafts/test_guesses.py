@@ -121,7 +121,7 @@ def test_a_lease_without_a_unit_does_not_end_at_once() -> None:
 
 
 @pytest.mark.sweep(quick=1)
-@pytest.mark.parametrize("status", ["stored", ""])
+@pytest.mark.parametrize("status", ["memorized", ""])
 def test_an_unknown_status_hides_no_stale_read(status: str) -> None:
     calls = [
         f"{iso(10)},a,put,x,1,ok,2",

@@ -45,6 +45,8 @@ class Times:
     @property
     def axis(self) -> str:
         """Times can be compared only if this is equal."""
+        if "%Y" in self.unit and "%b" in self.unit:  # Such a date is as clear as one in ISO 8601.
+            return "iso"
         return "a number" if UNITS.get(self.unit) else self.unit
 
     @property

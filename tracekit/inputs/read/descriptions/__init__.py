@@ -2,12 +2,13 @@
 
     templates, matching         which template each line matches
     fields, columns, times      the fields of each verb, from the line and its surroundings
+    outcomes                    how each call ended
     events, calls, transactions the columns of a trace
-    doubts                      near misses, damaged lines, and values that no check reads
+    doubts                      near misses, damaged or repeated lines, and cut or unread values
     traces, account             one trace for each run in a file, and what became of every line
     records                     the same for the dictionaries of a reader function
     linking                     what needs all logs of a run
 
-None of it knows any English. docs/reference/lines.md describes the language.
+Only outcomes are read as English. docs/reference/lines.md describes the language.
 Start with `reader.py`.
 """

@@ -12,10 +12,11 @@ import numpy as np
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, order_by, unique
-from tracekit.inputs.lines.records import without_colors
+from tracekit.inputs.open.escape_codes import IN_JSON
 from tracekit.inputs.open.text import read_text
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.documents import at_first_lines, is_indented
+from tracekit.inputs.parse.json.messages import remove_from_messages
 from tracekit.inputs.parse.json.steps import first_names
 from tracekit.inputs.parse.lines import split_lines
 from tracekit.inputs.parse.times.looks import COLUMNS
@@ -33,12 +34,12 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
     doubt_long_names,
     read_if_possible,
 )
+from tracekit.inputs.read.descriptions.doubts.repeated_blocks import doubt_copies, find_copies
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import UnmatchedLines
 from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Fields
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matcher, merge_matches
-from tracekit.inputs.read.descriptions.repeated_blocks import doubt_copies, find_copies
 from tracekit.inputs.read.descriptions.times import find_line_times
 from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.language.description import Description
@@ -201,7 +202,7 @@ def _split(
 ) -> Log:
     numbers, texts = split_lines(data)
     if b"\\" in data and b"\\u001" in data:  # A single byte is far quicker to look for.
-        texts = without_colors(texts)
+        texts = remove_from_messages(texts, IN_JSON)
     is_blank = numbers_of(pc.ascii_is_space(texts))
     if is_blank.any():
         numbers = numbers[~is_blank]

@@ -126,11 +126,11 @@ class Tails:
         tails: list[Tail] = []
         for slot in slots:
             values = some.values[slot.placeholder].take(chosen).texts()
-            texts = (
+            starts, ends = (
                 pc.utf8_slice_codeunits(part, 0, MAX_LENGTH).to_pylist()
                 for part in (values, self._read(some, slot, chosen))
             )
-            own = ((slot.field, *tail) for tail in zip(repeats, *texts, strict=True))
+            own = ((slot.field, *tail) for tail in zip(repeats, starts, ends, strict=True))
             tails += list(dict.fromkeys(own))[:MAX_TAILS]
         return tuple(tails)
 
