@@ -23,7 +23,7 @@ import pyarrow.compute as pc
 
 from tracekit.base import shell
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, unique
-from tracekit.base.outcomes import MISSING_KEY, Meaning, sounds_like_failure, split_label
+from tracekit.base.outcomes import MISSING_KEY, TIMEOUT, Meaning, sounds_like_failure, split_label
 from tracekit.base.statements import Assumed
 from tracekit.base.words import clean, listed
 from tracekit.execution import Execution
@@ -77,9 +77,13 @@ def guess_outcomes(execution: Execution) -> Guess | None:
 
 def note_outcomes(accounts: Sequence[Account], trace: Trace) -> tuple[Account, ...]:
     """Adds what each word was taken to mean to the first account."""
-    note = "; ".join(_describe(_labels_of(trace).labels))
-    if not note or not accounts:
+    labels = _labels_of(trace).labels
+    if not labels or not accounts:
         return tuple(accounts)
+    note = "; ".join(_describe(labels))
+    errors = _group_words(labels).get(Meaning.INFO, ())
+    if trace.run.is_described and not all(re.search(TIMEOUT, word.lower()) for word in errors):
+        note += " (if one never takes effect, add fail_if=WORD after the verb)"
     first, *others = accounts
     return (replace(first, notes=(*first.notes, note)), *others)
 

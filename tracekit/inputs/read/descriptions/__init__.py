@@ -3,8 +3,8 @@
     templates, matching         which template each line matches
     fields, columns, times      the fields of each verb, from the line and its surroundings
     outcomes                    how each call ended
-    events, calls, transactions the columns of a trace
-    doubts                      near misses, damaged or repeated lines, and cut or unread values
+    events, operations          the columns of a trace
+    doubts, repeated_blocks     near misses, damaged or repeated lines, and cut or unread values
     traces, account             one trace for each run in a file, and what became of every line
     records                     the same for the dictionaries of a reader function
     linking                     what needs all logs of a run

@@ -14,7 +14,6 @@ from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.times.columns import Times
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.calls import complete_calls, take_process_from_call
 from tracekit.inputs.read.descriptions.columns import as_strings
 from tracekit.inputs.read.descriptions.events import HAS_ENTRY, ORIGIN, WHOLE, Translator
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
@@ -22,7 +21,14 @@ from tracekit.inputs.read.descriptions.linking.single_process import FILE, PLACE
 from tracekit.inputs.read.descriptions.linking.snapshots import BY_CHANNEL, BY_PROCESS
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, with_processes
 from tracekit.inputs.read.descriptions.log import Log, deduplicate
-from tracekit.inputs.read.descriptions.transactions import doubt_single_calls, group_statements
+from tracekit.inputs.read.descriptions.operations.calls import (
+    complete_calls,
+    take_process_from_call,
+)
+from tracekit.inputs.read.descriptions.operations.transactions import (
+    doubt_single_calls,
+    group_statements,
+)
 from tracekit.inputs.read.language.claims import choose_claims, find_undecidable
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Clause, Line

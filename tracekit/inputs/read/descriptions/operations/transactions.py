@@ -13,10 +13,10 @@ import pyarrow as pa
 from tracekit.base.arrays import Int64, combine_codes, order_by
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.descriptions.calls import pair_calls, refuse_events
 from tracekit.inputs.read.descriptions.doubts.placeholders import spells_out
 from tracekit.inputs.read.descriptions.events import INSTANT, WHOLE, select
 from tracekit.inputs.read.descriptions.log import Log, count_within, deduplicate, latest
+from tracekit.inputs.read.descriptions.operations.calls import pair_calls, refuse_events
 from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.events.statements import BOUNDS, transactions

@@ -1,0 +1,1 @@
+"""Makes the operations of a history from described calls and transactions."""
