@@ -65,7 +65,7 @@ NOT_FOUND = (
 )
 MISSING_KEY = re.compile(
     rf"(?i)^(?:404 )?(?:{NOT_FOUND})$|(?:err(?:or)?|key)\W?_?(?:does.?)?not.?(?:found|exist)"
-    r"|no.?(?:such.?)?key"
+    r"|no.?(?:such.?)?key|^keyerror"
 )
 """Finds ``NotFound`` and ``ErrNoKey``, but not ``LeaderNotFound``."""
 PHRASES = r"(?i:no errors?|no such key|(?:key )?not found|timed out)\b"

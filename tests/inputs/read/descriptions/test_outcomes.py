@@ -113,7 +113,7 @@ def test_a_verb_can_overrule_the_meaning_of_any_word():
     ('"": ErrNoKey', VIOLATED),
     ('"": false', UNKNOWN),
     ("0: NotFound", VIOLATED),
-    ("0: 404", VIOLATED),
+    ("0: 404 Not Found", VIOLATED),
     ("nil: key does not exist", VIOLATED),
     ('"": LeaderNotFound', UNKNOWN),
     ('"": ErrShardNotFound', HOLDS),
@@ -158,3 +158,19 @@ def test_a_jepsen_history_does_not_turn_a_doubt_into_a_failure():
     assert verdict(overwrite("true", "false", "blue"), PUT, GET) == UNKNOWN
     command("convert", "run.log", "--line", PUT, "--line", GET, "-o", "run.edn")
     assert ":type :info" in Path("run.edn").read_text()
+
+
+def test_a_key_may_be_missing_before_its_first_append():
+    lines = ("{process} adds {value} => append took=0", GET_OR_NOT)
+    assert verdict('a got "": ErrNoKey / a adds p / a got p: OK', *lines) == HOLDS
+    assert verdict('a adds p / a got p: OK / a got "": ErrNoKey', *lines) == VIOLATED
+
+
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize(("name", "text", "right"), [
+    ("err", "disk full", HOLDS), ("err", "", VIOLATED), ("why", "disk full", UNKNOWN)
+])  # fmt: skip
+def test_an_outcome_that_only_some_lines_have(name, text, right):
+    log = f'op=put v=1 / op=put v=2 {name}="{text}" / op=get v=1'
+    lines = ("put => write", "get => read", f"* => value={{v}} outcome={{{name}}}")
+    assert verdict(log, *lines) == right

@@ -26,6 +26,7 @@ HINT = "the template may be wrong"
     ("milk,{}", "milk,{}"),
     ("milk and {}, saved on n1", "milk and {}, served by n2"),
     ("milk,{} in 3 ms", "milk,{} from the cache"),
+    ("milk {} ok", "milk {}"),
     ("milk;{}.", "milk;{}"),
 ])  # fmt: skip
 def test_a_tail_that_a_read_in_another_file_repeats_is_part_of_the_value(written, read):

@@ -137,4 +137,8 @@ def _from_json(objects: pa.Array, names: Collection[str]) -> dict[str, Values]:
 
 def _from_pairs(texts: pa.Array, name: str) -> Values:
     cells = pc.cast(values_of_key(texts, name), pa.string())
-    return unquote(column_of(cells, is_bulk=False, keeps_spaces=True))
+    values = unquote(column_of(cells, is_bulk=False, keeps_spaces=True))
+    if values.present.all():
+        return values
+    is_empty = matching(texts, rf'(?:^|\s){re.escape(name)}=""')
+    return values.or_else(Values.constant("", len(values)).only(is_empty))

@@ -157,7 +157,7 @@ class Translator:
         if column == "outcome":
             return {}
         if column not in (*DATA, "smr.command", ENTRY_COMMAND, "raft.vote", "replica.value"):
-            values = values.only(~values.among((NULL,)))
+            values = values.only(~values.among((NULL,) if column == "key" else (NULL, "")))
         if TIME_FIELD.fullmatch(field):
             return {column: self._read_times(batch, field, column, _without_brackets(values))}
         converted, expected = _convert(column, values, batch.clause.name)

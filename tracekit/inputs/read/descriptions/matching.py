@@ -86,18 +86,18 @@ class Matcher:
     def match_all(self) -> list[Matches]:
         """Returns the matches of each template."""
         matches = [self._match(line, expressions) for line, expressions in self.compiled]
-        return list(map(self._with_empty_values, matches))
+        return list(map(self._with_quoted_texts, matches))
 
     def expressions_of(self, line: Line) -> Expressions:
         """Returns the expressions of one of the templates."""
         return next(expressions for own, expressions in self.compiled if own is line)
 
-    def _with_empty_values(self, some: Matches) -> Matches:
-        """Adds the lines with nothing between a template's quotes, unless another has taken them."""
+    def _with_quoted_texts(self, some: Matches) -> Matches:
+        """Adds the lines whose text in quotes is empty or more than a word, if they are still free."""
         line = some.line
         if not find_quoted(line, self.description):
             return some
-        more = self._match(line, compile_line(line, self.description, allows_empty=True))
+        more = self._match(line, compile_line(line, self.description, fills_quotes=True))
         return replace(
             merge_matches(some, more) if len(more.rows) else some,
             before=some.before if len(some.rows) else more.before,

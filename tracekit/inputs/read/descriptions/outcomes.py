@@ -19,11 +19,18 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import NIL
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.language.description import ERROR_NAMES, RESULT_NAMES, Description
+from tracekit.inputs.read.language.line import REFERENCE
 from tracekit.trace.columns import matching, numbers_of
 
 ONLY_ACKNOWLEDGED = ("write", "put", "set")
 """The calls whose result is nothing but their outcome."""
-AS_ERROR = {"false": Meaning.OK, "0": Meaning.OK, "true": Meaning.INFO}
+AS_ERROR = {
+    "false": Meaning.OK,
+    "0": Meaning.OK,
+    "-": Meaning.OK,
+    "no": Meaning.OK,
+    "true": Meaning.INFO,
+}
 MAX_CODES = 20
 MAX_WORD = 40
 _NUMBERED = r"(?i)^(?:\W?\pL?|\S*[=:]|[\da-f-]*)\d[\da-f.-]*\W?$"
@@ -37,16 +44,19 @@ def label_outcomes(batch: Batch, description: Description, batches: Sequence[Bat
     """
     stated = {**description.stated_outcomes, **batch.clause.outcomes}
     states_nil = re.match(NIL, batch.clause.settings.get("value", "")) is not None
+    settings = {**description.defaults, **batch.clause.settings}
     labels = Values.absent(len(batch.rows))
     for name in description.outcome_names(batch.line, batch.clause):
         words = batch.fields[name]
         if name != "outcome":  # Some loggers call their level `status`.
             words = words.only(~words.among(("INFO", "info")))
-        name_parts = set(split_words(name))
-        if name_parts <= RESULT_NAMES:
+        if set(split_words(name)) <= RESULT_NAMES:
             data = _find_data(words, batch, batches)
             words = words.only(~data | _are_stated(words, stated))
-        is_error = not name_parts.isdisjoint(ERROR_NAMES)
+        else:  # Many programs log an outcome only if something went wrong.
+            words = words.or_else(Values.constant("", len(words)).only(~batch.fields[name].present))
+        sources = REFERENCE.findall(settings.get(name, ""))
+        is_error = not ERROR_NAMES.isdisjoint(split_words(" ".join([name, *sources])))
         own = words.map(partial(_label, stated, is_error=is_error, states_nil=states_nil))
         # Of `status=200 error=timeout`, the word that is not a success counts.
         labels = labels.only(~has_meaning(labels, Meaning.OK)).or_else(own).or_else(labels)
@@ -56,11 +66,12 @@ def label_outcomes(batch: Batch, description: Description, batches: Sequence[Bat
 def _label(stated: Mapping[str, Meaning], word: str, *, is_error: bool, states_nil: bool) -> str:
     """Returns the label of one word.
 
-    is_error: whether it is marked as an error, so that ``false`` is a success.
+    is_error: whether it is marked as an error, so that ``false`` is a success and any text is not.
     states_nil: whether the template says ``value=nil``, so that an error may be the missing key.
     """
     meaning = find_meaning(word)
     if is_error:
+        meaning = Meaning.INFO if meaning is Meaning.PRESUMED_OK else meaning
         meaning = AS_ERROR.get(word.lower(), meaning)
     if states_nil and meaning is Meaning.INFO and not NOT_SERVED.search(word):
         meaning = Meaning.PRESUMED_FAIL
@@ -82,7 +93,7 @@ def _are_stated(words: Values, stated: Mapping[str, Meaning]) -> Bool:
 def _as_pattern(word: str) -> str:
     """Returns a word as a description can state it, so that ``moved to n2`` is ``moved to n*``."""
     if not re.fullmatch(r"\S*\d", word):
-        word = re.sub(r"\B\d+|(?<= )\d+", "*", word)
+        word = re.sub(r"(?<=\D)\d+", "*", word)
     start = re.split(r"""[,"'{}]|=>""", word)[0][:MAX_WORD]
     return start if start == word else f"{start}*"
 
@@ -93,7 +104,7 @@ def _find_data(results: Values, batch: Batch, batches: Sequence[Batch]) -> Bool:
     is_number = matching(distinct, _NUMBERED)
     is_data = np.zeros(len(distinct), np.bool_)
     for other in batches:
-        if "value" in other.fields:
+        if "value" in other.fields and not is_number.all():
             values = other.fields["value"].distinct
             echoed = values.filter(pc.is_in(values, value_set=distinct))
             is_data |= numbers_of(pc.is_in(distinct, value_set=echoed))

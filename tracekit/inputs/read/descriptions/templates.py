@@ -49,6 +49,7 @@ QUOTED = r""""[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\n]*'"""
 FULL_WIDTH_BRACKETED = r"（[^）\n]*）|［[^］\n]*］|｛[^｝\n]*｝|＜[^＞\n]*＞|＂[^＂\n]*＂"
 VALUE = f"{DURATION}|{WORD}|{QUOTED}|{BRACKETED}|{FULL_WIDTH_BRACKETED}"
 VALUE_OR_NOTHING = f"{VALUE}|$"
+UP_TO_QUOTE = r"""[^"'\\\n]*"""
 STATE = (
     rf"[\w.#%]*(?:\(\d+\) )?(?:{_nested('{', '}', 5)}|{_nested('[', ']', 5)}|{BRACKETED})|{VALUE}"
 )
@@ -88,16 +89,16 @@ class Expressions:
 
 
 def compile_line(
-    line: Line, description: Description, *, allows_empty: bool = False
+    line: Line, description: Description, *, fills_quotes: bool = False
 ) -> Expressions:
     """Compiles the template of a line.
 
-    allows_empty: whether the placeholders of `find_quoted` also match nothing.
+    fills_quotes: whether the placeholders of `find_quoted` take any text up to the quote, or none.
     """
     parts = parts_of(line)
     forms = forms_of(line, description)
-    if allows_empty:
-        forms |= dict.fromkeys(find_quoted(line, description), VALUE_OR_NOTHING)
+    if fills_quotes:
+        forms |= dict.fromkeys(find_quoted(line, description), UP_TO_QUOTE)
     untyped = {
         name: VALUE if form in (NUMBER, MEASURE, VECTOR) else form for name, form in forms.items()
     }
@@ -220,11 +221,9 @@ def _up_to(character: Part) -> str:
 
 def _placeholder(part: Part, forms: Mapping[str, str], *, is_first: bool, is_last: bool) -> str:
     form = forms.get(part["slot"], VALUE)
-    if part["many"] == "..." and form == VALUE_OR_NOTHING and not is_last:
-        form = ".*?"
-    elif part["many"] == "...":
+    if part["many"] == "..." and form != UP_TO_QUOTE:
         form = r"\S.*" if is_last else ".+?"
-    elif part["many"]:
+    elif part["many"] == ",...":
         form = f"(?:{VALUE}){MORE_WORDS}"
     elif form in (VALUE, STATE) and not is_first and not is_last:
         form = f"{form}|{PHRASE}"

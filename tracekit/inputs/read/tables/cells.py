@@ -87,7 +87,9 @@ def as_appended_values(cells: Values) -> Values:
     if numbers is not None:
         return numbers
     parsed = _parse_all(cells, exact=True)
-    return cells if parsed is None else Values.of(cells.codes, parsed)
+    if parsed is None:
+        return cells.only(~cells.among(("null",)))
+    return Values.of(cells.codes, parsed)
 
 
 def are_decimals(cells: Values) -> bool:

@@ -48,6 +48,7 @@ REPEATING = ("ok", "fail", "info", "release", "committed", "aborted", "deliver",
 """Like a read, these verbs repeat a text that another line has introduced."""
 EXTENTS = {
     "it goes on to the next blank": r'^(?P<tail>(?:[^\s"]*[^\s",;.:])?)',
+    "it has one more word": r"^(?P<tail>(?: [^\s\x22,;.:()=]+)?)",
     "it goes on to the next comma": r'^(?P<tail>(?:[^,;("]*[^\s,;(".])?)',
     "it takes the rest of the message": r'^(?P<tail>.*?)[\s.]*(?:"\s*[,}]\s*"[^"]*"\s*:|"[\s}]*$|" \w+=|$)',
 }
