@@ -14,7 +14,7 @@ def fit_to_calls(labels: Values, f: Values, has_value: Bool) -> Values:
     """Settles what ``false`` and a missing key mean, which depends on the call.
 
     A read has found nil, even if a filler such as 0 is logged beside that. A delete of a missing
-    key leaves it missing, like any other.
+    key leaves it missing, like any other. An append may have created the key.
     """
     is_read = f.among(READS)
     labels = with_meaning(labels, finds_nil(labels) & ~is_read, Meaning.FAIL)
@@ -25,6 +25,7 @@ def fit_to_calls(labels: Values, f: Values, has_value: Bool) -> Values:
     lacks_key = is_negative & labels.among(missing)
     labels = with_meaning(labels, is_negative & is_read, Meaning.PRESUMED_NIL)
     labels = with_meaning(labels, lacks_key & is_read & ~has_value, Meaning.NIL)
+    labels = with_meaning(labels, lacks_key & f.among(("append",)), Meaning.INFO)
     return with_meaning(labels, lacks_key & f.among(DELETES), Meaning.OK)
 
 

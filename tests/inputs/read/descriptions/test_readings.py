@@ -47,6 +47,10 @@ def test_remarks_that_repeat_by_chance_cost_no_verdict(remark):
     assert command("analyze", "run.parquet")[0] == HOLDS
 
 
+def test_a_remark_after_some_numbers_costs_no_verdict():
+    assert verdict("a put 5 / a put 6 / a put 5 (retry) / b got 5", *STORE) == HOLDS
+
+
 def test_a_few_longer_values_are_noticed_at_the_end_of_a_long_log():
     start = "".join(f"a put {k} / b got {k} / " for k in range(1500))
     assert verdict(f"{start}a put 7,8 / a put 7,9 / b got 7,8", *STORE) == UNKNOWN

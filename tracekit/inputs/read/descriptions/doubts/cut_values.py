@@ -163,7 +163,8 @@ class Tails:
             for written, column in self.description.columns_fed_by(line, clause, name).items():
                 stored = _STORED.get(column, column)
                 field = "value" if stored == "value" else written.rpartition(".")[2]
-                slots.append(_Slot(name, field, stored, is_open))
+                if column != "snapshot.value":  # An amount ends with its digits.
+                    slots.append(_Slot(name, field, stored, is_open))
         return [slot for slot in dict.fromkeys(slots) if slot.field in self.fields]
 
     def _read(self, some: Matches, slot: _Slot, chosen: Int64) -> pa.Array:
@@ -267,6 +268,9 @@ def _are_repeated(origins: set[_Text], repeats: set[_Text], *, is_sample: bool) 
         return False
     if is_sample:
         return any(text.tail for text in origins & repeats)
+    are_bare_numbers = all(text.whole.isdecimal() for text in repeats)
+    if are_bare_numbers and any(" " in text.tail for text in origins):  # as in "put 5 (retry)"
+        return False
     values = {text.value for text in origins}
     # What nobody has written, such as an initial value, shows nothing.
     comparable = {text for text in repeats if text.value in values}
