@@ -25,6 +25,7 @@ SAME_START = 1.1
 Tail = tuple[str, bool, str, str]
 """A field, whether the line repeats its value as a read does, the value, and the text after it."""
 MAX_TAILS = 200
+MAX_JOINT_TAILS = 1000
 UNMATCHED = "unmatched"
 """The fact of a note or guess about a value in a mapping that matches no line: the mapping, the
 option, the value."""
@@ -189,7 +190,9 @@ def joint_uses(accounts: Iterable[Account]) -> list[TemplateUse]:
     for use in (use for account in accounts for use in account.templates):
         earlier = uses.get(use.line)
         if earlier and earlier.count:
-            tails = tuple(dict.fromkeys(earlier.tails + use.tails))[: 5 * MAX_TAILS]
+            both = dict.fromkeys(earlier.tails + use.tails)
+            empty_last = sorted(both, key=lambda tail: not tail[-1])
+            tails = tuple(empty_last[:MAX_JOINT_TAILS])
             uses[use.line] = replace(earlier, count=earlier.count + use.count, tails=tails)
         else:
             uses[use.line] = use

@@ -689,10 +689,12 @@ def _run_to_store(trace: Trace) -> Run:
             run = replace(run, repeats="unknown")
             continue
         for other in guess.alternatives:
-            question = (
-                f"{guess.chosen}, but {other.evidence}. To resolve this, convert again with "
-                f"{guess.declare}"
-            )
+            step = f"convert again with {guess.declare}"
+            are_options = guess.declare.startswith("-") or SETTLED in guess.facts
+            if run.is_described and not are_options:
+                choices = ", or else ".join(dict.fromkeys([other.declare, guess.declare]))
+                step = f"{choices}; then convert again"
+            question = f"{guess.chosen}, but {other.evidence}. To resolve this, {step}"
             if SETTLED in guess.facts or is_about_repeats:
                 question += f" if that is right; if not: {other.declare}"
             # A field that the run lacks may bring checks of its own, so nothing passes without it.

@@ -47,6 +47,15 @@ def test_remarks_that_repeat_by_chance_cost_no_verdict(remark):
     assert command("analyze", "run.parquet")[0] == HOLDS
 
 
+@pytest.mark.sweep(quick=1)
+@pytest.mark.parametrize(("values", "word"), [(3, "via"), (300, "via"), (300, "")])
+def test_the_name_of_a_server_after_a_number_costs_no_verdict(values, word):
+    choose = random.Random(1).choice
+    calls = [f"{call} {k % values}" for k in range(300) for call in ("a put", "b got")]
+    log = " / ".join(f"{call} {word} {choose(['north', 'south'])}" for call in calls)
+    assert verdict(log, *STORE) == HOLDS
+
+
 def test_a_remark_after_some_numbers_costs_no_verdict():
     assert verdict("a put 5 / a put 6 / a put 5 (retry) / b got 5", *STORE) == HOLDS
 

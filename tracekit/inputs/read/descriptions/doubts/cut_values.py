@@ -58,6 +58,7 @@ CUT = "cut_field"
 MAX_SEARCHED = 1000
 MAX_LENGTH = 200
 MOST = 0.8
+MANY_TAILS = 5
 _STORED = {
     ENTRY_COMMAND: "raft.entry_digests",
     "transaction": "txn",
@@ -266,15 +267,17 @@ def _are_repeated(origins: set[_Text], repeats: set[_Text], *, is_sample: bool) 
     """Whether each read's longer text is also some write's, and the tails make a difference."""
     if not repeats or _are_remarks(origins | repeats):
         return False
-    if is_sample:
-        return any(text.tail for text in origins & repeats)
     are_bare_numbers = all(text.whole.isdecimal() for text in repeats)
     if are_bare_numbers and any(" " in text.tail for text in origins):  # as in "put 5 (retry)"
         return False
     values = {text.value for text in origins}
     # What nobody has written, such as an initial value, shows nothing.
     comparable = {text for text in repeats if text.value in values}
-    return bool(comparable) and comparable <= origins and len(origins) > len(values)
+    if not is_sample:
+        return bool(comparable) and comparable <= origins and len(origins) > len(values)
+    # If many writes start alike, the one that a read repeats may not be in the sample.
+    start_alike = len(origins) >= MANY_TAILS * len(values)
+    return any(text.tail for text in origins & repeats) and (start_alike or comparable <= origins)
 
 
 def _find_uneven_cut(tails: Sequence[Tail]) -> str | None:
@@ -295,6 +298,9 @@ def _are_remarks(texts: Collection[_Text]) -> bool:
     worded = [text.tail for text in texts if re.search(r"[^\W\d]", text.tail)]
     if _have_same_word(texts) and all(re.fullmatch(r"\W+[\w-]+", tail) for tail in worded):
         return False
+    if not any(_WORD.fullmatch(text.value) for text in texts):
+        # After a number, one shared word is enough: "5 via east", "6 via west".
+        worded = [re.sub(r"(?<=\w)[ =:].*", "", tail) for tail in worded]
     shapes = Counter(re.sub(r"[\da-f]*\d[\da-f.]*", "0", tail) for tail in worded)
     return max(shapes.values(), default=0) > MOST * len(texts)
 
