@@ -56,6 +56,13 @@ def test_the_name_of_a_server_after_a_number_costs_no_verdict(values, word):
     assert verdict(log, *STORE) == HOLDS
 
 
+def test_each_way_to_state_where_a_value_ends_decides():
+    log = "a put tea / b got tea / a put milk,eggs / a put milk,rice / b got milk,eggs"
+    assert "{value}{...}" in analyze(log, *STORE)[1]
+    for stated, right in (("{value}{...}", HOLDS), ("{value...}", VIOLATED)):
+        assert verdict(log, *(line.replace("{value}", stated) for line in STORE)) == right
+
+
 def test_a_remark_after_some_numbers_costs_no_verdict():
     assert verdict("a put 5 / a put 6 / a put 5 (retry) / b got 5", *STORE) == HOLDS
 

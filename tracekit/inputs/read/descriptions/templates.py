@@ -198,6 +198,8 @@ def translate_part(parts: list[Part], position: int, forms: Mapping[str, str]) -
     neighbors = parts[max(position - 1, 0) : position + 2]
     if part["slot"] is not None:
         is_last = part is parts[-1] or bool(neighbors[-1]["feed"])
+        if is_last and position and part[0] == "{...}" and neighbors[0]["slot"]:
+            return ".*"  # In `{value}{...}`, the value keeps its last letter if nothing follows.
         return _placeholder(part, forms, is_first=position == 0, is_last=is_last)
     if part["feed"]:
         return rf"(?:{EDGE}.*|)\n(?:|.*?{EDGE})"

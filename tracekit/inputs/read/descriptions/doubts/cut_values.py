@@ -153,7 +153,7 @@ class Tails:
             )
             facts = {CUT: field, "is_agreed_on": is_agreed_on}
             chosen = f"{{{name}}} is one word"
-            declare = f"mark the text that follows, as in {{{name}}} {{...}}"
+            declare = f"mark the text that follows, as in {{{name}}}{{...}}"
             yield Guess(Assumed.READER, chosen, "as written", declare, others, **facts)
 
     def _find_slots(self, line: Line) -> list[_Slot]:
