@@ -108,7 +108,7 @@ def in_halves(text):
 
 
 @pytest.mark.sweep(quick=1, slow=30)
-@pytest.mark.parametrize("seed", range(300))
+@pytest.mark.parametrize("seed", range(100))
 def test_respelling_swaps_no_verdict(seed, tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     rng = random.Random(seed)

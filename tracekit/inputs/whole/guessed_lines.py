@@ -25,7 +25,7 @@ from tracekit.inputs.whole.one_file import read_file
 from tracekit.trace.accounts import joint_uses
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import OUTCOME_WORD, Trace
 
 MAX_BYTES = 1 << 18
 MAX_LINES = 30
@@ -109,6 +109,7 @@ def _contents(trace: Trace) -> dict[str, pa.Array]:
 def _in_one_spelling(trace: Trace) -> dict[str, pa.Array]:
     """Returns a trace's columns without the meaningless differences between drafts and lines."""
     columns = {name: _decode(column.to_arrow()) for name, column in trace.columns.items()}
+    columns.pop(OUTCOME_WORD, None)  # The kinds show what the words mean.
     if "name" in columns:
         is_implied = pc.is_in(columns["name"], pa.array(["", *implied_names()]))
         columns["name"] = pc.if_else(is_implied, None, columns["name"])
