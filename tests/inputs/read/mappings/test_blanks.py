@@ -126,7 +126,8 @@ def test_a_json_write_of_null_or_of_nothing(last: dict[str, None], expected: int
 
 @pytest.mark.sweep(quick=2)
 @pytest.mark.parametrize(("outcome", "word", "expected"), [
-    ('outcome = "how"', "ok", 1), ('outcome = "how"', "timeout", 0), ('outcome = "how"', "stored", 3),
+    ('outcome = "how"', "ok", 1), ('outcome = "how"', "timeout", 0), ('outcome = "how"', "noted", 3),
+    ('outcome = "how"', "stored", 1),
     ('outcome = "how"', "", 3), ('outcome = { column = "how", values = { ok = "ok" } }', "gone", 3),
     ('outcome = { column = "how", values = { ok = "ok", done = "okk" } }', "done", 3),
     ('status = "how"', "failed", 3), ('outcom = "how"', "fail", 3),
