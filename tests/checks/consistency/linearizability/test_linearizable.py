@@ -39,11 +39,25 @@ def verdict_of(holds: bool) -> Verdict:
     return Verdict.HOLDS if holds else Verdict.VIOLATED
 
 
+def expected_verdict(ops: list[Op], **oracle: Any) -> Verdict:
+    """A call without a start began before the log, unless no call of its function has one.
+
+    Then it may also have taken no time, and a verdict must hold either way.
+    """
+    invoked = {op.f for op in ops if op.start is not None}
+    shortest = [
+        op if op.f in invoked else Op(op.f, op.argument, op.answer, op.outcome, op.end, op.end)
+        for op in ops
+    ]
+    holds = linearizable(ops, **oracle)
+    return verdict_of(holds) if linearizable(shortest, **oracle) == holds else Verdict.UNKNOWN
+
+
 def compare(ops: list[Op], model: str, **oracle: Any) -> None:
     if not relevant(ops):
         return
     found = judge(trace_of(ops), empty(model))
-    assert by_definition(found) == verdict_of(linearizable(ops, **oracle)), (
+    assert by_definition(found) == expected_verdict(ops, **oracle), (
         found.reasons,
         found.violations,
     )
