@@ -22,7 +22,7 @@ from tracekit.errors import TracekitError
 from tracekit.trace.accounts import about_whole_run, joint_accounts
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_alike, from_arrow
 from tracekit.trace.guesses import SETTLED, joint_guesses
-from tracekit.trace.run import DECLARED, Run
+from tracekit.trace.run import DECLARED, TEST, Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.subjects import joint_claims, joint_questions
 from tracekit.trace.trace import SetAsides, Trace, process_order
@@ -493,6 +493,8 @@ def _merge_coverage(traces: Sequence[Trace], here: set[str]) -> dict[str, Mappin
 
 def _common_entries(what: str, values: Sequence[tuple[Mapping[str, Any], Trace]]) -> dict[str, Any]:
     keys = dict.fromkeys(key for value, _ in values for key in value)
+    if sum(TEST in value for value, _ in values) > 1:  # Such a run is not that of one test.
+        del keys[TEST]
     return {
         key: _common_value(f"{what}.{key}", [(v[key], t) for v, t in values if key in v])
         for key in keys

@@ -20,6 +20,8 @@ recorded."""
 EXCERPT = "tracekit.excerpt"
 """A key of `Run.other`. It marks the output of ``tracekit shrink``; see
 `tracekit.trace.excerpt`."""
+TEST = "tracekit.test"
+"""A key of `Run.other`. It marks the run of a test; see `tracekit.trace.runner_tests`."""
 
 DESCRIBED = "tracekit.described"
 """A key of `Run.other`. It marks a run of which only the lines that the user has described were

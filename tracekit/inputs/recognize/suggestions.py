@@ -14,13 +14,13 @@ from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import HEAD, is_binary, read_start
 from tracekit.inputs.open.wrappers.prefixes import is_wrapped
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
+from tracekit.inputs.parse.runner_headers import strip_headers
 from tracekit.inputs.parse.times.finding import TIMESTAMP
 from tracekit.inputs.read.drafts.guesses import is_named, looks_like_raft
 from tracekit.inputs.read.drafts.line_shapes import VALUE, LineShape, find_shapes, is_sentence
 from tracekit.inputs.read.drafts.log_columns import inline
 from tracekit.inputs.read.drafts.prose.raft_lines import ELECTION, guess_raft_lines
 from tracekit.inputs.read.language.verbs import describe_verbs
-from tracekit.inputs.read.mappings.rows.runner_headers import strip_headers
 from tracekit.trace.parquet import MAGIC
 
 MAX_BYTES = 2 << 20

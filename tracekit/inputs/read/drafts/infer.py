@@ -27,6 +27,7 @@ from tracekit.inputs.open.text import first_line, is_binary, read_start
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.parse.json.records import parse_object
 from tracekit.inputs.parse.lines import offsets_of
+from tracekit.inputs.parse.runner_headers import announces_test, strip_headers
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.rejects import Rejects
@@ -39,7 +40,6 @@ from tracekit.inputs.read.format import have_phrases
 from tracekit.inputs.read.language.mapping import UNSAVED, Layout, MappingFile
 from tracekit.inputs.read.language.mapping_parser import parse_mapping
 from tracekit.inputs.read.mappings.reader import read_with
-from tracekit.inputs.read.mappings.rows.runner_headers import announces_test, strip_headers
 from tracekit.inputs.read.mappings.rows.table import FILE, PAIRS, PATH, read_table, stem
 from tracekit.inputs.read.mappings.shipped import FORMATS
 from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES

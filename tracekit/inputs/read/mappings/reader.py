@@ -16,6 +16,7 @@ import pyarrow as pa
 from tracekit.errors import ErrorKind, TracekitError, nearest
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.columns import collector_paused
+from tracekit.inputs.parse.runner_headers import Header, strip_headers
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import USED, Ledger
 from tracekit.inputs.read.accounts.rejects import Rejects
@@ -39,7 +40,6 @@ from tracekit.inputs.read.mappings.events.column_reader import (
 from tracekit.inputs.read.mappings.events.from_rows import Events, operations_as_events
 from tracekit.inputs.read.mappings.events.timing import Timeline
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.inputs.read.mappings.rows.runner_headers import Header, strip_headers
 from tracekit.inputs.read.mappings.rows.table import PAIRS, read_table, without_garbled
 from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.schema import KINDS

@@ -19,11 +19,11 @@ import pyarrow as pa
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
+from tracekit.inputs.parse.runner_headers import Header, Progress
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.inputs.read.mappings.rows.runner_headers import Header, Progress
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 
 INSTANCES = {"smr": "smr.machine", "lock": "lock.name", "commit": "commit.txn"}

@@ -1,0 +1,68 @@
+"""The test that a run comes from, if its log is the output of a test runner."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import asdict, replace
+
+from tracekit.base.immutable import immutable_value
+from tracekit.base.words import count
+from tracekit.trace.run import TEST, Run
+from tracekit.trace.trace import Trace
+
+PASSED = "passed"
+FAILED = "failed"
+
+
+@immutable_value
+class RunnerTest:
+    """A test, as its runner reports it.
+
+    Attributes
+    ----------
+    verdict: `PASSED`, `FAILED`, or None if the output ends before the test does.
+    message: why it failed, in the tester's words. It may be empty.
+    first_line, last_line: the lines of the output that it covers, counted from 1.
+    """
+
+    name: str
+    verdict: str | None
+    message: str
+    first_line: int
+    last_line: int
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the runner says that the test failed."""
+        return self.verdict == FAILED
+
+
+def merge_tests(tests: Sequence[RunnerTest]) -> RunnerTest:
+    """Returns consecutive tests as one, named after the first with the worst verdict."""
+    worst = min(tests, key=lambda test: (FAILED, None, PASSED).index(test.verdict))
+    name = worst.name
+    if len(tests) > 1:
+        name += f" (with {count(len(tests) - 1, 'other test')})"
+    return replace(worst, name=name, first_line=tests[0].first_line, last_line=tests[-1].last_line)
+
+
+def mark_test(trace: Trace, test: RunnerTest) -> Trace:
+    """Returns a trace that is marked as the run of a test. It must already have its accounts."""
+    run = replace(trace.run, other={**trace.run.other, TEST: asdict(test)})
+    bounds = (test.first_line, test.last_line + 1)
+    accounts = tuple(replace(account, run_bounds=bounds) for account in trace.accounts)
+    return replace(trace, run=run, accounts=accounts)
+
+
+def marked_test(run: Run) -> RunnerTest | None:
+    """Returns the test that a run is marked with. A malformed mark is ignored."""
+    match run.other.get(TEST):
+        case {
+            "name": str(name),
+            "verdict": "passed" | "failed" | None as verdict,
+            "message": str(message),
+            "first_line": int(first_line),
+            "last_line": int(last_line),
+        }:
+            return RunnerTest(name, verdict, message, first_line, last_line)
+    return None
