@@ -33,6 +33,10 @@ UNLINKED = "tracekit.unlinked"
 """A key of `Run.other`. It marks a log that awaits the others of its run; see
 `tracekit.inputs.read.descriptions.linking.run`."""
 
+ONLY_CHANGES = "tracekit.only_changes"
+"""A key of `Run.other`. It marks a run whose servers print their state only when it changes, so that
+a stalled one looks like an idle one."""
+
 AVAILABILITY = "availability"
 """A key of `Run.other`. Its value is the share of calls that must succeed, from 0 to 1."""
 LEADERS_SERVE = "leaders_serve"

@@ -68,6 +68,17 @@ FIELDS = (
         "and this is such an event. The step's messages may have left earlier. "
         "Recorder.raft_state sets it.",
     ),
+    Field(
+        "raft.next_indexes",
+        Type.TEXT,
+        "A leader's next index for each voter, separated by commas. It is shown, and not checked.",
+    ),
+    Field(
+        "raft.lost",
+        Type.TEXT,
+        "At a restart that certainly lost a part of the last observed state, a sentence that says "
+        "why.",
+    ),
     Field("raft.commit", Type.INT, "Commit index after the event."),
     Field(
         "raft.last_index",
@@ -224,6 +235,7 @@ EVENTS = {
         "The process writes entries, a snapshot, or its term, vote and commit index to its disk."
     ),
     "raft.state": "The event only records the process's state.",
+    "raft.blocked": "The process cannot take a step, for the reason in raft.reason.",
     "raft.client_request": "A client's request arrives or is sent.",
     "raft.client_response": "The response to a client is sent or arrives.",
     "raft.admin_request": (
@@ -239,7 +251,11 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     if fields.get("raft.observed"):
         what = _OBSERVED.get(name, what)
     words = [what(fields) if what else name.removeprefix("raft.").replace("_", " ")]
-    if name in ("raft.state", "raft.store"):  # Their fields say more than their names.
+    if name in (
+        "raft.state",
+        "raft.store",
+        "raft.blocked",
+    ):  # Their fields say more than their names.
         words = []
     if fields.get("raft.snapshot_index") is not None and name != "raft.take_snapshot":
         words.append(f"its log is the snapshot up to {fields['raft.snapshot_index']}")

@@ -26,6 +26,7 @@ from tracekit.checks.rules.gaps import DeclaredWhole, Gaps, whole_run
 from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution, transient
 from tracekit.results import Violation
+from tracekit.trace.code_places import place_of
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.packed import Expanding, Packed, in_runs
 from tracekit.trace.schema import Kind
@@ -547,6 +548,7 @@ class Timeline:
         positions = {self.event(at): int(at) for at, _ in events}
         rows = [(int(self.rows[at]), text) for at, text in events]
         summary, damage = (with_subjects(text, self.codes) for text in (summary, damage))
+        summary += self._say_where(events[-1][0])
         violation = witness.violation(
             self.execution, anomaly, summary, rows, facts=facts, damage=damage
         )
@@ -556,6 +558,13 @@ class Timeline:
         others = tuple(self.event(at) for at in rivals if at != events[-1][0])
         unless = f"One missing line would explain this: {missing}." if missing else ""
         return replace(violation, moment=picture, rivals=others, unless=unless)
+
+    def _say_where(self, at: int | np.integer[Any]) -> str:
+        """A sentence that names the function in which a rule was broken, if that is recorded."""
+        if "raft.lost" in self.trace and (why := self.value("raft.lost", at)):
+            return f" {why}"
+        place = place_of(self.trace, int(self.rows[at]))
+        return f" This happened in {place}." if place else ""
 
     def picture(
         self, positions: Sequence[int], facts: Mapping[str, Any]

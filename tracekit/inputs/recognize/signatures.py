@@ -113,6 +113,7 @@ SIGNATURES: Mapping[str, Signature] = {
     "otlp-protobuf": Signature("tracing.otlp_protobuf", lambda head: head[:1] <= b"\n"),
     "perfetto": Signature("tracing.perfetto", _contains(b'"ph"')),
     "plume": Signature("checkers.plume", _starts_with(b"r(", b"w(")),
+    "raft-states": Signature("raft_states.reader", _contains(b"tracekit-raft/")),
     "shiviz": Signature("shiviz", _has_vector_clock),
     "tlc-ndjson": Signature("tlc_ndjson", _contains(b'"pkt"', ESCAPE)),
     "tracekit-csv": Signature("native.recording_csv", _has_required_cells),

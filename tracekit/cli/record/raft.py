@@ -1,0 +1,22 @@
+"""tracekit record raft"""
+
+from __future__ import annotations
+
+from importlib.resources import files
+
+import click
+
+
+@click.command(
+    short_help="Print a Go file that makes your Raft lab report its state.",
+    epilog="""\b
+Examples:
+  tracekit record raft > tracekit.go""",
+)
+def command() -> None:
+    """Print a Go file that makes your Raft lab report its state.
+
+    Save it beside raft.go, and follow the four steps at its top. Then pipe the output of go test
+    into `tracekit analyze -`. See `tracekit explain raft-lab`.
+    """
+    click.echo(files("tracekit.record").joinpath("raft.go").read_text("utf-8"), nl=False)

@@ -1,0 +1,175 @@
+"""Turns the successive states of a cluster's servers into events."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import pairwise
+from typing import Any
+
+from tracekit.inputs.read.formats.raft_states.half_steps import Elections
+from tracekit.inputs.read.formats.raft_states.lines import NOBODY, Line, Log, State
+from tracekit.inputs.read.formats.raft_states.lives import Cluster, Life
+from tracekit.trace.code_places import FILE, FUNCTION, describe_place
+
+Row = dict[str, Any]
+MAY_REFUSE = "CondInstallSnapshot"
+"""In some years of MIT's lab, the service asks this function whether to take a snapshot."""
+
+
+def name_of(server: int) -> str:
+    """Returns the name of a server's process."""
+    return f"S{server}"
+
+
+class Translator:
+    """Gives the events of one cluster."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._elections = Elections(cluster)
+        self._voters = [name_of(server) for server in range(cluster.size)]
+        self._latest: dict[int, State] = {}
+        self._leaders_logs: dict[int, Log] = {}
+        self._may_refuse_snapshots = False
+        for line, state in cluster.states():
+            if state.role == "leader":
+                self._leaders_logs.setdefault(state.term, state.log)
+            self._may_refuse_snapshots |= MAY_REFUSE in line.functions
+
+    def translate(self) -> list[Row]:
+        """Returns the events in the order of their lines."""
+        rows = []
+        for life in self._cluster.lives:
+            rows += self._translate_states(life)
+            rows += self._translate_deliveries(life)
+            for line in life.lines:
+                if line.event == "stop":
+                    rows.append(_new_row(line, "raft.crash", "crash"))
+                elif line.event == "held":
+                    reason = f"has held its lock for {line.amount} s"
+                    rows.append(_new_row(line, "raft.blocked") | {"raft.reason": reason})
+        return sorted(rows, key=lambda row: row["line"])
+
+    def _translate_states(self, life: Life) -> Iterator[Row]:
+        for line, new in self._elections.settle(life):
+            old = self._latest.get(line.server)
+            self._latest[line.server] = new
+            change = _describe_log_change(old.log if old else None, new.log)
+            if old is None:
+                row = _new_row(line, "raft.init") | {"raft.voters": self._voters}
+            elif line.event == "start":
+                row = _new_row(line, "raft.restart", "restart") | _describe_loss(life, line)
+            else:
+                row = _new_row(line, _choose_name(old, new, change))
+                if self._removes_stale_entries(old, new, change):
+                    row["raft.rollback"] = True
+            if line.event == "start":
+                row["smr.index"] = new.log.snapshot_index
+            yield row | change | _describe_state(new)
+
+    def _removes_stale_entries(self, old: State, new: State, change: Row) -> bool:
+        """Whether a follower only removes entries that its leader does not have.
+
+        Many remove the entry that fails the consistency check, and get the right one later.
+        """
+        leaders_log = self._leaders_logs.get(new.term)
+        if leaders_log is None or change.get("raft.entry_terms") != []:
+            return False
+        index = change["raft.log_from"]
+        return old.log.term_at(index) not in (new.term, leaders_log.term_at(index))
+
+    def _translate_deliveries(self, life: Life) -> Iterator[Row]:
+        """Yields what the service gets."""
+        offered: dict[int, Line] = {}
+        for line in life.lines:
+            if line.event == "install" and self._may_refuse_snapshots:
+                offered[line.amount] = line
+            elif line.event == "install":
+                yield _new_row(line, "smr.install") | {"smr.index": line.amount}
+            elif line.event == "apply" and line.amount:  # Index 0 is a placeholder.
+                # Only the next command shows that the service took a snapshot.
+                if offered.pop(line.amount - 1, None):
+                    yield _new_row(line, "smr.install") | {"smr.index": line.amount - 1}
+                command = {"smr.index": line.amount, "smr.command": line.command or None}
+                yield _new_row(line, "smr.apply") | command
+
+
+def _new_row(line: Line, name: str, kind: str = "internal") -> Row:
+    # The callers of a start are the tester's.
+    functions = line.functions.partition(",")[0] if line.event == "start" else line.functions
+    return {
+        "process": name_of(line.server),
+        "kind": kind,
+        "name": name,
+        "time_ns": line.time_ns,
+        "line": line.number,
+        FUNCTION: functions or None,
+        FILE: line.file or None,
+    }
+
+
+def _describe_state(state: State) -> Row:
+    return {
+        "raft.observed": True,
+        "raft.term": state.term,
+        "raft.role": state.role,
+        "raft.vote": "" if state.vote == NOBODY else name_of(state.vote),
+        "raft.commit": max(state.commit, 0),
+        "raft.last_index": state.log.last_index,
+        "raft.last_term": state.log.term_at(state.log.last_index),
+        "raft.next_indexes": state.next_indexes or None,
+    }
+
+
+def _describe_log_change(old: Log | None, new: Log) -> Row:
+    change: Row = {}
+    after_snapshot = new.snapshot_index + 1
+    first_changed = new.first_difference(old) if old else after_snapshot
+    old = old or Log()
+    if new.snapshot_index not in (0, old.snapshot_index):
+        own_term = old.term_at(new.snapshot_index)
+        change["raft.snapshot_index"] = new.snapshot_index
+        change["raft.snapshot_term"] = new.snapshot_term or None
+        if new.runs and new.snapshot_term != own_term:
+            first_changed = after_snapshot
+    if first_changed is not None:
+        change["raft.log_from"] = first_changed
+        change["raft.entry_terms"] = new.terms_from(first_changed)
+    return change
+
+
+def _choose_name(old: State, new: State, change: Row) -> str:
+    if (new.term, new.role) != (old.term, old.role):
+        return f"raft.become_{new.role}"
+    if old.log.snapshot_index < new.log.snapshot_index <= old.commit:
+        return "raft.take_snapshot"
+    if new.role == "leader" and change.get("raft.entry_terms"):
+        return "raft.propose"
+    if new.commit > old.commit and not change:
+        return "raft.commit"
+    return "raft.state"
+
+
+def _describe_loss(life: Life, start: Line) -> Row:
+    """Says why a server restarts without the term, vote or log that it had."""
+    assert life.previous and start.state, "this is a restart"
+    restored = start.state
+    steps = list(life.previous.states())
+    last = steps[-1][1] if steps else restored
+    if last.persistent == restored.persistent or not restored.saved:
+        return {}
+
+    unsaved = [
+        line
+        for (_, old), (line, new) in pairwise(steps)
+        if old.saved == new.saved == restored.saved and old.persistent != new.persistent
+    ]
+    if unsaved and last.saved == restored.saved:
+        place = describe_place(unsaved[0].functions, unsaved[0].file) or "line " + str(
+            unsaved[0].number
+        )
+        return {"raft.lost": f"The state was changed but not saved in {place}."}
+    if last.saved == restored.saved or restored.term == 0:
+        advice = "Check what is saved, and that all of it is restored before tracing starts."
+        return {"raft.lost": f"The server had saved its state before it crashed. {advice}"}
+    return {}  # It was stopped in the middle of a step.

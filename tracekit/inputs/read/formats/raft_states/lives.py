@@ -1,0 +1,131 @@
+"""Sorts state lines into lives, each from a server's start to its crash, and lives into clusters.
+
+A tester only pretends to crash a server. It cuts the server off, copies its disk, and then asks it
+to stop. A step between the last two is saved to the old disk, and nobody hears of it:
+
+    state term=4 saved=a1
+    state term=5 saved=b2     <- undone
+    start term=4 saved=a1
+
+The checksums tell this from a server that failed to save term 5, whose disk would not have changed.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+
+from tracekit.inputs.read.formats.raft_states.lines import Line, State
+from tracekit.trace.runner_tests import RunnerTest
+
+MAX_STOPPING_NS = 200 * 10**6
+"""A tester takes less than this to stop a server once it has copied the disk."""
+
+
+@dataclass
+class Life:
+    """The lines of one instance of a server.
+
+    late_lines: those that it printed after the next instance had started.
+    """
+
+    lines: list[Line]
+    previous: Life | None = None
+    late_lines: list[Line] = field(default_factory=list)
+
+    def states(self) -> Iterator[tuple[Line, State]]:
+        """Yields the lines that have a state."""
+        return ((line, line.state) for line in self.lines if line.state)
+
+
+@dataclass
+class Cluster:
+    """The servers that one test has started.
+
+    Attributes
+    ----------
+    name: the test's name, if the lines have it.
+    first_test, last_test: the positions, among the runner's tests, of those that used the servers.
+    running: the latest life of each server.
+    """
+
+    name: str
+    first_test: int
+    last_test: int
+    lives: list[Life] = field(default_factory=list)
+    running: dict[int, Life] = field(default_factory=dict)
+
+    @property
+    def size(self) -> int:
+        """The number of servers."""
+        starts = (life.lines[0] for life in self.lives if life.lines[0].event == "start")
+        return max((line.amount for line in starts), default=max(self.running) + 1)
+
+    def states(self) -> list[tuple[Line, State]]:
+        """Returns the states of all servers, in the order of their lines."""
+        states = (pair for life in self.lives for pair in life.states())
+        return sorted(states, key=lambda pair: pair[0].number)
+
+    def begin_life(self, line: Line) -> Life:
+        """Adds a life with its first line."""
+        life = Life([line], self.running.get(line.server))
+        self.lives.append(life)
+        self.running[line.server] = life
+        return life
+
+
+def find_clusters(lines: Iterable[Line], tests: Sequence[RunnerTest]) -> list[Cluster]:
+    """Returns the clusters in order. Lines of servers that outlive their cluster are dropped."""
+    test_ends = [test.last_line for test in tests]
+    clusters: list[Cluster] = []
+    lives: dict[tuple[int, str], Life] = {}
+    for line in lines:
+        test = bisect_left(test_ends, line.number)
+        if not clusters or _starts_anew(line, test, clusters[-1]):
+            clusters.append(Cluster(line.test, test, test))
+        cluster = clusters[-1]
+        life = lives.get((line.server, line.life))
+        if line.event == "start" or (line.server not in cluster.running and life is None):
+            lives[line.server, line.life] = cluster.begin_life(line)
+        elif life is None:  # Its start is missing, which the gap in its numbers will show.
+            cluster.running[line.server].lines.append(line)
+        elif cluster.running.get(line.server) is life:
+            life.lines.append(line)
+        else:
+            life.late_lines.append(line)
+
+    for cluster, following in zip(clusters, [*clusters[1:], None], strict=True):
+        end = following.first_test if following else len(tests)
+        active = (line for life in cluster.lives for line in life.lines if line.event != "stop")
+        last_active = bisect_left(test_ends, max((line.number for line in active), default=0))
+        cluster.last_test = max(cluster.first_test, min(last_active, end - 1))
+    return clusters
+
+
+def _starts_anew(line: Line, test: int, cluster: Cluster) -> bool:
+    """Whether a line begins the next cluster. Within one test, an empty start is a lost state."""
+    if line.event != "start" or line.state is None:
+        return False
+    if line.test and cluster.name and line.test != cluster.name:
+        return True
+    is_empty = not any(term for term, _ in line.state.log.runs) and line.state.term <= 1
+    return is_empty and test != cluster.first_test
+
+
+def drop_undone_steps(cluster: Cluster) -> None:
+    """Removes the steps that a server saved after the tester had copied its disk."""
+    for life in cluster.lives:
+        restored = life.lines[0].state
+        if life.previous is None or restored is None or not restored.saved:
+            continue
+        undone: list[Line] = []
+        for line, state in reversed(list(life.previous.states())):
+            if state.saved != restored.saved:
+                undone.append(line)
+                continue
+            # A server that overwrites its disk when it starts is back at its first checksum too.
+            is_brief = undone and undone[0].time_ns - undone[-1].time_ns < MAX_STOPPING_NS
+            if is_brief and line.seq + state.log.last_index > 0:
+                del life.previous.lines[life.previous.lines.index(undone[-1]) :]
+            break

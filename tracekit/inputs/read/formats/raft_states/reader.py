@@ -1,0 +1,139 @@
+"""Reads a test's output, in which state lines lie among the program's other lines."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.inputs.open.text import first_line, read_text
+from tracekit.inputs.parse.columns import collector_paused, constant
+from tracekit.inputs.parse.go_tests import find_tests
+from tracekit.inputs.parse.lines import lines_by_number
+from tracekit.inputs.read.accounts.ledger import Ledger
+from tracekit.inputs.read.accounts.rejects import Clues
+from tracekit.inputs.read.format import Format, wrong_format
+from tracekit.inputs.read.formats.raft_states.doubts import find_doubt
+from tracekit.inputs.read.formats.raft_states.events import Translator, name_of
+from tracekit.inputs.read.formats.raft_states.lines import MARK, Line, parse_line
+from tracekit.inputs.read.formats.raft_states.lives import Cluster, drop_undone_steps, find_clusters
+from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.columns import Column, matching
+from tracekit.trace.run import ONLY_CHANGES, Run
+from tracekit.trace.runner_tests import RunnerTest, mark_test, merge_tests
+from tracekit.trace.trace import TORN, Trace
+
+NAME = "raft-states"
+EXAMPLE = (
+    "2026-05-04T09:30:00.123456Z tracekit-raft/1 state server=2 term=4 role=follower vote=1 "
+    "commit=2 log=1x5,4x2 in=AppendEntries file=raft.go seq=17"
+)
+BEYOND_THE_LINES = (
+    "raft.log-matching",
+    "raft.state-machine-safety",
+    "smr.state",
+    "smr.exactly-once",
+)
+"""These checks need the stored commands, or the service's states and requests."""
+
+
+def can_read(path: Path, head: bytes) -> bool:
+    """Whether a state line occurs. The source code that prints one does not count."""
+    return re.search(rb"tracekit-raft/\d+\s+\w+\s[^\n]*\bseq=\d", head) is not None
+
+
+def read(path: Path) -> list[Trace]:
+    """Reads one run for each cluster. Raises TracekitError TK201 if no state line can be read."""
+    data = read_text(path)
+    texts = lines_by_number(data)
+    ledger = Ledger(path.name, NAME, data)
+    with collector_paused():
+        lines = list(_parse_lines(texts, ledger))
+        if not lines:
+            found = next(iter(ledger.counts), first_line(data))
+            raise wrong_format(path, NAME, found, f"lines such as  {EXAMPLE}")
+        tests = find_tests(texts)
+        clusters = find_clusters(lines, tests)
+        traces = [_build_trace(path, cluster) for cluster in clusters]
+
+    account, set_aside = ledger.settle(Clues(by_likeness=False))
+    traces = [replace(trace, accounts=(account,), set_aside=set_aside) for trace in traces]
+    own_tests = [_find_own_test(cluster, clusters, tests) for cluster in clusters]
+    return [
+        mark_test(trace, test) if test else trace
+        for trace, test in zip(traces, own_tests, strict=True)
+    ]
+
+
+def _parse_lines(texts: pa.Array, ledger: Ledger) -> Iterator[Line]:
+    """Yields the state lines. One that was shipped twice counts once."""
+    has_mark = matching(texts, MARK)
+    ledger.ignore(np.flatnonzero(~has_mark) + 1)
+    numbers = (np.flatnonzero(has_mark) + 1).tolist()
+    torn_number = 0 if ledger.data.endswith(b"\n") else len(texts)
+    used = []
+    previous = b""
+    for number, raw in zip(
+        numbers, texts.filter(has_mark).view(pa.large_binary()).to_pylist(), strict=True
+    ):
+        text = raw.decode(errors="replace")
+        try:
+            if raw != previous:
+                yield parse_line(number, text)
+            used.append(number)
+        except ValueError as error:
+            ledger.add(number, TORN if number == torn_number else str(error), text)
+        previous = raw
+    ledger.use(used)
+
+
+def _build_trace(path: Path, cluster: Cluster) -> Trace:
+    doubt = find_doubt(cluster)
+    doubts = (doubt,) if doubt else ()
+    drop_undone_steps(cluster)
+    run = Run(
+        n=cluster.size,
+        undecidable=BEYOND_THE_LINES,
+        unsure=doubts,
+        unread=doubts,
+        repeats="keep",
+        other={ONLY_CHANGES: True},
+    )
+    builder = TraceBuilder([name_of(server) for server in sorted(cluster.running)], run)
+    for row in Translator(cluster).translate():
+        builder.add(row)
+    columns = {
+        "source": constant(path.name, len(builder)),
+        "index": Column(np.arange(len(builder))),
+    }
+    return builder.build(at=str(path), path=str(path), columns=columns)
+
+
+def _find_own_test(
+    cluster: Cluster, clusters: Sequence[Cluster], tests: Sequence[RunnerTest]
+) -> RunnerTest | None:
+    """Returns the cluster's test. Where the runner shows no end, its verdict is the last one's."""
+    own = tests[cluster.first_test : cluster.last_test + 1]
+    sharing = [other for other in clusters if other.first_test == cluster.first_test]
+    first = cluster.lives[0].lines[0].number
+    if own and sharing[-1] is cluster:
+        test = merge_tests(own)
+        first = first if len(sharing) > 1 else test.first_line
+        return replace(test, name=cluster.name or test.name, first_line=first)
+    last = max(life.lines[-1].number for life in cluster.lives)
+    return RunnerTest(cluster.name, None, "", first, last) if cluster.name else None
+
+
+FORMAT = Format(
+    name=NAME,
+    summary="Raft servers' state lines among a test's output (tracekit record raft)",
+    can_read=can_read,
+    read=read,
+    scattered=True,
+    phrases=(MARK,),
+    example=EXAMPLE,
+)
