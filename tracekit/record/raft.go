@@ -141,7 +141,7 @@ func (m *tracedMutex) withSaved() string {
 }
 
 func (m *tracedMutex) print(event, fields string, callers []uintptr) {
-	fields += " " + tracedPlace(callers)
+	fields += " " + tracedPlace(callers) + " "
 	tracedOutput.Lock()
 	defer tracedOutput.Unlock()
 	if m.isStopped {
@@ -149,15 +149,15 @@ func (m *tracedMutex) print(event, fields string, callers []uintptr) {
 	}
 	if m.rf.killed() { // Its goroutines may go on, but nobody hears from them.
 		m.isStopped = true
-		event, fields = "stop", "in=Kill"
+		event, fields = "stop", ""
 	}
-	fmt.Printf("%s tracekit-raft/1 %s server=%d %s life=%d seq=%d\n",
+	fmt.Printf("%s tracekit-raft/1 %s server=%d %slife=%d seq=%d\n",
 		time.Now().Format("2006-01-02T15:04:05.000000Z07:00"), event, m.rf.me, fields, m.life, m.seq)
 	m.seq++
 }
 
 func tracedCallers() []uintptr {
-	callers := make([]uintptr, 16)
+	callers := make([]uintptr, 24)
 	return callers[:runtime.Callers(3, callers)]
 }
 
@@ -172,9 +172,10 @@ func tracedPlace(callers []uintptr) string {
 		name = strings.TrimPrefix(name[strings.Index(name, ".")+1:], "(*Raft).")
 		name = strings.Split(name, ".func")[0]
 		onlyLocks := strings.TrimPrefix(strings.ToLower(name), "un") == "lock"
+		isTester := strings.HasSuffix(frame.File, "test.go") || path.Base(frame.File) == "config.go"
 		if strings.HasPrefix(name, "Test") {
 			test = " test=" + name
-		} else if path.Dir(frame.File) == path.Dir(ownFile) && !onlyLocks {
+		} else if path.Dir(frame.File) == path.Dir(ownFile) && !onlyLocks && !isTester {
 			if names == nil {
 				file = path.Base(frame.File)
 			}

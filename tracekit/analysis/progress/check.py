@@ -16,7 +16,7 @@ from tracekit.inputs.find.paths import STORED
 from tracekit.order.real_time import ordering_clock
 from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
 from tracekit.trace.accounts import DRAFTED, Account, has_other_lines
-from tracekit.trace.run import AVAILABILITY, PROGRESS
+from tracekit.trace.run import AVAILABILITY, ONLY_CHANGES, PROGRESS
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -50,7 +50,21 @@ def _with_stall_and_summary(result: RunResult, execution: Execution, is_asked: b
         result = with_summary(result, trace)  # The draft's own story may be wrong.
     if verdict is Verdict.VIOLATED and result.log_summary:
         result = replace(result, log_summary=result.log_summary.beside_violation())
+    if verdict is not Verdict.VIOLATED and ONLY_CHANGES in trace.run.other:
+        result = _with_last_states(result, execution)
     return _with_node_logs(result, trace)
+
+
+def _with_last_states(result: RunResult, execution: Execution) -> RunResult:
+    """The states take the place of the logs' last lines."""
+    from tracekit.analysis.progress.last_states import add_last_states
+    from tracekit.analysis.summary.model import TROUBLE
+
+    if execution.excerpt is not None:
+        return result
+    stall = add_last_states(result.stall, execution.trace)
+    summary = result.log_summary and result.log_summary.only(*TROUBLE)
+    return replace(result, stall=stall, log_summary=summary)
 
 
 def with_summary(result: RunResult, trace: Trace) -> RunResult:

@@ -13,6 +13,8 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.rules.work import Work, chronology_of
 from tracekit.trace.accounts import has_other_lines
+from tracekit.trace.run import ONLY_CHANGES
+from tracekit.trace.runner_tests import PASSED, marked_test
 
 
 class Obstacle(NamedTuple):
@@ -35,6 +37,10 @@ PARTIAL_OUTAGE = Obstacle.of(
 ERROR_LOOP = Obstacle.of(
     "errors repeat up to the end, and no work has finished since they began",
     "read the errors below; if they are harmless, add lines or a history that show work being done",
+)
+SILENCE = Obstacle.of(
+    "the servers print only their changes, so a stall is silent, and no tester has passed the run",
+    "compare the servers' last states",
 )
 LOST_LINES = Obstacle(
     Statement(Why.INPUT_SKIPPED, "the lines that gave no events could show a stall or a panic"),
@@ -83,6 +89,9 @@ class Health(NamedTuple):
 
 def find_missing_evidence(logs: Logs, works: Iterable[Work]) -> Iterator[Obstacle]:
     """Yields the reasons why the logs could not show a stall."""
+    test = marked_test(logs.trace.run)
+    if ONLY_CHANGES in logs.trace.run.other and not (test and test.verdict == PASSED):
+        yield SILENCE
     if unseen := _find_unseen(logs, works):
         yield Obstacle.of(
             f"the log of {unseen} ends before the others, while it still owes work",

@@ -21,6 +21,7 @@ PYTHON_MESSAGE = r"(?:^|\| |: )[\w.]*(?:Error|Exception|Interrupt|Exit)\w*(?::|$
 LIBRARY = (
     r"/(?:runtime|testing|sync|time|log|labrpc|rustc|reflect|pkg/mod)/|/src/(?:net|internal|os|io)/"
     r"|zap|capnslog|logrus|logger|_testmain|at (?:java|jdk|sun)\.|[/\\](?:lib/python|Lib\\)"
+    r"|/tracekit\.go:"
 )
 FRAMES = 2
 """The innermost frame is often a helper that all code uses, so its caller is shown too."""

@@ -36,6 +36,7 @@ SHOWN_NAMES = 3
 EXAMPLE = "Node {process} leads term {term}"
 ASK_FOR_DRAFT = "to let tracekit guess, name each log explicitly, or add --from infer"
 MANUAL = "tracekit explain lines has each verb's fields, with examples"
+PASTE_A_FILE = "Or let the servers print their state: tracekit record raft > tracekit.go"
 HINTS = {
     "lines": "Name the values, as in {process} for {}. VERB says what happened, such as send or write.",
     "raft-lab": "Name the values, as in {term} for {}. VERB says what happened, such as leader or vote.",
@@ -105,6 +106,11 @@ class LogShapes:
         """Whether most lines begin like JSON objects."""
         return 2 * sum(line.startswith('{"') for line in self.lines) > len(self.lines)
 
+    @property
+    def _is_of_course(self) -> bool:
+        """Whether the tester of MIT's labs has printed its banner."""
+        return any(line.startswith("Test (") for line in self.lines)
+
     def as_options(self) -> str:
         """Returns a few ``--line`` options to start from, and the guide that explains them."""
         guesses = []
@@ -121,6 +127,7 @@ class LogShapes:
                 f"To check this run, say what its lines mean ({shell.command('explain', guide)}):",
                 *(f"  {shell.quoted('--line', option)}" for option in options),
                 GUESSED if guesses else HINTS[guide],
+                *([PASTE_A_FILE] if guide == "raft-lab" and self._is_of_course else []),
             ]
         )
 

@@ -41,6 +41,8 @@ WORDS = {
 }
 """By how bad they sound, the words of a shape. They only rank lines, and decide nothing."""
 STACK_FRAME = r"^\s+at |^\t/"
+STATE_LINE = "tracekit-raft/"
+"""Such a line is shown in words, as a last state."""
 TESTER = re.compile(r"(?:TEST )?(?:FAIL|PASS)\b|exit status|$")
 """Matches the shape of a tester's verdict, which is no evidence, and one without words."""
 
@@ -83,7 +85,7 @@ class Tally:
         self.healthy = start if healthy is None else min(healthy, start)
         groups = stretch.groups
         size = int(groups.max(initial=-1)) + 1
-        is_wanted = is_wanted & ~stretch.search(f"{TEST_REASON}|{STACK_FRAME}")
+        is_wanted = is_wanted & ~stretch.search(f"{TEST_REASON}|{STACK_FRAME}|{STATE_LINE}")
         at = start + np.flatnonzero(is_wanted[start:])
         self.before = np.bincount(groups[: self.healthy], minlength=size)
         self.after = np.bincount(groups[at], minlength=size)

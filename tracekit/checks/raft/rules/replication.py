@@ -128,7 +128,9 @@ def truncate_on_conflict(raft: Raft) -> Finding:
     at = logs.changes.at
     by_snapshot = raft.numbers("raft.snapshot_index")[at] >= 1  # Figure 13
     by_rollback = raft.flags("raft.rollback")[at]
-    changes = logs.changes[~_are_by_leader(raft) & ~raft.restart[at] & ~by_snapshot & ~by_rollback]
+    changes = logs.changes[
+        ~_are_by_leader(raft) & ~_are_by_crash(raft) & ~by_snapshot & ~by_rollback
+    ]
     removals = changes[(changes.replaced > 0) & ~raft.named("raft.store")[changes.at]]
     has_conflict = logs.entries(removals.until, removals.replaced) != SHORT
 
@@ -153,6 +155,22 @@ def truncate_on_conflict(raft: Raft) -> Finding:
 
     finding = every(removals, answers, describe, OTHER_CHANGES, examined=len(changes))
     return raft.keep_proven(finding, prove)
+
+
+def _are_by_crash(raft: Raft) -> Bool:
+    """Which log changes a crash may explain, since it can lose entries that nobody relies on yet.
+
+    A follower acknowledges an entry in the step that stores it. A leader may save its own later.
+    """
+    changes = raft.logs.changes
+    by_crash = raft.restart[changes.at]
+    if "raft.lost" in raft.trace:
+        for case in np.flatnonzero(raft.present("raft.lost")[changes.at] & (changes.replaced > 0)):
+            at = changes.at[case]
+            term = raft.logs.term_of(raft.logs.entries(at - 1, changes.replaced[case]))
+            own_terms = raft.leaders.term[raft.leaders.process == raft.process[at]]
+            by_crash[case] = term in own_terms
+    return by_crash
 
 
 def _conflicts_with_leader(raft: Raft, removals: Changes) -> Answers:
@@ -181,10 +199,12 @@ def _describe_removal(raft: Raft, at: int, index: int) -> Violation:
 
     events = [(event, f"stores {what}") for event in logs.stored(entry, raft.process[at])]
     events.append((at, raft.text(at)))
+    fault = f"removed {removed}, although it was sent no conflicting entry"
+    if raft.restart[at]:
+        fault = f"lost {removed} when it restarted"
     return raft.violation(
         "removed-without-conflict",
-        f"{server} removed {removed}, although it was sent no conflicting entry. "
-        "A server may remove entries only on a conflict.",
+        f"{server} {fault}. A server may remove entries only on a conflict.",
         events,
         facts={"process": server, "index": index, "removed": following + 1, "term": raft.term[at]},
     )

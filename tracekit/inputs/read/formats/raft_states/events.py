@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import pairwise
+from operator import attrgetter
 from typing import Any
 
 from tracekit.inputs.read.formats.raft_states.half_steps import Elections
@@ -12,6 +13,7 @@ from tracekit.inputs.read.formats.raft_states.lives import Cluster, Life
 from tracekit.trace.code_places import FILE, FUNCTION, describe_place
 
 Row = dict[str, Any]
+PERSISTENT = {part: attrgetter(part) for part in ("log", "term", "vote")}
 MAY_REFUSE = "CondInstallSnapshot"
 """In some years of MIT's lab, the service asks this function whether to take a snapshot."""
 
@@ -57,8 +59,9 @@ class Translator:
             change = _describe_log_change(old.log if old else None, new.log)
             if old is None:
                 row = _new_row(line, "raft.init") | {"raft.voters": self._voters}
-            elif line.event == "start":
-                row = _new_row(line, "raft.restart", "restart") | _describe_loss(life, line)
+            elif line.event == "start" and life.previous and line.state:
+                row = _new_row(line, "raft.restart", "restart")
+                row |= _describe_loss(life.previous, line.state)
             else:
                 row = _new_row(line, _choose_name(old, new, change))
                 if self._removes_stale_entries(old, new, change):
@@ -81,6 +84,7 @@ class Translator:
     def _translate_deliveries(self, life: Life) -> Iterator[Row]:
         """Yields what the service gets."""
         offered: dict[int, Line] = {}
+        last_applied = life.lines[0]
         for line in life.lines:
             if line.event == "install" and self._may_refuse_snapshots:
                 offered[line.amount] = line
@@ -92,6 +96,12 @@ class Translator:
                     yield _new_row(line, "smr.install") | {"smr.index": line.amount - 1}
                 command = {"smr.index": line.amount, "smr.command": line.command or None}
                 yield _new_row(line, "smr.apply") | command
+                last_applied = line
+
+        final = self._latest.get(last_applied.server)
+        taken = final and offered.get(final.log.snapshot_index)
+        if taken and taken.number > last_applied.number:
+            yield _new_row(taken, "smr.install") | {"smr.index": taken.amount}
 
 
 def _new_row(line: Line, name: str, kind: str = "internal") -> Row:
@@ -141,7 +151,9 @@ def _describe_log_change(old: Log | None, new: Log) -> Row:
 def _choose_name(old: State, new: State, change: Row) -> str:
     if (new.term, new.role) != (old.term, old.role):
         return f"raft.become_{new.role}"
-    if old.log.snapshot_index < new.log.snapshot_index <= old.commit:
+    # An installed snapshot raises a follower's commit index to its own, and no further.
+    own_commit = new.commit if new.role == "leader" else max(old.commit, new.commit - 1)
+    if old.log.snapshot_index < new.log.snapshot_index <= own_commit:
         return "raft.take_snapshot"
     if new.role == "leader" and change.get("raft.entry_terms"):
         return "raft.propose"
@@ -150,26 +162,22 @@ def _choose_name(old: State, new: State, change: Row) -> str:
     return "raft.state"
 
 
-def _describe_loss(life: Life, start: Line) -> Row:
-    """Says why a server restarts without the term, vote or log that it had."""
-    assert life.previous and start.state, "this is a restart"
-    restored = start.state
-    steps = list(life.previous.states())
-    last = steps[-1][1] if steps else restored
-    if last.persistent == restored.persistent or not restored.saved:
+def _describe_loss(previous: Life, restored: State) -> Row:
+    """Says why a server restarts without the log, term or vote that it had."""
+    steps = list(previous.states())
+    if not steps or not restored.saved:
         return {}
+    last = steps[-1][1]
+    if last.saved != restored.saved and restored.term:
+        return {}  # It was stopped in the middle of a step.
 
-    unsaved = [
-        line
-        for (_, old), (line, new) in pairwise(steps)
-        if old.saved == new.saved == restored.saved and old.persistent != new.persistent
-    ]
-    if unsaved and last.saved == restored.saved:
-        place = describe_place(unsaved[0].functions, unsaved[0].file) or "line " + str(
-            unsaved[0].number
-        )
-        return {"raft.lost": f"The state was changed but not saved in {place}."}
-    if last.saved == restored.saved or restored.term == 0:
-        advice = "Check what is saved, and that all of it is restored before tracing starts."
-        return {"raft.lost": f"The server had saved its state before it crashed. {advice}"}
-    return {}  # It was stopped in the middle of a step.
+    for part, read in PERSISTENT.items():
+        if read(last) == read(restored):
+            continue
+        for (_, old), (line, new) in pairwise(steps):
+            if read(old) != read(new) and old.saved == new.saved == restored.saved:
+                place = describe_place(line.functions, line.file) or f"line {line.number}"
+                return {"raft.lost": f"The {part} was changed but not saved in {place}."}
+        advice = "Check that it is saved after each change, and restored before tracing starts."
+        return {"raft.lost": f"The {part} did not survive the crash. {advice}"}
+    return {}

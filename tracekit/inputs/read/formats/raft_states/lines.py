@@ -76,11 +76,6 @@ class State(NamedTuple):
     next_indexes: str
     saved: str
 
-    @property
-    def persistent(self) -> tuple[int, int, Log]:
-        """The part that must survive a crash."""
-        return self.term, self.vote, self.log
-
 
 class Line(NamedTuple):
     """One state line.

@@ -21,6 +21,7 @@ from tracekit.trace.runner_tests import RunnerTest
 
 MAX_STOPPING_NS = 200 * 10**6
 """A tester takes less than this to stop a server once it has copied the disk."""
+MAX_IDLE_NS = 10**9
 
 
 @dataclass
@@ -129,3 +130,16 @@ def drop_undone_steps(cluster: Cluster) -> None:
             if is_brief and line.seq + state.log.last_index > 0:
                 del life.previous.lines[life.previous.lines.index(undone[-1]) :]
             break
+
+
+def drop_teardown(cluster: Cluster) -> None:
+    """Removes the stops with which a test ends, since they are no faults."""
+    ends = [life.lines for life in cluster.running.values()]
+    last_time = max(lines[-1].time_ns for lines in ends)
+    steps = (line for lines in ends for line in lines[-2:] if line.event != "stop")
+    last_step = max((line.time_ns for line in steps), default=last_time)
+    for lines in ends:
+        # A server notices that it was stopped only when it next takes its lock.
+        is_final = lines[-1].time_ns > max(last_step - MAX_STOPPING_NS, last_time - MAX_IDLE_NS)
+        if lines[-1].event == "stop" and is_final and len(lines) > 1:
+            lines.pop()

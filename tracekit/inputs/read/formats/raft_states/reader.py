@@ -20,7 +20,12 @@ from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.raft_states.doubts import find_doubt
 from tracekit.inputs.read.formats.raft_states.events import Translator, name_of
 from tracekit.inputs.read.formats.raft_states.lines import MARK, Line, parse_line
-from tracekit.inputs.read.formats.raft_states.lives import Cluster, drop_undone_steps, find_clusters
+from tracekit.inputs.read.formats.raft_states.lives import (
+    Cluster,
+    drop_teardown,
+    drop_undone_steps,
+    find_clusters,
+)
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.run import ONLY_CHANGES, Run
@@ -95,6 +100,7 @@ def _build_trace(path: Path, cluster: Cluster) -> Trace:
     doubt = find_doubt(cluster)
     doubts = (doubt,) if doubt else ()
     drop_undone_steps(cluster)
+    drop_teardown(cluster)
     run = Run(
         n=cluster.size,
         undecidable=BEYOND_THE_LINES,
