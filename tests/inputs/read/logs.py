@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from tests.damages import Line, text_of
 from tests.inputs.read.formats.etcd.robustness import get, put
+from tests.inputs.read.formats.raft_states.printing import STARTS, print_script
 from tests.inputs.read.formats.tracing import spans
 
 
@@ -199,6 +200,21 @@ def elections(
         return line(node, role, term, ms + ahead, number)
 
     return write
+
+
+def raft_states(random: Random, bug: bool) -> list[Line]:
+    steps = [STARTS]
+    split = random.randrange(2, 6)
+    for term in range(1, 8):
+        one, two, three = random.sample(range(3), 3)
+        wrong = "leader" if bug and term == split else "follower"
+        roles = [(one, "candidate"), (two, "follower"), (one, "leader"), (three, wrong)]
+        steps += [f"{node} term={term} role={role} vote={one}" for node, role in roles]
+    lines = []
+    for text in print_script(" / ".join(steps)):
+        _, _, event, server, term, *_ = text.split()
+        lines.append(Line(text, server, event, event == "start" or term == f"term={split}"))
+    return lines
 
 
 def etcd_log(node: int, role: str, term: int, ms: int, number: int) -> str:
@@ -508,6 +524,7 @@ LOGS = {
     "raft-rs": Log("raft-rs", elections(raft_rs)),
     "kafka-kraft": Log("kafka-kraft", elections(kraft)),
     "zookeeper-log": Log("zookeeper-log", elections(zookeeper)),
+    "raft-states": Log("raft-states", raft_states),
     "shiviz": Log("shiviz", ring(shiviz, r"^(?<host>\d) (?<clock>{.*}) (?<event>.*)")),
     "tlc-ndjson": Log("tlc-ndjson", ring(tlc)),
     "traceparent": Log("traceparent", ring(traceparent), can_fail=False),

@@ -149,12 +149,12 @@ def _describe_log_change(old: Log | None, new: Log) -> Row:
 
 
 def _choose_name(old: State, new: State, change: Row) -> str:
-    if (new.term, new.role) != (old.term, old.role):
-        return f"raft.become_{new.role}"
     # An installed snapshot raises a follower's commit index to its own, and no further.
     own_commit = new.commit if new.role == "leader" else max(old.commit, new.commit - 1)
     if old.log.snapshot_index < new.log.snapshot_index <= own_commit:
         return "raft.take_snapshot"
+    if (new.term, new.role) != (old.term, old.role):
+        return f"raft.become_{new.role}"
     if new.role == "leader" and change.get("raft.entry_terms"):
         return "raft.propose"
     if new.commit > old.commit and not change:

@@ -6,8 +6,9 @@ A handler that takes the lock twice shows a state that Raft does not have:
     term=4 vote=1      <- not a vote for server 1 in term 4
     term=4 vote=2
 
-But a server that really votes for server 1 again prints the same line. The function tells them
-apart: a vote that is carried into a new term counts in a function that also casts other votes.
+But a server that really votes for server 1 again prints the same line. So a vote that is carried
+into a new term counts only if the same handler does not replace it next, and if either its function
+also casts other votes, or its candidate goes on to win.
 """
 
 from __future__ import annotations
@@ -28,11 +29,17 @@ class Elections:
         self._size = cluster.size
         self._candidates: set[tuple[int, int]] = set()
         self._won_at: dict[tuple[int, int], int] = {}
+        last_votes = {}
         for line, state in cluster.states():
+            last_votes[state.term, line.server] = state.vote
             if state.role != "follower" or state.vote == line.server:
                 self._candidates.add((state.term, line.server))
             if state.role == "leader":
                 self._won_at.setdefault((state.term, line.server), line.number)
+
+        self._supported = {
+            (term, vote) for (term, voter), vote in last_votes.items() if vote != voter
+        }
 
         self._voting_places: set[tuple[str, bool]] = set()
         for life in cluster.lives:
@@ -49,7 +56,8 @@ class Elections:
             steps = list(group)
             vote = NOBODY
             has_campaigned = False
-            has_stale_role = before is not None and _is_stepping_down(before, steps)
+            while before and len(steps) > 1 and self._is_unfinished(before, *steps[:2]):
+                del steps[0]
             for position, (line, state) in enumerate(steps):
                 if not 0 <= state.vote < self._size:
                     vote = NOBODY
@@ -59,10 +67,35 @@ class Elections:
 
                 has_campaigned |= position == 0 and state.role == "candidate"
                 is_early = state.role == "candidate" and not has_campaigned and vote != line.server
-                is_late = has_stale_role and position == 0 and vote != line.server
-                role = "follower" if is_early or is_late else state.role
+                role = "follower" if is_early else state.role
                 yield line, state._replace(vote=vote, role=role)
                 before = state
+
+    def _is_unfinished(self, before: State, first: Step, second: Step) -> bool:
+        """Whether a server enters a term in one step, and takes its role or vote in the next."""
+        line, state = first
+        next_line, next_state = second
+        if (state.log, state.commit) != (before.log, before.commit):
+            return False
+        if state.role == "follower" and next_state.role == "candidate":
+            return next_state.vote == line.server and state.vote in (
+                before.vote,
+                NOBODY,
+                line.server,
+            )
+        if line.handler != next_line.handler or next_state.role == "leader":
+            return False
+        if state.role == before.role == "leader":
+            return True
+
+        candidacy = state.term, state.vote
+        if state.vote == line.server:
+            has_counted = candidacy in self._supported
+        else:
+            has_counted = line.number < self._won_at.get(candidacy, 0) < next_line.number
+        is_leftover = state.vote == before.vote and state.role in (before.role, "follower")
+        is_replaced = (state.vote, state.role) != (next_state.vote, next_state.role)
+        return is_leftover and is_replaced and not has_counted
 
     def _names_leader(self, line: Line, state: State) -> bool:
         """Whether the vote is for a server that has already won."""
@@ -94,12 +127,3 @@ class Elections:
 def _place_of(line: Line, state: State) -> tuple[str, bool]:
     """The stack at a vote, and whether the vote is the server's own."""
     return line.functions, state.vote == line.server
-
-
-def _is_stepping_down(before: State, steps: list[Step]) -> bool:
-    """Whether a handler takes the server's role into a new term, and gives it up in its next step."""
-    if len(steps) < 2:
-        return False
-    (first_line, first), (second_line, second) = steps[:2]
-    is_one_handler = first_line.handler == second_line.handler
-    return is_one_handler and before.role == first.role and second.role == "follower"

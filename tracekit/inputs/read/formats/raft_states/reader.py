@@ -37,6 +37,7 @@ EXAMPLE = (
     "2026-05-04T09:30:00.123456Z tracekit-raft/1 state server=2 term=4 role=follower vote=1 "
     "commit=2 log=1x5,4x2 in=AppendEntries file=raft.go seq=17"
 )
+LINE_END = r"\blife=\d+ seq=\d+\s*$"
 BEYOND_THE_LINES = (
     "raft.log-matching",
     "raft.state-machine-safety",
@@ -76,7 +77,7 @@ def read(path: Path) -> list[Trace]:
 
 def _parse_lines(texts: pa.Array, ledger: Ledger) -> Iterator[Line]:
     """Yields the state lines. One that was shipped twice counts once."""
-    has_mark = matching(texts, MARK)
+    has_mark = matching(texts, f"{MARK}|{LINE_END}")
     ledger.ignore(np.flatnonzero(~has_mark) + 1)
     numbers = (np.flatnonzero(has_mark) + 1).tolist()
     torn_number = 0 if ledger.data.endswith(b"\n") else len(texts)
