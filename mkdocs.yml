@@ -77,6 +77,7 @@ nav:
           - reference/formats/zookeeper.md
           - reference/formats/systems.md
           - reference/formats/raft-traces.md
+          - reference/formats/raft-states.md
           - reference/formats/transaction-histories.md
           - reference/formats/other.md
           - reference/formats/files.md

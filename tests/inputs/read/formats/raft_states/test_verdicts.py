@@ -98,10 +98,20 @@ def test_a_lost_line_neither_passes_nor_accuses(lost):
     assert analyze("\n".join(lines))[0] == UNKNOWN
 
 
-@pytest.mark.parametrize(("end", "runs"), [("  ... Passed --   3.0  3", 2), ("next round", 1)])
-def test_empty_servers_are_a_new_cluster_only_after_a_test(end, runs):
-    again = HEALTHY.replace("start", "start term=0 vote=-1 log= saved=0")
-    code, _ = check(f"Test (2B): one ... / {HEALTHY} / {end} / {again}")
+@pytest.mark.parametrize(
+    ("end", "sign", "runs"),
+    [
+        ("  ... Passed --   3.0  3 / Test (2B): two ...", "", 2),
+        ("next round", "test=TestTwo", 2),
+        ("0 saved=a / 0 saved=b", "saved=0", 2),
+        ("0 saved=0", "saved=0", 1),
+        ("next round", "", 1),
+    ],
+)
+def test_empty_servers_are_a_new_cluster_only_if_something_says_so(end, sign, runs):
+    first = HEALTHY.replace("start", "start test=TestOne")
+    again = HEALTHY.replace("start", f"start term=0 vote=-1 log= {sign}")
+    code, _ = check(f"Test (2B): one ... / {first} / {end} / {again}")
     assert code == (HOLDS if runs == 2 else VIOLATED)
     assert len(tracekit.read_traces("run.log")) == runs
 

@@ -21,6 +21,7 @@ from tracekit.trace.runner_tests import RunnerTest
 
 MAX_STOPPING_NS = 200 * 10**6
 """A tester takes less than this to stop a server once it has copied the disk."""
+EMPTY_DISK = "0"
 MAX_IDLE_NS = 10**9
 
 
@@ -54,6 +55,7 @@ class Cluster:
     name: str
     first_test: int
     last_test: int
+    has_steps: bool = False
     lives: list[Life] = field(default_factory=list)
     running: dict[int, Life] = field(default_factory=dict)
 
@@ -92,6 +94,9 @@ def find_clusters(lines: Iterable[Line], tests: Sequence[RunnerTest]) -> list[Cl
         elif life is None:  # Its start is missing, which the gap in its numbers will show.
             cluster.running[line.server].lines.append(line)
         elif cluster.running.get(line.server) is life:
+            if line.state and not cluster.has_steps:  # Servers start before their test's banner.
+                cluster.first_test = test
+                cluster.has_steps = True
             life.lines.append(line)
         else:
             life.late_lines.append(line)
@@ -111,7 +116,13 @@ def _starts_anew(line: Line, test: int, cluster: Cluster) -> bool:
     if line.test and cluster.name and line.test != cluster.name:
         return True
     is_empty = not any(term for term, _ in line.state.log.runs) and line.state.term <= 1
-    return is_empty and test != cluster.first_test
+    if not is_empty or test != cluster.first_test:
+        return is_empty
+
+    # The runner shows no end, but only a tester can take away a disk that was in use.
+    previous = cluster.running.get(line.server)
+    disks = {state.saved for _, state in previous.states()} if previous else set()
+    return line.state.saved == EMPTY_DISK and len(disks - {EMPTY_DISK}) > 1
 
 
 def drop_undone_steps(cluster: Cluster) -> None:

@@ -129,7 +129,7 @@ def _find_own_test(
     first = cluster.lives[0].lines[0].number
     if own and sharing[-1] is cluster:
         test = merge_tests(own)
-        first = first if len(sharing) > 1 else test.first_line
+        first = first if len(sharing) > 1 else min(first, test.first_line)
         return replace(test, name=cluster.name or test.name, first_line=first)
     last = max(life.lines[-1].number for life in cluster.lives)
     return RunnerTest(cluster.name, None, "", first, last) if cluster.name else None
