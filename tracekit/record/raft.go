@@ -41,6 +41,7 @@ func (rf *Raft) stateToTrace() (s tracedState) {
 }
 
 // tracedSend prints a message and sends it to the service.
+// If your lab has the package raftapi, import it and write raftapi.ApplyMsg.
 func (rf *Raft) tracedSend(applyCh chan<- ApplyMsg, msg ApplyMsg) {
 	rf.mu.sending <- true
 	defer func() { <-rf.mu.sending }()
