@@ -112,10 +112,10 @@ class Damage:
     @cached_property
     def _starts(self) -> set[_Start]:
         rows = np.arange(0, len(self.lines), len(self.lines) // SAMPLE + 1)
-        lines = self.lines.take(rows).to_pylist()
-        starts = (line[:MAX_START].strip() for line in lines)
+        sample = self.lines.take(rows)
+        starts = (line[:MAX_START].strip() for line in sample.to_pylist())
         one_of_each = {start.translate(_TO_ZEROS): start for start in starts}
-        return set(map(_start_of, one_of_each.values()))
+        return {_start_of(line) for line in one_of_each.values() if not _is_value(line, sample)}
 
     @cached_property
     def _short_starts(self) -> str:
@@ -151,6 +151,20 @@ def _split(texts: pa.Array, after: str, starts: str) -> Seams:
 
     halves = f"^(?P<head>.*?{_OWN_START}{after})(?P<tail>(?:{starts}).*)"
     return Seams(rows, *Expression(halves, ("head", "tail")).extract(texts.take(rows)).flatten())
+
+
+def _is_value(line: str, sample: pa.Array) -> bool:
+    """Whether a line is a bare value, such as the ``x 0 0 yx 0 1 y`` that a failed test prints.
+
+    Such a line has no time and starts with no word, and its start is also found inside at least as
+    many lines as it begins.
+    """
+    words = _FIRST_WORDS.match(line)
+    if not words or re.search(r"[^\W\d]{2}", words[0]) or _UP_TO_TIME.match(line):
+        return False
+    start = _escape(words[0], r"\d+")
+    inside = matching(sample, rf"\S.*{start}").sum()
+    return bool(inside > 1 and inside >= matching(sample, rf"^\s*{start}").sum())
 
 
 def _start_of(line: str) -> _Start:

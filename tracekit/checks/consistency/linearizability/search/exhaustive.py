@@ -21,6 +21,7 @@ from tracekit.base.threads import parallel_map
 from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
 from tracekit.checks.consistency.history import BEFORE, Tie, either
 from tracekit.checks.consistency.linearizability.search.core import Core, core_of
+from tracekit.checks.consistency.linearizability.search.duplicates import explain_duplicate
 from tracekit.checks.consistency.linearizability.search.refinement import NARROW, decide_key
 from tracekit.checks.consistency.linearizability.search.sweep import MEMORY, Stuck, Sweep, words_of
 from tracekit.checks.consistency.linearizability.search.timeline import open_at_once, timeline
@@ -221,7 +222,12 @@ def _describe_stuck(
     core = core_of(subhistories, stuck, budget, scale)
     possible_states = list(stuck.values[:4])
     ties: Sequence[Tie] = ()
-    if core is None:
+    summary = _say_why_stuck(subhistories, stuck)
+    if duplicate := explain_duplicate(subhistories, stuck.entry):
+        append, summary = duplicate
+        shown = [append, stuck.entry]
+        ties = _ties(subhistories, shown)
+    elif core is None:
         wanted = int(actions.equals[stuck.entry])
         shown = _last_writes(subhistories, [wanted] if wanted != ANY else [], stuck.entry, 2)
         shown += _last_writes(subhistories, possible_states, stuck.entry, 1)
@@ -234,7 +240,7 @@ def _describe_stuck(
 
     return history.violation(
         "no-linearization",
-        _say_why_stuck(subhistories, stuck),
+        summary,
         operation,
         actions.operation[shown].tolist(),
         ties,
