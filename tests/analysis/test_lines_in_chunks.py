@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.analysis.follow.compare import Script, at_random_paces, follow
+from tests.analysis.follow.compare import Script, at_random_paces, follow_lines
 from tests.analysis.parts.forcing import analyze, force_parts, verdicts
 from tests.inputs.chunked.support import doubts, events, every_line, feed, random_cuts
 from tracekit.analysis.follow import rereading
@@ -177,10 +177,6 @@ def write(system, has_bug, seed=0):
         path.parent.mkdir(exist_ok=True)
         path.write_text(text, "utf-8")
     return sorted(texts)
-
-
-def follow_lines(scripts, lines, **options):
-    return follow(scripts, from_=(ByLines(tuple(lines)),), **options)
 
 
 def counts(trace):

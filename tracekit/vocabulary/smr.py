@@ -17,6 +17,11 @@ from tracekit.vocabulary.expected import SORT, Expected
 from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, latest
 from tracekit.vocabulary.verbs import MORE, Evidence, Verb
 
+UNNAMED = "(not logged)"
+"""The command of a line that gives only a range of indexes."""
+OF_TERM = "an entry of term "
+"""How the command begins if a line gives only the entry's term."""
+
 FIELDS = (
     Field(
         "smr.machine",
@@ -38,6 +43,12 @@ FIELDS = (
         Type.TEXT,
         "The command that the event applies, or its digest. "
         "Equal commands must have equal digests.",
+    ),
+    Field(
+        "smr.batch_size",
+        Type.INT,
+        "How many commands the event applies. smr.index is then the last of them, and smr.command "
+        "stands for all. The default is 1, and 0 marks a range that runs backward.",
     ),
     Field(
         "smr.request",
@@ -89,10 +100,14 @@ def _sent(fields: Mapping[str, Any], what: str) -> str:
 def _apply(fields: Mapping[str, Any]) -> str:
     machine = f" of machine {fields['smr.machine']}" if "smr.machine" in fields else ""
     known = ", which it has already executed" if fields.get("smr.executed") is False else ""
-    return (
-        f"applies command {fields.get('smr.index', '?')}{machine}: "
-        f"{fields.get('smr.command', '?')}{known}"
-    )
+    index = fields.get("smr.index", "?")
+    size = fields.get("smr.batch_size")
+    what = f"command {index}"
+    if isinstance(index, int) and isinstance(size, int) and size > 1:
+        what = f"commands {index - size + 1} to {index}"
+    command = fields.get("smr.command", "?")
+    named = "" if command == UNNAMED else f": {command}"
+    return f"applies {what}{machine}{named}{known}"
 
 
 _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
@@ -121,7 +136,10 @@ _APPLIED = {
     "group": "smr.machine",
 }
 VERBS = {"apply": Verb({"name": "smr.apply"}, _APPLIED, ("index", "command|term"), compares=True)}
-EVIDENCE: Evidence = {"smr.slot-agreement": ("apply|smr.command",), "smr.prefix": ("apply", MORE)}
+EVIDENCE: Evidence = {
+    "smr.slot-agreement": ("apply command|entry_term|smr.command",),
+    "smr.prefix": ("apply", MORE),
+}
 
 _COMMAND = (Assignment("smr.command"), Assignment(at=("smr.install",)))
 STATE = State(

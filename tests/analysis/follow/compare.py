@@ -25,6 +25,7 @@ from tracekit.analysis.parts.rows import without_columns
 from tracekit.exports.jsonl import write
 from tracekit.inputs.chunked.choose_adapter import choices_by_file
 from tracekit.inputs.config import Config
+from tracekit.inputs.recognize.choice import ByLines
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict
 
@@ -176,3 +177,7 @@ def main():
 
 if __name__ == "__main__":
     main()
+
+
+def follow_lines(scripts, lines, **options):
+    return follow(scripts, from_=(ByLines(tuple(lines)),), **options)

@@ -16,7 +16,8 @@ from tracekit.analysis.parts.splitter import (
 )
 from tracekit.analysis.parts.splitters.choosing import by, by_process, columns, stops
 from tracekit.base.arrays import Bool
-from tracekit.checks.smr import Machines
+from tracekit.checks.smr.batches import may_have_batches
+from tracekit.checks.smr.machines import Machines
 from tracekit.execution import Execution
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.trace import Trace, having
@@ -39,6 +40,11 @@ def _fits(sample: Execution) -> bool:
         & having(trace, "smr.machine").any()
     )
     return not unnamed.any() and not sample.derive(Machines).unreadable()
+
+
+def _fits_without_batches(sample: Execution) -> bool:
+    """A batch is compared with those at other indexes, and recognized by all replicas' lines."""
+    return _fits(sample) and not may_have_batches(sample.trace)
 
 
 def _without_index(chunk: Trace) -> Bool:
@@ -73,10 +79,18 @@ _of_logs = partial(Partitioner, rows=_logged, columns=ZAB, needs_all_sends=True)
 
 SPLITTERS = (
     _of_machines(
-        "by index", ("smr.slot-agreement", "smr.state"), label=by("smr.index", _without_index)
+        "by index",
+        ("smr.slot-agreement", "smr.state"),
+        label=by("smr.index", _without_index),
+        fits=_fits_without_batches,
     ),
     _of_machines("by request", ("smr.exactly-once",), label=_label_by_request),
-    _of_machines("by replica", ("smr.prefix", "smr.exactly-once"), label=by_process),
+    _of_machines(
+        "by replica",
+        ("smr.prefix", "smr.exactly-once"),
+        label=by_process,
+        fits=_fits_without_batches,
+    ),
     Splitter(
         "in one part, using only the machines' events",
         ("smr.*",),

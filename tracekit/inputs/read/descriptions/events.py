@@ -26,6 +26,7 @@ from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, are_vectors
 from tracekit.inputs.read.descriptions.log import Log, deduplicate, scatter
 from tracekit.inputs.read.descriptions.outcomes import label_outcomes
+from tracekit.inputs.read.language.arithmetic import split_ranges
 from tracekit.inputs.read.language.description import (
     INSTANCES,
     RESPONSES,
@@ -43,6 +44,7 @@ from tracekit.trace.columns import matching
 from tracekit.trace.schema import KINDS, Type
 from tracekit.trace.trace import OUTCOME_WORD
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
+from tracekit.vocabulary.smr import OF_TERM, UNNAMED
 
 ORIGIN = "@origin"
 """The column that says where each event's template was written, for errors."""
@@ -50,8 +52,11 @@ WHOLE = "@whole"
 """The column that marks the lines with a whole call."""
 HAS_ENTRY = "@entry"
 """The column that marks the lines which write one entry."""
+SIZE = "smr.batch_size"
 INSTANT = "instant"
 DATA = ("value", "old", "answer")
+MAX_ENTRIES = 5_000_000
+"""The most entries that the ranges of one template may add to its lines."""
 NARROW = (
     "correct the template, or put a template for such lines before it, "
     "with the verb `ignore` if they do not matter"
@@ -115,18 +120,36 @@ class Translator:
 
         # Its index and term identify an entry.
         if "entry_term" in columns and "smr.command" not in columns:
-            columns["smr.command"] = columns["entry_term"].map(
-                lambda term: f"an entry of term {term}"
-            )
+            columns["smr.command"] = columns["entry_term"].map(lambda term: f"{OF_TERM}{term}")
         if batch.clause.verb.has_entry:
             columns[HAS_ENTRY] = Values.constant(1, size)
         if {"commit.vote", "commit.decision"} & columns.keys():
             columns.setdefault("commit.txn", Values.constant("1", size))
         events = Events(batch.rows, columns)
+        if self.description.has_range(batch.line, batch.clause):
+            return (
+                self._for_each_entry(batch, events) if HAS_ENTRY in columns else _as_batches(events)
+            )
         has_several_peers = "peer" in columns and matching(columns["peer"].distinct, ",").any()
         if has_several_peers and constants["kind"] == "send":
             return events.for_each("peer")
         return events
+
+    def _for_each_entry(self, batch: Batch, events: Events) -> Events:
+        """Makes an event for each index of each range."""
+        columns = dict(events.columns)
+        sizes = columns.pop(SIZE).integers()
+        advice = "write FIRST..LAST; in an empty range, FIRST is LAST+1"
+        self._refuse(batch, "index", sizes < 0, "an ascending range", advice)
+        is_too_long = np.cumsum(sizes - 1.0) > MAX_ENTRIES
+        expected = f"within the limit of {MAX_ENTRIES:,} entries for all ranges together"
+        self._refuse(batch, "index", is_too_long, expected, NARROW)
+
+        line = np.repeat(np.arange(len(sizes)), sizes)
+        following = np.cumsum(sizes)[line] - np.arange(len(line)) - 1
+        index = columns["raft.log_from"].integers()[line] - following
+        entries = select(Events(events.rows, columns), line)
+        return replace(entries, columns={**entries.columns, "raft.log_from": _as_values(index)})
 
     def _read_outcomes(
         self, batch: Batch, batches: Sequence[Batch], columns: Mapping[str, Values]
@@ -160,6 +183,11 @@ class Translator:
             values = values.only(~values.among((NULL,) if column == "key" else (NULL, "")))
         if TIME_FIELD.fullmatch(field):
             return {column: self._read_times(batch, field, column, _without_brackets(values))}
+        if field == "index" and self.description.has_range(batch.line, batch.clause):
+            last, sizes = split_ranges(values)
+            is_wrong = values.present & ~last.present
+            self._refuse(batch, field, is_wrong, "a range of whole numbers", NARROW)
+            return {column: last, SIZE: _as_values(sizes)}
         converted, expected = _convert(column, values, batch.clause.name)
         self._refuse(batch, field, values.present & ~converted.present, expected, NARROW)
         return {AS_WRITTEN.get(column, column): converted}
@@ -216,7 +244,7 @@ class Translator:
             "vclock": AS_WRITTEN["vclock"],
         }
         needs = [
-            *verb.needs,
+            *self.description.needs_of(batch.line, batch.clause),
             *(clock for clock in ("lamport", "vclock") if clock in batch.clause.settings),
         ]
         if batch.clause.name not in RESPONSES:
@@ -248,6 +276,18 @@ def select(events: Events, chosen: Int64) -> Events:
         if name in ("process", "kind") or len(values.distinct)
     }
     return replace(events, rows=events.rows[chosen], columns=kept)
+
+
+def _as_batches(events: Events) -> Events:
+    """Completes the events that apply ranges, and drops those whose range is empty."""
+    sizes = events.columns[SIZE].integers()
+    commands = events.column("smr.command").or_else(Values.constant(UNNAMED, len(sizes)))
+    columns = {**events.columns, "smr.command": commands, SIZE: _as_values(np.maximum(sizes, 0))}
+    return select(Events(events.rows, columns), np.flatnonzero(sizes))
+
+
+def _as_values(numbers: Int64) -> Values:
+    return Values.of_numbers(pa.array(numbers), bulk=False)
 
 
 def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:

@@ -19,10 +19,11 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.log import Log, count_within, deduplicate, latest, scatter
 from tracekit.inputs.read.descriptions.matching import Matches
+from tracekit.inputs.read.language.arithmetic import calculate
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import COUNTER, REFERENCE, Clause, Line
 from tracekit.inputs.read.language.verbs import HEADER, NEW_RUN
-from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
+from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess
 
 
 @immutable
@@ -109,7 +110,7 @@ class Fields:
         self.description = description
         self.matches = [some for some in matches if len(some.rows)]
         self.columns = columns
-        self._doubtful: list[tuple[str, Int64, Bool]] = []
+        self._doubtful: list[tuple[str, Int64, Bool, str]] = []
         self.inherited: dict[str, Headers] = {}
         self.inherited = self._read_headers()
         if any(
@@ -147,7 +148,7 @@ class Fields:
 
     def doubt_headers(self, run: int) -> Iterator[Guess]:
         """Yields a guess for the lines of a run that follow the header of another process."""
-        for name, rows, has_value in self._doubtful:
+        for name, rows, has_value, column in self._doubtful:
             is_in_run = self.runs[rows] == run
             if not is_in_run.any():
                 continue
@@ -159,7 +160,9 @@ class Fields:
             place = self.log.place(rows[is_in_run.argmax()])
             evidence = f"a header above {place} gives another process a different one"
             advice = f"mark {{{name}}} in such lines, or give each process a file of its own"
-            other = Alternative("that applies to both", evidence, advice, reverses=reverses)
+            other = Alternative(
+                "that applies to both", evidence, advice, reverses=reverses, fields=(column,)
+            )
             yield Guess(Assumed.READER, chosen, "assumed", advice, [other])
 
     def _read_headers(self) -> dict[str, Headers]:
@@ -192,8 +195,12 @@ class Fields:
             is_field = name not in settings and self.description.column_of(some.line, clause, name)
             is_used = (is_field and clause.is_event) or name in _references(settings)
             if is_used and self._are_exact(some):
+                # A term in Raft's events has no bearing on the commands that replicas apply.
+                fed = self.description.columns_fed_by(some.line, clause, name).values()
+                is_of_raft = {column.partition(".")[0] for column in fed} == {"raft"}
+                column = "raft.term" if is_of_raft else ANY_FIELD
                 self._doubtful.append(
-                    (name, some.rows[is_doubtful], fields[name].present[is_doubtful])
+                    (name, some.rows[is_doubtful], fields[name].present[is_doubtful], column)
                 )
         return fields
 
@@ -204,12 +211,7 @@ class Fields:
             for name, headers in self.inherited.items()
         }
         fields = inherited | dict(some.values)
-        defaults = {
-            name: value
-            for name, value in self.description.defaults.items()
-            if name not in some.values
-        }
-        settings = defaults | dict(clause.settings)
+        settings = self.description.settings_of(some.line, clause)
         names = _references(settings)
         known = self.columns.at(
             some.rows, sorted(names - {COUNTER, *fields, *self.description.of_headers})
@@ -239,6 +241,10 @@ class Fields:
             known |= self._count(some, counted, f"verb {some.line.clauses.index(clause)}")
 
         fields |= {name: _fill_in(value, known, len(some.rows)) for name, value in settings.items()}
+        for name, setting in self.description.calculations_of(some.line, clause).items():
+            # What cannot be calculated stays as it is written, for the error message.
+            calculated = calculate(setting, known, len(some.rows))
+            fields[name] = calculated.or_else(fields[name]).without_unused()
         return {
             name: values.or_else(inherited.get(name, values)) for name, values in fields.items()
         }

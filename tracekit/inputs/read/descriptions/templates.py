@@ -22,10 +22,8 @@ from tracekit.inputs.read.language.message_templates import (
     WORD,
 )
 from tracekit.inputs.read.language.verbs import HEADER
-from tracekit.trace.schema import Type
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import find_field
-from tracekit.vocabulary.raft_verbs import ENTRY_TERM
 
 Part = re.Match[str]
 BEFORE = "before"
@@ -160,13 +158,14 @@ def _form_of(name: str, line: Line, description: Description) -> str:
             return VALUE_OR_NOTHING
         if column in ("replica.value", "replica.digest"):
             return STATE
-        if column == ENTRY_TERM:
-            return NUMBER
         if column in VECTORS:
             return VECTOR
         if field and field.unit == "ns":
             return MEASURE
-        if field and field.type is Type.INT and column != "op" and clause.name != "in-flight":
+        if description.is_numeric(other, clause, name):
+            return NUMBER
+    for clause in line.clauses:
+        if f"{{{name}}}" in " ".join(description.calculations_of(line, clause).values()):
             return NUMBER
     return VALUE
 

@@ -14,9 +14,10 @@ from tracekit.base.outcomes import Meaning
 from tracekit.base.spelling import near_miss, split_words
 from tracekit.errors import nearest
 from tracekit.history.intervals import READS
+from tracekit.inputs.read.language.arithmetic import RANGE_VERBS, is_range, is_sum
 from tracekit.inputs.read.language.line import REFERENCE, Clause, Line, invalid_line
 from tracekit.inputs.read.language.verbs import HEADER
-from tracekit.trace.schema import FIELD
+from tracekit.trace.schema import FIELD, Type
 from tracekit.vocabulary import find_field, find_vocabulary
 from tracekit.vocabulary.raft_verbs import ENTRY_TERM
 from tracekit.vocabulary.verbs import TRANSACTION_VERBS
@@ -115,6 +116,13 @@ class Description:
         """Returns the names that have a value in the lines of a clause."""
         return {*line.placeholders, *clause.settings, *self.defaults, *self.of_headers}
 
+    def settings_of(self, line: Line, clause: Clause) -> dict[str, str]:
+        """Returns a clause's settings, and those for every line that it does not overrule."""
+        defaults = {
+            name: one for name, one in self.defaults.items() if name not in line.placeholders
+        }
+        return {**defaults, **clause.settings}
+
     def lacking_fields(self, line: Line, clause: Clause) -> list[str]:
         """Returns the fields that a verb takes, but is not given."""
         given = self.fields_of(line, clause)
@@ -152,10 +160,7 @@ class Description:
 
     def columns_fed_by(self, line: Line, clause: Clause, placeholder: str) -> dict[str, str]:
         """Returns the columns that get a placeholder's text, by field, as with ``key={k}``."""
-        defaults = {
-            name: one for name, one in self.defaults.items() if name not in line.placeholders
-        }
-        settings = {placeholder: f"{{{placeholder}}}", **defaults, **clause.settings}
+        settings = {placeholder: f"{{{placeholder}}}", **self.settings_of(line, clause)}
         fields = (field for field, value in settings.items() if f"{{{placeholder}}}" in value)
         return {
             field: column for field in fields if (column := self.column_of(line, clause, field))
@@ -173,6 +178,8 @@ class Description:
             return column or field
         if (field, column) == ("term", ENTRY_TERM) and self._gives_current_term(line, clause):
             return "raft.term"
+        if column == "entry_term" and self._ignores_shared_term(line, clause):
+            return None
         if column == "carried.lamport" and self._carries_vectors(line, clause):
             return "carried.vclock"
         if column == "transaction" and not self.has_transactions:
@@ -186,6 +193,44 @@ class Description:
         ):
             return None
         return column
+
+    def is_numeric(self, line: Line, clause: Clause, field: str) -> bool:
+        """Whether a verb reads a field as a whole number, other than a time or an id."""
+        column = self.column_of(line, clause, field)
+        if column is None or column == "op" or clause.name == "in-flight":
+            return False
+        known = find_field(column)
+        return column == ENTRY_TERM or bool(known and known.type is Type.INT and known.unit != "ns")
+
+    def has_range(self, line: Line, clause: Clause) -> bool:
+        """Whether each line of a clause is about a range of indexes."""
+        index = self.settings_of(line, clause).get("index", "")
+        return clause.name in RANGE_VERBS and is_range(index)
+
+    def calculations_of(self, line: Line, clause: Clause) -> dict[str, str]:
+        """Returns the settings that are sums or ranges. In other fields, ``{a}-1`` is plain text."""
+        readers = [(line, other) for other in line.clauses if other.name == clause.name]
+        if clause.name == HEADER:
+            readers = self.events
+        settings = self.settings_of(line, clause)
+        calculations = {
+            field: setting
+            for field, setting in settings.items()
+            if is_sum(setting) and any(self.is_numeric(*reader, field) for reader in readers)
+        }
+        if self.has_range(line, clause):
+            calculations["index"] = settings["index"]
+        return calculations
+
+    def needs_of(self, line: Line, clause: Clause) -> tuple[str, ...]:
+        """Returns the fields that a clause must give. A range need not name its commands."""
+        return ("index",) if self.has_range(line, clause) else clause.verb.needs
+
+    def _ignores_shared_term(self, line: Line, clause: Clause) -> bool:
+        """Whether `apply` can do without a `term` that it shares with other lines."""
+        if "term" in (*line.placeholders, *clause.settings):
+            return False
+        return "command" in self.fields_of(line, clause) or self.has_range(line, clause)
 
     def is_data(self, line: Line, field: str) -> bool:
         """Whether one of a line's verbs reads a field, and not as a time or a logical clock."""
@@ -240,10 +285,24 @@ class Description:
             raise invalid_line("no line has a verb that makes an event", self.lines[-1].at)
         for line, clause in self.events:
             self._refuse_misspellings(line, clause)
-            for need in (*clause.verb.needs, *self._needs_of_others(clause)):
+            self._refuse_wrong_ranges(line, clause)
+            for need in (*self.needs_of(line, clause), *self._needs_of_others(clause)):
                 if not is_met(need, self.fields_of(line, clause)):
                     summary = f"`{clause.name}` needs the field `{need.replace('|', '` or `')}`"
                     raise invalid_line(summary, line.at, help=how_to_give(need.partition("|")[0]))
+
+    def _refuse_wrong_ranges(self, line: Line, clause: Clause) -> None:
+        calculations = self.calculations_of(line, clause)
+        for field, setting in clause.settings.items():
+            is_unused_range = is_range(setting) and field not in calculations
+            if is_unused_range and self.is_numeric(line, clause, field):
+                summary = f"`{clause.name}` takes one number as `{field}`, not a range"
+                advice = "only the `index` of `apply`, `entry` and `propose` can be a range"
+                raise invalid_line(summary, line.at, help=advice)
+        has_entries = clause.verb.has_entry and self.has_range(line, clause)
+        if has_entries and "command" in self.fields_of(line, clause):
+            summary = "a range of entries cannot share one `command`"
+            raise invalid_line(summary, line.at, help="write {} in place of {command}")
 
     def _needs_of_others(self, clause: Clause) -> Iterator[str]:
         """Yields the `INSTANCES` that other lines give. A response takes its key from its call."""
@@ -284,7 +343,9 @@ def how_to_give(field: str) -> str:
     """Says how to supply a field."""
     counted = f"; {field}={{#}} counts the matches" if field in ("index", "txn") else ""
     scope = ""
-    if field in OWN_STATE:
+    if field == "command":
+        scope = "\na line for a whole batch needs only its range: index={first}..{last}"
+    elif field in OWN_STATE:
         scope = "\na header with {process} gives it only to the lines of that process"
     return (
         f"mark it as {{{field}}} in the template, or add {field}=VALUE or {field}={{COLUMN}} after "
