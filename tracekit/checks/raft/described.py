@@ -245,7 +245,9 @@ class DescribedLogs:
         appends = self._writes.at[self._is_by_creator & (self._writes.agrees > 0)]
         is_extended = isin(following, appends)
         is_extended &= self._leads_alone(rebuilt.candidate, rebuilt.term, raft.term[following])
-        return logs.states_end[at] | is_requested | (is_extended & self._is_copied(following))
+        return (
+            logs.coverage.states_end[at] | is_requested | (is_extended & self._is_copied(following))
+        )
 
     def _leads_alone(self, server: Int64, first: Int64, last: Int64) -> Bool:
         """Whether no other server led any of the terms from `first` to `last`."""

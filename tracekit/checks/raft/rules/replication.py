@@ -11,6 +11,11 @@ from tracekit.base.arrays import Bool, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, count, listed
 from tracekit.checks.raft.logs import SHORT, Changes, Commits, Entries
+from tracekit.checks.raft.logs.replicas import (
+    add_acknowledgements,
+    add_removed_entries,
+    stored_before,
+)
 from tracekit.checks.raft.observed import (
     ENTRIES_ACKNOWLEDGED,
     OBSERVED,
@@ -464,13 +469,13 @@ def _describe_too_few_replicas(
 def _find_replicas(raft: Raft, past: Past) -> Answers:
     """Shape (commits, names): who had stored the entry in the past of each commit."""
     commits = raft.logs.commits
-    stored = raft.logs.stored_before(commits, past)
+    stored = stored_before(raft.logs, commits, past)
 
     # Look for further evidence only where a quorum is still lacking.
     lacks_quorum = raft.voters.quorum(commits.at, stored) != YES
-    raft.logs.add_removed_entries(stored, commits, lacks_quorum, past)
+    add_removed_entries(raft.logs, stored, commits, lacks_quorum, past)
     lacks_quorum = raft.voters.quorum(commits.at, stored) != YES
-    return raft.logs.add_acknowledgements(stored, commits, lacks_quorum)
+    return add_acknowledgements(raft.logs, stored, commits, lacks_quorum)
 
 
 def _judge_by_states(raft: Raft, stored_in_term: Answers) -> Answers:

@@ -113,7 +113,9 @@ class LogEnds:
         for field in ("voters", *LOG_FIELDS):
             handover.keep(handover.latest(raft.present(f"raft.{field}")))
 
-        handover.keep(handover.latest(np.minimum(*logs.ends) >= 0), handover.latest(voters))
+        handover.keep(
+            handover.latest(np.minimum(*logs.coverage.ends) >= 0), handover.latest(voters)
+        )
         outside = ~tail
         outside[island] = False
         handover.blank |= {f"raft.{field}": outside for field in LOG_FIELDS}
@@ -263,7 +265,7 @@ class LogEnds:
         writes_entries = logs.spans[:, LOG_FROM] >= 1
         last_index = np.where(is_snapshot, logs.spans[:, SNAPSHOT], self.end[at])
         last_term = np.where(
-            is_snapshot, self.raft.numbers("raft.snapshot_term")[at], logs.ends[1][at]
+            is_snapshot, self.raft.numbers("raft.snapshot_term")[at], logs.coverage.ends[1][at]
         )
 
         floor = logs.floor[at]

@@ -1,0 +1,199 @@
+"""Which entries each server knew to be committed, and when."""
+
+from __future__ import annotations
+
+from functools import cached_property
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, isin
+from tracekit.base.immutable import immutable
+from tracekit.checks.raft.logs.trust import TrustedLogs
+from tracekit.checks.raft.observed import PastOfSteps
+from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, Applied, Leaders
+from tracekit.checks.rules.facts import Facts
+from tracekit.checks.rules.past import Past
+from tracekit.kernels.raft import (
+    DEPTH,
+    DIGEST,
+    HEADS,
+)
+from tracekit.trace.schema import Kind
+
+
+@immutable
+class Committed(Facts):
+    """Events at which a process learned that more of its log, or a different log, is committed.
+
+    Attributes
+    ----------
+    entry: the last committed entry.
+    floor: the first recorded index of that log.
+    since: the first index that was not known to be committed before.
+    term: the highest term that the process may have reached.
+    """
+
+    group: Int64
+    entry: Int64
+    floor: Int64
+    since: Int64
+    term: Int64
+
+
+@immutable
+class Commits(Facts):
+    """Events at which a leader raises its commit index by counting replicas.
+
+    What it may have learned before it won the election is not included. An entry of its own term
+    cannot be that.
+
+    Attributes
+    ----------
+    entry: the entry at the new commit index; see `Logs.entries`.
+    """
+
+    index: Int64
+    term: Int64
+    entry: Int64
+
+
+class Logs(TrustedLogs):
+    """The logs of all servers, with their committed parts."""
+
+    @property
+    def reached(self) -> Int64:
+        """The highest term that the process may have reached, given what it received and stored."""
+        return np.maximum(self.raft.highest_seen, self.last_term)
+
+    @cached_property
+    def commits(self) -> Commits:
+        """See `Commits`."""
+        raft = self.raft
+        before = raft.before(raft.commit)
+        firsts = np.flatnonzero((before < 0) & raft.named("raft.commit") & raft.leads)
+        if len(firsts):
+            is_own = self.term_of(self.entries(firsts, raft.commit[firsts])) == raft.term[firsts]
+            before[firsts[is_own | raft.records_learned_commits[firsts]]] = 0
+        at = np.flatnonzero(
+            raft.leads & (self.last_term <= raft.term) & (before >= 0) & (raft.commit > before)
+        )
+        rises = Commits(at, raft.commit[at], raft.term[at], self.entries(at, raft.commit[at]))
+        return rises[
+            self.still_leads[at] | ((rises.entry > 0) & (self.term_of(rises.entry) == rises.term))
+        ]
+
+    @cached_property
+    def committed(self) -> Committed:
+        """See `Committed`."""
+        raft = self.raft
+        log, floor, replaced = self._logs_at_commit()
+
+        # Keep the events at which the committed part of the log changes.
+        committed_to = np.minimum(raft.commit, self.index_of(log))
+        committed_before = raft.before(committed_to)
+        log_changed = log != raft.before(log)
+        in_recorded_log = (committed_to >= floor) & (committed_to > 0)
+        at = np.flatnonzero(in_recorded_log & ((committed_to != committed_before) | log_changed))
+        entry = np.empty(len(at), np.int64)
+        self.loops.entries_at(self.nodes, log[at], floor[at], committed_to[at], entry)
+
+        # An entry that replaces a committed one is newly committed too.
+        kept_to = np.where(log_changed & (replaced > 0), replaced - 1, committed_before)
+        since = np.maximum(np.minimum(committed_before, kept_to) + 1, floor)
+        commits = Committed(at, raft.sections.of(at), entry, floor[at], since[at], self.reached[at])
+        return commits[entry > 0]
+
+    def _logs_at_commit(self) -> tuple[Int64, Int64, Int64]:
+        """By position, the log that the commit index refers to.
+
+        Returns its `log`, its `floor`, and `Changes.replaced` of the change that led to it.
+        """
+        raft = self.raft
+        log = self.log
+        floor = self.floor
+        replaced = np.zeros(len(log), raft.narrow)
+        replaced[self.changes.at] = self.changes.replaced
+
+        # What is committed may be the snapshot, not the entries that it replaced.
+        if self.coverage.unrecorded_installs.any():
+            restated = ~self.coverage.stale | (raft.numbers("raft.log_from") >= 1)
+            switches = self.coverage.unrecorded_installs | restated
+            after_install = raft.carry_forward((~restated).astype(np.int64), switches) > 0
+            log = np.where(after_install, -1, log)
+
+        if self.lag:
+            next_change = np.append(self.changes.at, -1)[np.cumsum(self.changed)]
+            has_next = (next_change >= 0) & (raft.process[next_change] == raft.process)
+            log = np.where(has_next, log[next_change], -1)
+            floor = floor[next_change]
+            replaced = replaced[next_change]
+        return log, floor, replaced
+
+    @cached_property
+    def committed_entries(self) -> Applied:
+        """Each entry, at the event where a process learned that it is committed."""
+        known = self.committed
+        room = np.maximum(self.nodes[known.entry, DEPTH] - known.since + 1, 0)
+        pairs = np.empty((int(room.sum()), 2), np.int64)
+        filled = self.loops.newest_entries(self.nodes, known.entry, known.since, pairs)
+        which, entry = pairs[:filled].T
+        index = self.nodes[entry, DEPTH]
+        command = self.nodes[entry, DIGEST]
+        facts = Applied(
+            known.at[which], known.group[which], index, self.term_of(entry), command, entry
+        )
+        return self.raft.in_file_order(facts)
+
+    def heads(self) -> Committed:
+        """The committed logs that are not a prefix of another."""
+        known = self.committed
+        heads = np.empty((len(known) + HEADS, 2), np.int64)
+        count = self.loops.committed_heads(
+            self.nodes, np.stack([known.entry, known.floor, known.group], axis=1), heads
+        )
+        firsts = known[isin(known.entry, heads[:count, 0])].first("entry")
+        return firsts[np.searchsorted(firsts.entry, heads[:count, 0])]
+
+    def first_missing(self, leaders: Leaders, known: Committed) -> tuple[Int64, Int64, bool]:
+        """Compares each leader's first log with what was committed in lower terms.
+
+        Sort both by group and term.
+
+        Returns the lowest index that each leader lacks (0 if none), a committed log that has it,
+        and whether more logs diverged than could be followed.
+        """
+        out = np.zeros((len(leaders), 2), np.int64)
+        full = self.loops.incomplete_leaders(
+            self.nodes,
+            np.stack([known.entry, known.floor, known.term, known.group], axis=1),
+            np.stack(
+                [self.log[leaders.at], self.floor[leaders.at], leaders.term, leaders.group], axis=1
+            ),
+            np.empty((HEADS, 2), np.int64),
+            out,
+        )
+        return out[:, 0], out[:, 1], bool(full)
+
+    @cached_property
+    def past(self) -> Past:
+        """The order of events, for rules about replicated entries."""
+        messages = self.raft.kind(Kind.SEND, Kind.RECEIVE)
+        length = self.last_index
+        elections = self.raft.named(
+            *(name for name in MESSAGES if not name.startswith(CARRY_ENTRIES))
+        )
+        copied = (
+            (length > np.maximum(self.raft.before(length), 0))
+            & ~self.raft.leads
+            & ~self.raft.named("raft.init")
+        )
+        having = self.raft.sections.having
+        unrecorded = self.raft.sections.agree(
+            having(messages) & ~having(messages & ~elections) & having(copied)
+        )
+        return PastOfSteps(
+            self.raft,
+            self.raft.members,
+            {name: f"{name}_response" for name in CARRY_ENTRIES},
+            requests_unrecorded=unrecorded,
+        )

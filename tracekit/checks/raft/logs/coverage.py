@@ -1,0 +1,105 @@
+"""What a recording shows of each log, and where changes may be missing from it."""
+
+from __future__ import annotations
+
+from functools import cached_property
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.checks.raft.state import CARRY_ENTRIES, ServerStates
+from tracekit.trace.packed import Packed, expanded, in_runs
+from tracekit.trace.schema import Kind
+
+MAX_INDEX = 1 << 60
+"""Larger indexes are a recorder's mistake. They are clamped to this one, which makes the whole log
+unknown."""
+
+
+class Coverage:
+    """What is known about the logs before they are rebuilt."""
+
+    def __init__(self, raft: ServerStates) -> None:
+        self.raft = raft
+
+    @property
+    def ends(self) -> tuple[Int64, Int64]:
+        """The last entry's index and term, where an event records them or requests votes, or -1."""
+        return expanded(self._ends[0]), expanded(self._ends[1])
+
+    @property
+    def states_end(self) -> Bool:
+        """Which events say themselves how the log ends."""
+        return np.minimum(*self.ends) >= 0
+
+    @cached_property
+    def _ends(self) -> tuple[Int64 | Packed, Int64 | Packed]:
+        raft = self.raft
+        asks = raft.named("raft.request_vote", "raft.pre_vote") & raft.kind(Kind.SEND)
+        index, term = (cap(raft.numbers(f"raft.last_{what}")) for what in ("index", "term"))
+        says, stated_term = (raft.numbers(f"raft.message_{what}") for what in ("index", "log_term"))
+        asks &= (index < 0) & (says >= 0)
+        if raft.trace.run.is_described:  # A thread may print a request after the log has changed.
+            asks[:] = False
+        return in_runs(np.where(asks, says, index)), in_runs(np.where(asks, stated_term, term))
+
+    @cached_property
+    def receipts_unrecorded_from(self) -> Int64:
+        """Shape (names,): the position from which a process may have unrecorded entry receipts."""
+        if self.raft.trace.run.is_described:  # Entries have lines of their own.
+            return np.full(len(self.raft.names), len(self.raft.rows) + 1)
+        return np.minimum(
+            *(
+                self.raft.assumed_whole.receipts_unrecorded_from(name, f"{name}_response")
+                for name in CARRY_ENTRIES
+            )
+        )
+
+    @cached_property
+    def unrecorded_installs(self) -> Bool:
+        """Receipts of snapshots at processes that never record a snapshot's effect on their log."""
+        raft = self.raft
+        installs = raft.named("raft.install_snapshot") & raft.kind(Kind.RECEIVE)
+        records = raft.records_in_run(lambda view: view.numbers("raft.snapshot_index") >= 1)
+        unrecorded: Bool = installs & ~records[raft.process]
+        return unrecorded
+
+    @cached_property
+    def stale(self) -> Bool:
+        """By position, whether unrecorded entries may have arrived since the whole log was stated.
+
+        A process receives no entries while it campaigns within one term.
+        """
+        raft = self.raft
+        position = np.arange(len(self.raft.rows), dtype=self.raft.narrow)
+        campaigns = (
+            raft.campaigns
+            & (raft.before(raft.campaigns) == 1)
+            & (raft.term == raft.before(raft.term))
+        )
+        exposed = (position >= self.receipts_unrecorded_from[raft.process]) & ~campaigns
+        exposed |= self.unrecorded_installs
+        whole = self.states_end | (raft.numbers("raft.log_from") == 1)
+        last, known = (
+            np.maximum.accumulate(np.where(which, position, -1)) for which in (exposed, whole)
+        )
+        stale: Bool = (last > known) & (last >= raft.begin)
+        return stale
+
+    @cached_property
+    def records(self) -> Bool:
+        """By position, whether the process records log changes.
+
+        Only then does a lack of them mean anything.
+        """
+        raft = self.raft
+        records = raft.records_in_run(lambda view: view.numbers("raft.log_from") >= 1)
+        if raft.trace.run.is_described and records.any():  # Templates apply to all servers.
+            records = raft.assumed_whole.intact
+        return records[raft.process]
+
+
+def cap(numbers: Int64) -> Int64:
+    """Limits indexes or terms to `MAX_INDEX`, in place."""
+    numbers[numbers > MAX_INDEX] = min(MAX_INDEX, np.iinfo(numbers.dtype).max)
+    return numbers

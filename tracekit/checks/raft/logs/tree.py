@@ -1,0 +1,261 @@
+"""Rebuilds every server's log after every event from the recorded changes.
+
+All logs share one tree of entries. A log is the path from the root to its last entry.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
+from tracekit.base.immutable import immutable
+from tracekit.checks.raft.logs.changes import read_changes
+from tracekit.checks.raft.logs.coverage import Coverage
+from tracekit.checks.raft.rewrites import find_step_ends
+from tracekit.checks.raft.state import ServerStates
+from tracekit.checks.rules.facts import Facts
+from tracekit.kernels.engine import kernels
+from tracekit.kernels.raft import (
+    AGREES,
+    ANY,
+    CHANGE,
+    DEPTH,
+    DIGEST,
+    ENTRIES,
+    FLOOR,
+    LAST_TERM,
+    LOG,
+    LOG_FROM,
+    PARENT,
+    REPLACED,
+    ROOT,
+    SNAPSHOT,
+    SNAPSHOT_TERM,
+    TAKEN_FOR,
+    TERM,
+)
+from tracekit.trace.columns import Column
+from tracekit.trace.packed import Expanding, in_runs
+
+SHORT = -2
+"""Returned instead of an entry if the log ends before the index."""
+
+
+@immutable
+class Changes(Facts):
+    """Events at which a log changed.
+
+    Attributes
+    ----------
+    listed: how many entries the event lists.
+    replaced: the lowest index at which an entry was removed or replaced; 0 if none was.
+    agrees: whether the log before the change was as rebuilt: 1 for yes, -1 for no, 0 for maybe.
+    until: where the change is complete. A truncation includes the appends that directly follow it.
+    """
+
+    listed: Int64
+    replaced: Int64
+    agrees: Int64
+    until: Int64
+
+
+@immutable
+class Entries(Facts):
+    """Every entry that some log held, at the event that first wrote it.
+
+    Attributes
+    ----------
+    previous_term: the term of the preceding entry; 0 for the first entry.
+    inner: whether the same event also wrote the preceding entry.
+    """
+
+    group: Int64
+    entry: Int64
+    index: Int64
+    term: Int64
+    command: Int64
+    previous_term: Int64
+    inner: Bool
+
+
+class EntryTree:
+    """The logs of all servers.
+
+    An entry is a node of the tree in ``kernels/raft.py``, or -1 if it is not recorded.
+
+    Attributes
+    ----------
+    changes: the events at which logs changed.
+    spans: each change in the form that the kernel reads.
+    configurations: for each listed entry, the code of its raft.entry_configurations; -1 if it has
+        none.
+    log: by position, the last entry of the log; 0 if it is empty.
+    floor: by position, the first index of the log that is recorded.
+    """
+
+    log: Expanding[Int64] = Expanding()
+    floor: Expanding[Int64] = Expanding()
+
+    def __init__(self, raft: ServerStates) -> None:
+        self.raft = raft
+        self.coverage = Coverage(raft)
+        self.loops = kernels("raft", work=raft.sections.work)
+        at, self.spans, entries, self.configurations = read_changes(self.coverage)
+        self.nodes, states = self._build_tree(at, self.spans, entries)
+        self._indexes = np.append(self.nodes[:, DEPTH], -1).astype(raft.narrow)
+        self._terms = np.append(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)
+        log = np.full(len(raft.rows), -1, raft.narrow)
+        floor = np.ones(len(raft.rows), raft.narrow)
+        self.changed = np.zeros(len(raft.rows), np.bool_)
+        self.changed[at] = True
+        log[at] = states[:, LOG]
+        floor[at] = states[:, FLOOR]
+        self.log, self.floor = (
+            in_runs(raft.carry_forward(part, self.changed)) for part in (log, floor)
+        )
+        self.changes = self._summarize_changes(at, states)
+
+    # Entries
+
+    def entries(self, at: Any, index: Any) -> Int64:
+        """The entry at each index of the log after each event; `SHORT` if the log ends earlier."""
+        at, index = np.broadcast_arrays(np.atleast_1d(at), np.atleast_1d(index).astype(np.int64))
+        out = np.empty(len(at), np.int64)
+        self.loops.entries_at(self.nodes, self.log[at], self.floor[at], index.copy(), out)
+        return out
+
+    def index_of(self, entries: Int64) -> Int64:
+        """The indexes of entries; 0 for an empty log, -1 if unknown."""
+        return self._indexes[np.maximum(entries, -1)]
+
+    def term_of(self, entries: Int64) -> Int64:
+        """The terms of entries; -1 if unknown."""
+        return self._terms[np.maximum(entries, -1)]
+
+    def writer(self, entry: Any) -> Any:
+        """The position of the change that first wrote an entry."""
+        return self.changes.at[self.nodes[entry, CHANGE]]
+
+    def stored(self, entry: int, process: int | None = None) -> list[int]:
+        """Where each process, or just one, first stored the entry.
+
+        O(changes), so use it only for witnesses.
+        """
+        if entry < 0:
+            return []
+        index = self.nodes[entry, DEPTH]
+        term = self.nodes[entry, TERM]
+        at = self.changes.at[self.term_of(self.entries(self.changes.at, index)) == term]
+        holders, first = np.unique(self.raft.process[at], return_index=True)
+        return [int(p) for p in at[first if process is None else first[holders == process]]]
+
+    def rewritten(self, at: int, index: int) -> tuple[int, str, str]:
+        """What a change did at an index.
+
+        The result is the old entry (-1 if unknown), its description, and that of the new entry.
+
+        The last is empty if the entry was removed.
+        """
+        until = self.changes.until[np.searchsorted(self.changes.at, at)]
+        old, new = self.entries([at - 1, until], index).tolist()
+        return (
+            old,
+            self.text(old) if old >= 0 else f"entry {index}",
+            self.text(new) if new >= 0 else "",
+        )
+
+    def ancestor(self, entry: int, index: int) -> int:
+        """The entry at a lower index of the same log."""
+        return int(kernels("raft", work=0).ancestor(self.nodes, entry, index))
+
+    def text(self, entry: int | np.integer[Any]) -> str:
+        """Describes an entry: ``entry 2 of term 2``."""
+        term = int(self.nodes[entry, TERM])
+        return f"entry {int(self.nodes[entry, DEPTH])} of " + (
+            f"term {term}" if term >= 0 else "an unknown term"
+        )
+
+    def digest(self, entry: int | np.integer[Any]) -> str | None:
+        """The digest of an entry's command, or None if it is not recorded."""
+        column = self.raft.trace.lists("raft.entry_digests")
+        code = int(self.nodes[entry, DIGEST])
+        if code >= 0 and column and isinstance(column.items, Column):
+            return column.items.text(code)
+        return None
+
+    @cached_property
+    def all(self) -> Entries:
+        """Every entry that any log ever had."""
+        parent, index, term = (self.nodes[:, part] for part in (PARENT, DEPTH, TERM))
+        previous_term = np.where(parent == ROOT, np.where(index == 1, 0, -1), self.term_of(parent))
+        entry = np.flatnonzero((term >= 0) & (index > 0))
+        command = self.nodes[:, DIGEST]
+        inner = self.spans[self.nodes[entry, CHANGE], LOG_FROM] < index[entry]
+        at = self.writer(entry)
+        return Entries(
+            at,
+            self.raft.sections.of(at),
+            entry,
+            index[entry],
+            term[entry],
+            command[entry],
+            previous_term[entry],
+            inner,
+        )
+
+    # Building the tree
+
+    def _summarize_changes(self, at: Int64, states: Int64) -> Changes:
+        """See `Changes`."""
+        listed = self.spans[:, ENTRIES]
+        replaced = states[:, REPLACED].copy()
+        agrees = states[:, AGREES].copy()
+        cuts = np.flatnonzero((replaced > 0) & (listed == 0) & (self.spans[:, SNAPSHOT] < 0))
+        if not len(cuts):
+            return Changes(at, listed, replaced, agrees, at)
+
+        until = at.copy()
+        until[cuts] = find_step_ends(self.raft, at, (listed > 0) & (agrees > 0))[cuts]
+        old = self.log[at[cuts] - 1].astype(np.int64)
+        new = self.log[until[cuts]].astype(np.int64)
+        lost_from = np.empty(len(cuts), np.int64)
+        self.loops.lowest_replaced(self.nodes, old, new, replaced[cuts], lost_from)
+        replaced[cuts] = lost_from
+        return Changes(at, listed, replaced, agrees, until)
+
+    def _build_tree(self, at: Int64, changes: Int64, entries: Int64) -> tuple[Int64, Int64]:
+        """Builds the nodes, and the state after each change.
+
+        If two entries share an index and a term, a log that is only known to end there could be
+        either. It is then matched with neither, and the tree is built again.
+        """
+        capacity = 1 + len(entries) + 3 * len(changes)
+        nodes = np.empty((capacity, 7), np.int64)
+        states = np.empty((len(changes), 5), np.int64)
+        starts = np.append(np.flatnonzero(np.diff(self.raft.process[at], prepend=-1)), len(at))
+        groups = _divide_by_group(np.searchsorted(at, self.raft.sections.bounds), starts, changes)
+        while True:
+            table = np.full(groups[-1, 1], -1)
+            count = self.loops.log_tree(
+                groups, starts, changes, entries, nodes, table, np.full_like(table, -1), states
+            )
+            taken = np.flatnonzero(states[:, TAKEN_FOR] >= 0)
+            if not len(taken):
+                return nodes[:count].copy(), states
+            group = self.raft.sections.of(at[nodes[:count, CHANGE]])
+            alike = factorize(combine_codes(group, nodes[:count, DEPTH], nodes[:count, TERM]))[1]
+            several = taken[np.bincount(alike)[alike[states[taken, TAKEN_FOR]]] > 1]
+            if not len(several):
+                return nodes[:count].copy(), states
+            changes[several, SNAPSHOT_TERM] = ANY
+            changes[several, LAST_TERM] = ANY
+
+
+def _divide_by_group(bounds: Int64, starts: Int64, changes: Int64) -> Int64:
+    """The `groups` that ``log_tree`` takes. `bounds` says where each group's changes begin."""
+    most_nodes = 1 + np.diff(np.append(0, np.cumsum(changes[:, ENTRIES] + 3))[bounds])
+    slots = [1 << (2 * nodes).bit_length() for nodes in most_nodes.tolist()]
+    return np.stack([np.searchsorted(starts, bounds), np.cumsum([0, *slots])], axis=1)

@@ -1,0 +1,170 @@
+"""How far the rebuilt logs can be trusted, and where each of them ends."""
+
+from __future__ import annotations
+
+from functools import cached_property
+
+import numpy as np
+
+from tracekit.base.arrays import Bool, Int64
+from tracekit.base.statements import Assumed, Statement
+from tracekit.checks.raft.logs.tree import Changes, EntryTree
+from tracekit.checks.raft.state import CARRY_ENTRIES
+from tracekit.trace.packed import packed_property
+from tracekit.trace.schema import Kind
+
+
+class TrustedLogs(EntryTree):
+    """The rebuilt logs, compared with what other events say about them."""
+
+    @cached_property
+    def _next_confirmation(self) -> Int64:
+        """By position, whether the next event that mentions the log confirms it as rebuilt.
+
+        The value is 1 for yes, -1 for no, and 0 if it does not say.
+
+        An event refutes the log itself if it commits or applies entries that the rebuilt log lacks.
+        """
+        raft = self.raft
+        count = len(self.log)
+        confirms = np.full(len(self.log), -2, np.int8)
+        confirms[self.coverage.ends[0] >= 0] = 1
+        confirms[self.changes.at] = self.changes.agrees
+        lacking = self.ahead | (
+            (self.log >= 0) & (raft.numbers("raft.apply_index") > self.index_of(self.log))
+        )
+
+        # Entries that arrive at an event which states the end of the stored log were not there
+        # before.
+        arriving = (
+            raft.named(*CARRY_ENTRIES) & raft.kind(Kind.RECEIVE) & (self.coverage.ends[0] >= 0)
+        )
+        confirms[lacking & ~arriving] = -1
+        following = np.where(confirms > -2, np.arange(count, dtype=raft.narrow), count)
+        at = np.full(count, count, raft.narrow)
+        at[:-1] = np.minimum.accumulate(following[:0:-1])[::-1]
+        there = np.minimum(at, count - 1)
+        confirmation = np.where(
+            (at < count) & (raft.process[there] == raft.process), confirms[there], 0
+        )
+        return np.where(
+            raft.carry_forward(lacking.astype(np.int8), lacking | self.changed) > 0,
+            -1,
+            confirmation,
+        )
+
+    @cached_property
+    def sure(self) -> Bool:
+        """By position, whether the log was as rebuilt.
+
+        Only then does a missing entry mean anything.
+        """
+        sure: Bool = (self._next_confirmation > 0) | (
+            (self._next_confirmation == 0) & self.coverage.records & ~self.coverage.stale
+        )
+        return sure
+
+    @cached_property
+    def settled(self) -> Bool:
+        """By position, whether the log also stayed as rebuilt until the process's next event.
+
+        If there is no next event, it must have stayed so until the process's end.
+        """
+        may_omit_receipts = self.coverage.receipts_unrecorded_from <= len(self.log)
+        may_go_on = may_omit_receipts | self.raft.assumed_whole.may_end_early
+        is_last = np.append(self.raft.first[1:], True)
+        stale = np.where(
+            is_last, may_go_on[self.raft.process], np.append(self.coverage.stale[1:], True)
+        )
+        settled: Bool = (self._next_confirmation > 0) | (
+            (self._next_confirmation == 0) & self.coverage.records & ~stale
+        )
+        return settled
+
+    def is_refuted(self, at: Int64) -> Bool:
+        """Whether an event refutes the rebuilt log, although its process records changes."""
+        refuted: Bool = (self._next_confirmation[at] < 0) & self.coverage.records[at]
+        return refuted
+
+    def kept(self, at: Int64) -> Bool:
+        """Whether the log was as rebuilt both before and after each of these changes."""
+        return self.sure[at - 1] & self.sure[at]
+
+    def may_be_unfinished(self, changes: Changes) -> Bool:
+        """Which truncations may have further appends beyond the end of their server's log."""
+        raft = self.raft
+        policy = raft.assumed_whole
+        server = raft.process[changes.at]
+        is_cut = policy.may_end_early[server] | raft.trace.has_other_parts
+
+        # Where servers are seen to put back what they remove, a log may well end in between.
+        is_restored = (self.changes.until > self.changes.at) & (self.changes.replaced == 0)
+        is_cut |= raft.sections.having(self.changes.at[is_restored])[raft.sections.of(changes.at)]
+
+        is_part_of_step = raft.kind(Kind.INTERNAL) & ~raft.flags("raft.observed")
+        ends_log = (changes.until == policy.last[server]) & is_part_of_step[changes.until]
+        is_unfinished: Bool = (changes.listed == 0) & ends_log & is_cut
+        return is_unfinished
+
+    # The end of each log
+
+    @cached_property
+    def ends_there(self) -> Bool:
+        """By position, whether `last_index` and `last_term` can be trusted."""
+        there: Bool = self.coverage.states_end | self.changed | self.sure
+        return there
+
+    @packed_property
+    def last_index(self) -> Int64:
+        """The index of the last entry as recorded, else as rebuilt; -1 if unknown."""
+        recorded = self.coverage.ends[0]
+        known = (recorded >= 0) | self.changed
+        return self.raft.carry_forward(
+            np.where(recorded >= 0, recorded, self.index_of(self.log)), known
+        )
+
+    @packed_property
+    def last_term(self) -> Int64:
+        """The term of the last entry; 0 for an empty log, -1 if unknown."""
+        recorded = self.coverage.ends[1]
+        index = self.last_index
+        rebuilt = np.where(self.index_of(self.log) == index, self.term_of(self.log), -1)
+        known = (recorded >= 0) | self.changed | (index != self.raft.before(index))
+        return self.raft.carry_forward(
+            np.where(recorded >= 0, recorded, np.where(index == 0, 0, rebuilt)), known
+        )
+
+    @cached_property
+    def still_leads(self) -> Bool:
+        """Like `ServerStates.still_leads`, but also uses the logs.
+
+        It is false where an entry of a later term shows that the leader had stepped down.
+        """
+        return self.raft.still_leads & (self.last_term <= self.raft.term)
+
+    # Commit indexes beyond the end of a log
+
+    @cached_property
+    def ahead(self) -> Bool:
+        """Where the commit index rises past the log's end, which Raft's own state never allows."""
+        commit = self.raft.commit
+        rises = (commit > self.raft.before(commit)) & ~self.raft.restart
+        return rises & (self.log >= 0) & (commit > self.index_of(self.log))
+
+    @cached_property
+    def lag(self) -> bool:
+        """Whether log changes are recorded late, as when programs log them once they are on disk.
+
+        An entry at or below the commit index may then be an old one that the next change replaces,
+        so a commit only counts from that change on.
+        """
+        return self.raft.sections.any(self.ahead)
+
+    @property
+    def rests_on(self) -> tuple[Statement, ...]:
+        """The assumptions behind a verdict about committed entries."""
+        sentence = (
+            "commit indexes run ahead of the recorded logs, so a commit counts only from the next "
+            "log change"
+        )
+        return (Statement(Assumed.CONVENTION, sentence),) if self.lag else ()
