@@ -1,6 +1,7 @@
 """On a correct run of Raft, no subset of the true templates gives a violation."""
 
 import random
+import re
 from itertools import count
 
 import pytest
@@ -65,3 +66,32 @@ def test_the_first_finding_is_the_cause(bug, tmp_path):
     run = next(run for run in runs if run.bites > 1)
     result = analyze(tmp_path, {"run": run.lines}, SHORT)
     assert result.violations[0].check == BUGS[bug]
+
+
+def lower(text, before):
+    """Subtracts 1 from each number that follows the pattern `before`."""
+    return re.sub(rf"({before})(\d+)", lambda found: f"{found[1]}{int(found[2]) - 1}", text)
+
+
+@pytest.mark.sweep(quick=5, slow=40)
+@pytest.mark.parametrize("seed", range(200))
+def test_a_log_that_counts_from_0_gets_the_same_findings_in_its_own_numbers(seed, tmp_path):
+    draw = random.Random(seed)
+    bug = ["", *BUGS][seed % 5]
+    habits = [habit for habit in HABITS if draw.random() < 0.35 and not bug]
+    lines = Cluster(seed, habits=habits, bug=bug).lines
+
+    def judge(lines):
+        logs = {"run": lines} if seed % 3 else by_server(lines)
+        result = analyze(tmp_path, logs, LINES, complete=bool(seed % 2))
+        found = [one for check in result.checks for one in check.violations]
+        texts = [f"{one.summary} {one.damage}" for one in found]
+        texts += [event.text for one in found for event in one.events]
+        return {check.check: check.verdict for check in result.checks}, texts
+
+    verdicts, texts = judge(lines)
+    indexes = "entry |index |up to |entries from |applies command "
+    expected = [
+        lower(text, indexes).replace("ends with entry -1 of term 0", "is empty") for text in texts
+    ]
+    assert judge([lower(line, "#|with |behind |only ") for line in lines]) == (verdicts, expected)

@@ -119,6 +119,17 @@ def _removed_entry(cause: Facts, effect: Facts) -> Link:
     return Link.IF_EARLIER if effect["index"] >= cause["index"] else Link.NONE
 
 
+def _stale_commit(cause: Facts, effect: Facts) -> Link:
+    committer = effect.get("committed_by", effect.get("process"))
+    is_same = cause.get("follower") == committer and cause["index"] == effect["index"]
+    return Link.DIRECT if is_same else Link.NONE
+
+
+def _lost_entry(cause: Facts, effect: Facts) -> Link:
+    """An entry that only a follower took to be committed is rightly lost."""
+    return Link.NONE if _stale_commit(effect, cause) else _removed_entry(cause, effect)
+
+
 LOSSES = ("leader-completeness", "commit-stability", "state-machine-safety")
 """The rules of Raft that the loss of a committed entry breaks."""
 RAFT: Mapping[str, Mapping[str, Callable[[Facts, Facts], Link]]] = {
@@ -137,8 +148,11 @@ RAFT: Mapping[str, Mapping[str, Callable[[Facts, Facts], Link]]] = {
     "truncate-on-conflict": dict.fromkeys(("commit-quorum", *LOSSES), _removed_entry),
     "snapshot-safety": dict.fromkeys(("commit-index-monotonic", *LOSSES), _any),
     "log-matching": {"state-machine-safety": _any},
-    "leader-completeness": dict.fromkeys(LOSSES, _removed_entry),
-    "commit-stability": {"commit-index-monotonic": _any, **dict.fromkeys(LOSSES, _removed_entry)},
+    "leader-completeness": dict.fromkeys(LOSSES, _lost_entry),
+    "commit-stability": {"commit-index-monotonic": _any, **dict.fromkeys(LOSSES, _lost_entry)},
+    "state-machine-safety": dict.fromkeys(
+        ("leader-completeness", "commit-stability"), _stale_commit
+    ),
 }
 """For each rule of Raft, the rules whose proofs rest on it, and when two violations concern the
 same thing."""

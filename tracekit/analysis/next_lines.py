@@ -36,6 +36,8 @@ def advise_next_lines(result: CheckResult, trace: Trace) -> CheckResult:
     """Adds the missing sorts of line to a violated guarantee whose cause is not known."""
     if result.verdict is not Verdict.VIOLATED or result.consequence_of:
         return result
+    if any("follower" in violation.facts for violation in result.violations[:1]):
+        return result  # The commit of a stale entry is the cause itself.
     described = _described_verbs(trace)
     missing = [verb for verb in DEEPER_VERBS.get(result.check, ()) if verb not in described]
     return replace(result, next_lines=tuple(LINES[verb] for verb in missing[:MAX_NAMED]))

@@ -24,6 +24,21 @@ from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, late
 BY_POSITION = "member-at-index-"
 """Begins a `raft.vote` that gives only the candidate's position in the configuration."""
 
+COUNTS_FROM_ZERO = "tracekit.raft_counts_from_zero"
+"""A key of `Run.other`. If it is true, the first entry has index 0 in all `INDEXES`, and -1 means
+no entry. The trace keeps those numbers, and findings use them."""
+INDEXES = (
+    "raft.commit",
+    "raft.last_index",
+    "raft.log_from",
+    "raft.log_known_from",
+    "raft.snapshot_index",
+    "raft.apply_index",
+    "raft.message_index",
+    "raft.message_commit",
+)
+"""The fields that hold the index of an entry."""
+
 FIELDS = (
     Field("raft.term", Type.INT, "Current term after the event."),
     Field(
@@ -249,7 +264,7 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
     ):
         empty = (
             name == "raft.init"
-            and fields["raft.log_from"] == 1
+            and fields["raft.log_from"] in (0, 1)
             and not fields.get("raft.entry_terms")
         )
         words.append("its log is empty" if empty else _log_change(fields))
@@ -350,7 +365,9 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
         if f.get("raft.message_reject")
         else "acknowledgment" + _mention("up to", f.get("raft.message_index")),
     ),
-    "raft.propose": lambda f: _log_change(f, "appends") if f.get("raft.log_from") else "appends",
+    "raft.propose": lambda f: (
+        _log_change(f, "appends") if f.get("raft.log_from") is not None else "appends"
+    ),
     "raft.commit": lambda f: f"commits up to {f.get('raft.commit', '?')}",
     "raft.apply": lambda f: (
         f"applies entry {f.get('raft.apply_index', '?')}, term {f.get('raft.apply_term', '?')}"

@@ -87,7 +87,11 @@ EVIDENCE: Evidence = {
     "raft.leader-quorum": ("leader", "vote|grant-vote", MORE),
     "raft.term-monotonic": ("follower|raft.term",),
     "raft.commit-index-monotonic": ("commit|raft.commit",),
-    "raft.state-machine-safety": ("raft.apply", "raft.apply_index"),
+    "raft.state-machine-safety": (
+        f"raft.apply|{_WRITES}",
+        "raft.apply_index|commit|apply",
+        "raft.apply_index?",
+    ),
     "raft.log-matching": (_WRITES, MORE),
     "raft.truncate-on-conflict": ("truncate", MORE),
     "raft.leader-append-only": (_WRITES, "leader", MORE),

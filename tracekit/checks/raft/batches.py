@@ -33,6 +33,7 @@ from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.run import LEADERS_SERVE
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
 
 T = TypeVar("T")
 
@@ -158,6 +159,8 @@ def _first_batches(execution: Execution, groups: list[Group]) -> Iterator[Batch]
     sort = combine_codes(*(having(events).astype(np.int8) for events in _sorts_of_events(trace)))
     # An empty name also stands for nobody.
     stands_alone = np.full(len(groups), "" in trace.processes)
+    # What described lines prove about entries is decided for one group at a time.
+    stands_alone |= trace.run.is_described and "raft.log_from" in trace
     if _has_order_without_ids(trace):
         stands_alone |= ~having(_has_message_id(trace))
     sort = np.where(stands_alone, -1 - np.arange(len(groups)), sort)
@@ -328,7 +331,11 @@ def _side_by_side(trace: Trace, sections: Sections) -> Trace:
         name: _in_sections(name, column, section)
         for name, column in _fields_of_rules(trace).items()
     }
-    shared = {key: value for key, value in trace.run.other.items() if key == LEADERS_SERVE}
+    shared = {
+        key: value
+        for key, value in trace.run.other.items()
+        if key in (LEADERS_SERVE, COUNTS_FROM_ZERO)
+    }
     together = replace(
         trace,
         processes=processes,

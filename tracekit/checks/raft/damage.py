@@ -32,7 +32,7 @@ def _actual_damage(raft: Raft, at: int, entry: int) -> str:
     if len(lacking):
         leads = lacking.at[0]
         return (
-            f"{raft.name(leads)} led term {lacking.term[0]} without entry {index} "
+            f"{raft.name(leads)} led term {lacking.term[0]} without entry {raft.shown(index)} "
             f"({raft.event(leads)}), so a committed entry was lost."
         )
 
@@ -40,7 +40,7 @@ def _actual_damage(raft: Raft, at: int, entry: int) -> str:
     lost = (logs.entries(cuts - 1, index) == entry) & (logs.entries(cuts, index) != entry)
     for cut in cuts[lost & (raft.term[cuts] >= raft.term[at])]:
         return (
-            f"{raft.name(cut)} removed entry {index} ({raft.event(cut)}), "
+            f"{raft.name(cut)} removed entry {raft.shown(index)} ({raft.event(cut)}), "
             "so a committed entry was lost."
         )
     return ""

@@ -54,7 +54,7 @@ def logs_at(
     servers = sorted(sorted(servers, key=lambda p: p not in involved)[:MAX_SERVERS])
     index = facts.get("index")
     last = int(logs.index_of(logs.log[list(positions)]).max(initial=0))
-    focus = int(index) if isinstance(index, int | np.integer) else last
+    focus = int(index) + raft.shift if isinstance(index, int | np.integer) else last
     if not servers or last <= 0 or focus >= MAX_INDEX:
         return None
 
@@ -71,8 +71,8 @@ def logs_at(
 
     return {
         "picture": "logs",
-        "first": first,
-        "index": None if index is None else focus,
+        "first": raft.shown(first),
+        "index": None if index is None else raft.shown(focus),
         "steps": steps,
     }
 
@@ -95,7 +95,7 @@ def _log(logs: Logs, process: int, at: int, indexes: np.ndarray[Any, Any]) -> di
             "process": name,
             "term": None,
             "leads": False,
-            "commit": 0,
+            "commit": raft.shown(0),
             "terms": [-1] * len(indexes),
         }
 
@@ -105,7 +105,7 @@ def _log(logs: Logs, process: int, at: int, indexes: np.ndarray[Any, Any]) -> di
         "process": name,
         "term": int(raft.term[at]) if raft.term[at] >= 0 else None,
         "leads": bool(raft.leads[at]),
-        "commit": max(0, int(raft.known_commit[at])),
+        "commit": raft.shown(max(0, int(raft.known_commit[at]))),
         "terms": [
             None if e == SHORT else int(t)
             for e, t in zip(entries.tolist(), terms.tolist(), strict=True)

@@ -54,6 +54,7 @@ class _Steps:
     """The events at which an index of a process changes, in the run's order."""
 
     def __init__(self, cluster: Cluster, name: str, verb: str, index: Int64) -> None:
+        assert isinstance(cluster.view, Raft)
         at = np.flatnonzero(index > 0)
         process = cluster.view.process[at]
         changes = (np.diff(index[at], prepend=0) != 0) | (np.diff(process, prepend=-1) != 0)
@@ -62,7 +63,7 @@ class _Steps:
         self.process = cluster.view.process[self.at]
         self.rows = cluster.rows[self.at]
         self.verb = verb
-        self.measure = Measure(name, self.rows, self.index)
+        self.measure = Measure(name, self.rows, self.index - cluster.view.shift)
 
     def reach(self, process: int) -> int:
         """The highest index of a process. A restart need not record it again."""
@@ -216,7 +217,7 @@ class _Log:
         at = int(self.proposals[proposal])
         index = int(self.proposed[proposal])
         leader = raft.name(at)
-        entry = f"entry {index}" if index >= 0 else "a new entry"
+        entry = f"entry {raft.shown(index)}" if index >= 0 else "a new entry"
         is_current = self.lead >= 0 and raft.term[self.lead] == raft.term[at]
         verb = "leads" if is_current else "led"
         role = f" {verb} term {raft.term[at]} and" if raft.leads[at] else ""
@@ -317,12 +318,16 @@ class _Log:
         is_everyone = len(behind) == len(self.servers) > 1
 
         last_step = int(steps.first_reaching(np.array([reach]), process)[0])
-        stands = f"has {steps.verb} up to entry {reach}" if reach else f"has {steps.verb} no entry"
+        stands = (
+            f"has {steps.verb} up to entry {raft.shown(reach)}"
+            if reach
+            else f"has {steps.verb} no entry"
+        )
         if knows:
-            contrast = f"its own commit index is {own_commit}"
+            contrast = f"its own commit index is {raft.shown(own_commit)}"
         else:
             furthest = raft.names[self.decided.process[np.argmax(self.decided.index)]]
-            contrast = f"{furthest} has {self.decided.verb} {self.committed}"
+            contrast = f"{furthest} has {self.decided.verb} {raft.shown(self.committed)}"
         notes = [(f"{name} {stands}, although {contrast}.", last_step)]
 
         restarts = rows[np.flatnonzero(raft.restart & (raft.process == process))]
@@ -343,7 +348,7 @@ class _Log:
             own_step="(?i)appl" if has_entries and steps is self.applies else "",
             is_local=not (knows or is_everyone),
             is_cut_off=self._has_lost_touch(end, is_stale_leader),
-            done_if="" if knows else rf"{INSTALLS}.*[^\w-]{self.committed}\b",
+            done_if="" if knows else rf"{INSTALLS}.*[^\w-]{raft.shown(self.committed)}\b",
         )
 
     def _has_lost_touch(self, end: int, is_stale_leader: bool) -> bool:

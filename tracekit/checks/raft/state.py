@@ -23,8 +23,10 @@ from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.packed import packed_property
+from tracekit.trace.raft_entries import first_terms
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+from tracekit.vocabulary.raft import COUNTS_FROM_ZERO, INDEXES
 
 NOBODY = NO_ROLE = -2
 """The process has certainly not voted; the recorded role does not exist in Raft."""
@@ -152,6 +154,34 @@ class ServerStates(Timeline):
         """Turns NO into MAYBE at events that another part judges, as their past is not all here."""
         deferred = self.execution.deferred
         return answers if deferred is None else unless(deferred[self.rows[at]], answers)
+
+    @property
+    def shift(self) -> int:
+        """What `numbers` adds to each index, so that the first entry is 1 as in the paper."""
+        return int(bool(self.trace.run.other.get(COUNTS_FROM_ZERO)))
+
+    def numbers(self, column: str) -> Int64:
+        """`Timeline.numbers`, with indexes that count from 1."""
+        numbers = super().numbers(column)
+        if not self.shift or column not in (*INDEXES, "smr.index"):
+            return numbers
+        if column == "raft.commit" and self._commit_starts_at_zero:
+            numbers = np.where(numbers == 0, -1, numbers)
+        shifted: Int64 = numbers + self.present(column)
+        return shifted
+
+    @cached_property
+    def _commit_starts_at_zero(self) -> bool:
+        """Whether a leader had the commit index 0 before it created entry 0, so 0 says nothing."""
+        start = super().numbers("raft.log_from")
+        has_entries = self.running_max(start) >= 0
+        early = np.flatnonzero((super().numbers("raft.commit") == 0) & ~has_entries)
+        writes = self.next_event(start >= 0, early)
+        return bool(self.named("raft.propose")[writes[writes >= 0]].any())
+
+    def shown(self, index: int | np.integer[Any]) -> int:
+        """An index as the run itself counts it. Every sentence and fact uses this."""
+        return int(index) - self.shift
 
     def integer_type(self, column: str) -> type[Any]:
         """The narrowest type that the run allows for terms, indexes and codes.
@@ -406,6 +436,10 @@ class ServerStates(Timeline):
         applies = self.shows_in_run(lambda raft: raft.numbers("raft.apply_index") >= 0)
         return int(self.sections.agree(self.count_by_section(np.flatnonzero(applies))))
 
+    def place(self, at: int) -> str:
+        """An event's file and line, or else its name."""
+        return self.trace.source(int(self.rows[at])) or self.event(at)
+
     def took_lead(self, at: int) -> list[int]:
         """Where the process that leads at `at` was first seen to lead that term."""
         is_own_term = (self.leaders.process == self.process[at]) & (
@@ -450,17 +484,23 @@ class ServerStates(Timeline):
     @cached_property
     def _unreadable(self) -> dict[str, Statement]:
         start = self.numbers("raft.log_from")
+        if self.trace.run.is_described and not self.shift:
+            start[(start == 0) & (first_terms(self.trace)[self.rows] == 0)] = -1  # A placeholder.
         reasons = {}
         for name, odd, why in (
             ("raft.role", self._role_field == NO_ROLE, f", which is not one of {', '.join(ROLES)}"),
-            ("raft.log_from", (start < 1) & (start != -1), ", but the first entry has index 1"),
+            (
+                "raft.log_from",
+                (start < 1) & (start != -1),
+                f", but the first entry has index {self.shown(1)}",
+            ),
         ):
             if odd.any():
                 at = int(np.argmax(odd))
                 sentence = f"{name} is {self.value(name, at)!r} at {self.event(at)}{why}"
                 reasons[name] = Statement(Why.FIELD_MISSING, sentence, excusable=False)
         if self.trace.run.is_described and (start == 0).any() and start.min() >= -1:
-            sentence = "the log counts from 0, and only the entries from 1 on are compared"
+            sentence = f"only the entries from {self.shown(1)} on are compared"
             reasons["raft.log_from"] = Statement(Why.FIELD_MISSING, sentence, undescribed=True)
         return reasons
 

@@ -145,7 +145,8 @@ class _Packer:
         if not self._admit("log", tree):
             return None
         return tree | {
-            "command": self._admit("the entries' commands", self._pack_values(logs.command, None))
+            "shift": logs.shift,
+            "command": self._admit("the entries' commands", self._pack_values(logs.command, None)),
         }
 
     def _pack_values(self, values: Values, places: Rows | None) -> Packed | None:

@@ -87,6 +87,7 @@ class LogTree:
     committed: the highest index that it has ever known to be committed. Unlike the commit index, it
         survives a crash.
     is_sure: 0 where the log may have changed without a record, else 1.
+    shift: what to subtract from an index to show it as the run counts it.
     """
 
     parent: Int64
@@ -98,6 +99,7 @@ class LogTree:
     floor: Series
     committed: Series
     is_sure: Series
+    shift: int
 
 
 @immutable

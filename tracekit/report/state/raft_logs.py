@@ -57,6 +57,7 @@ def find_logs(execution: Execution, keys: Keys) -> LogTree | None:
         floor=as_series(rebuilt.floor),
         committed=as_series(rebuilt.committed),
         is_sure=as_series(rebuilt.is_sure),
+        shift=Raft(execution).shift,
     )
 
 

@@ -100,11 +100,12 @@ class GlobalState:
             term = f"t{logs.term[entry]}" if logs.term[entry] >= 0 else UNKNOWN
             entry = int(logs.previous_run[entry])
             begin = max(floor, int(logs.index[entry]) + 1)
-            runs.append(f"{_format_range(begin, end)} {term}")
+            runs.append(f"{_format_range(begin - logs.shift, end - logs.shift)} {term}")
             end = begin - 1
 
         if end > 0:
-            runs.append(f"{_format_range(1, end)} {UNKNOWN if end < floor else '…'}")
+            rest = _format_range(1 - logs.shift, end - logs.shift)
+            runs.append(f"{rest} {UNKNOWN if end < floor else '…'}")
         text = ", ".join(reversed(runs)) or "empty"
         if self.read(logs.is_sure, process, key) == "1":
             return text

@@ -89,7 +89,7 @@ class Logs(TrustedLogs):
         log, floor, replaced = self._logs_at_commit()
 
         # Keep the events at which the committed part of the log changes.
-        committed_to = np.minimum(raft.commit, self.index_of(log))
+        committed_to = np.minimum(self.commit, self.index_of(log))
         committed_before = raft.before(committed_to)
         log_changed = log != raft.before(log)
         in_recorded_log = (committed_to >= floor) & (committed_to > 0)

@@ -163,7 +163,7 @@ class EntryTree:
         old, new = self.entries([at - 1, until], index).tolist()
         return (
             old,
-            self.text(old) if old >= 0 else f"entry {index}",
+            self.text(old) if old >= 0 else f"entry {self.raft.shown(index)}",
             self.text(new) if new >= 0 else "",
         )
 
@@ -174,7 +174,7 @@ class EntryTree:
     def text(self, entry: int | np.integer[Any]) -> str:
         """Describes an entry: ``entry 2 of term 2``."""
         term = int(self.nodes[entry, TERM])
-        return f"entry {int(self.nodes[entry, DEPTH])} of " + (
+        return f"entry {self.raft.shown(self.nodes[entry, DEPTH])} of " + (
             f"term {term}" if term >= 0 else "an unknown term"
         )
 

@@ -6,9 +6,11 @@ from functools import cached_property
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64
+from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.base.statements import Assumed, Statement
+from tracekit.checks.raft.logs.coverage import MAX_INDEX
 from tracekit.checks.raft.logs.tree import Changes, EntryTree
+from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.state import CARRY_ENTRIES
 from tracekit.trace.packed import packed_property
 from tracekit.trace.schema import Kind
@@ -33,6 +35,7 @@ class TrustedLogs(EntryTree):
         lacking = self.ahead | (
             (self.log >= 0) & (raft.numbers("raft.apply_index") > self.index_of(self.log))
         )
+        lacking &= ~self.is_premature
 
         # Entries that arrive at an event which states the end of the stored log were not there
         # before.
@@ -145,11 +148,52 @@ class TrustedLogs(EntryTree):
     # Commit indexes beyond the end of a log
 
     @cached_property
-    def ahead(self) -> Bool:
+    def _overshoots(self) -> Bool:
         """Where the commit index rises past the log's end, which Raft's own state never allows."""
         commit = self.raft.commit
         rises = (commit > self.raft.before(commit)) & ~self.raft.restart
         return rises & (self.log >= 0) & (commit > self.index_of(self.log))
+
+    @cached_property
+    def unfilled(self) -> Bool:
+        """Where a fully recorded server commits entries that its log lacks, then and ever after."""
+        raft = self.raft
+        unfilled = self._overshoots & (raft.flags(OBSERVED) | raft.gaps.declared_complete)
+        if not unfilled.any():
+            return unfilled
+        length = self.index_of(self.log).astype(np.int64)
+        lengths, rank = factorize(np.where(length < 0, MAX_INDEX, length))
+        floor = -raft.process * len(lengths)
+        longest_from_here = lengths[np.maximum.accumulate((floor + rank)[::-1])[::-1] - floor]
+        unfilled &= longest_from_here < raft.commit
+        return unfilled
+
+    @cached_property
+    def is_premature(self) -> Bool:
+        """By position, whether the commit index is past the end of a log that is known to be right.
+
+        It then says nothing about the entries, until the log changes.
+        """
+        raft = self.raft
+        if not self._overshoots.any():
+            return self._overshoots
+        begins = self._overshoots & raft.flags(OBSERVED)
+        # A leader has what it commits. So that, like a late entry, is a habit of the recording.
+        is_habit = self._overshoots & (~self.unfilled | raft.leads)
+        if not raft.sections.any(is_habit) and not raft.trace.has_other_parts:
+            begins |= self.unfilled
+        ends = (self.log != raft.before(self.log)) | (raft.commit != raft.before(raft.commit))
+        return raft.carry_forward(begins.astype(np.int8), ends) > 0
+
+    @property
+    def commit(self) -> Int64:
+        """By position, the commit index; -1 where it is unknown or premature."""
+        return np.where(self.is_premature, -1, self.raft.commit)
+
+    @property
+    def ahead(self) -> Bool:
+        """Where a commit shows that the log has more entries than are recorded so far."""
+        return self._overshoots & ~self.is_premature
 
     @cached_property
     def lag(self) -> bool:

@@ -38,13 +38,19 @@ OTHER_CHANGES = Statement(
 
 
 def raft_rule(
-    name: str, unit: str, *needs: str, **more: Any
+    name: str,
+    unit: str,
+    *needs: str,
+    doubts: Callable[[Raft], tuple[Statement, ...]] = lambda raft: (),
+    **more: Any,
 ) -> Callable[[Callable[[Raft], Finding]], CheckFunction]:
     """Registers a rule, which judges each Raft group on its own. See `rule` for the parameters.
 
     Its view may hold several groups, so it must follow `tracekit.checks.rules.sections`. It
     describes only one.
     A rule that judges leaders in their terms lists the role in `reads`.
+
+    doubts: finds further reasons against a pass, in the view of all groups.
     """
     needs_logs = LOG in needs or COMMIT in needs
     has_events = more.pop("applies", occurs(STATE, "raft."))
@@ -60,12 +66,22 @@ def raft_rule(
         return has_events(execution) and not never_recorded
 
     register = rule(Raft, name, unit, *needs, applies=applies, **more)
-    spans_wipes = name in ACROSS_WIPES
-    if ROLE in more.get("reads", ()):
-        return lambda judge: register(
-            in_each_group(_require_terms(judge), needs_logs, spans_wipes=spans_wipes)
-        )
-    return lambda judge: register(in_each_group(judge, needs_logs, spans_wipes=spans_wipes))
+
+    def decorate(judge: Callable[[Raft], Finding]) -> CheckFunction:
+        if ROLE in more.get("reads", ()):
+            judge = _require_terms(judge)
+        judge_groups = in_each_group(judge, needs_logs, spans_wipes=name in ACROSS_WIPES)
+
+        @wraps(judge)
+        def judge_run(whole: Raft) -> Finding:
+            finding = judge_groups(whole)
+            if len(finding.broken):
+                return finding
+            return replace(finding, reasons=(*doubts(whole), *finding.reasons))
+
+        return register(judge_run)
+
+    return decorate
 
 
 def _require_terms(judge: Callable[[Raft], Finding]) -> Callable[[Raft], Finding]:

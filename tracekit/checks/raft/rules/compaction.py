@@ -90,12 +90,12 @@ def _disputed(snapshots: Snapshots, facts: Facts, column: str) -> Bool:
 
 def _describe_step_back(raft: Raft, snapshot: Snapshots, progress: Progress) -> Violation:
     at = int(progress.at[0])
-    reached = progress.reached[0]
+    reached = raft.shown(progress.reached[0])
     if progress.applied[0]:
         label = f"applies entry {reached}"
         objection = f"although it had already applied entry {reached}"
     else:
-        label = f"commits up to {raft.commit[at]}"
+        label = f"commits up to {raft.shown(raft.commit[at])}"
         objection = f"although it had already committed entry {reached}"
     return _violation(raft, "snapshot-goes-back", snapshot, objection, [(at, label)])
 
@@ -103,10 +103,12 @@ def _describe_step_back(raft: Raft, snapshot: Snapshots, progress: Progress) -> 
 def _describe_uncommitted(raft: Raft, snapshot: Snapshots) -> Violation:
     if snapshot.taken[0]:
         commit = max(int(raft.known_commit[snapshot.at[0]]), 0)
-        objection = f"but knew only entries up to {commit} to be committed"
+        objection = f"but knew only entries up to {raft.shown(commit)} to be committed"
     else:
         index = snapshot.index[0]
-        objection = f"but no process that it had heard from knew entry {index} to be committed"
+        objection = (
+            f"but no process that it had heard from knew entry {raft.shown(index)} to be committed"
+        )
     return _violation(raft, "snapshot-of-uncommitted", snapshot, objection)
 
 
@@ -115,7 +117,7 @@ def _describe_other_term(raft: Raft, snapshot: Snapshots, claims: LastEntry) -> 
     has_other_term = (claims.term >= 0) & (claims.term != snapshot.term[0])
     rivals = claims[(claims.index == index) & has_other_term]
     at = int(rivals.at[0])
-    label = f"has entry {index} of term {rivals.term[0]}"
+    label = f"has entry {raft.shown(index)} of term {rivals.term[0]}"
     objection = f"but {raft.name(at)} {label}"
     return _violation(raft, "snapshot-contradicts-log", snapshot, objection, [(at, label)], [at])
 
@@ -125,7 +127,7 @@ def _describe_other_state(raft: Raft, snapshot: Snapshots) -> Violation:
     index = snapshot.index[0]
     has_other_state = (snapshots.state >= 0) & (snapshots.state != snapshot.state[0])
     at = int(snapshots.at[(snapshots.index == index) & has_other_state][0])
-    label = f"has a different state after entry {index}"
+    label = f"has a different state after entry {raft.shown(index)}"
     objection = f"but {raft.name(at)} {label}"
     return _violation(raft, "snapshots-differ", snapshot, objection, [(at, label)], [at])
 
@@ -144,13 +146,13 @@ def _violation(
     term = snapshot.term[0]
     server = raft.name(at)
     did, does = ("took", "takes") if snapshot.taken[0] else ("installed", "installs")
-    what = f"a snapshot up to entry {index}"
+    what = f"a snapshot up to entry {raft.shown(index)}"
     if term >= 0:
         what += f" of term {term}"
     return raft.violation(
         anomaly,
         f"{server} {did} {what}, {objection}.",
         [*evidence, (at, f"{does} {what}")],
-        facts={"process": server, "index": index, "term": term},
+        facts={"process": server, "index": raft.shown(index), "term": term},
         rivals=rivals,
     )

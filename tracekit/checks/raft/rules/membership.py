@@ -111,16 +111,16 @@ def _describe_change(
     raft: Raft, anomaly: str, change: ConfigurationEntries, old: int, previous_index: int
 ) -> Violation:
     at = int(change.at[0])
-    index = change.index[0]
+    index = raft.shown(change.index[0])
     leader = raft.name(at)
     term = raft.term[at]
-    commit = max(int(raft.commit[at]), 0)
+    commit = raft.shown(max(int(raft.commit[at]), 0))
     old_voters = raft.voters.text(old)
     new_voters = raft.voters.text(change.new[0])
 
     events = [(event, f"leads term {term}") for event in raft.took_lead(at) if event != at]
     label = f"appends entry {index}, configuration {new_voters}; commit index {commit}"
-    why_unsafe = UNSAFE_CHANGES[anomaly].format(previous_index)
+    why_unsafe = UNSAFE_CHANGES[anomaly].format(raft.shown(previous_index))
     return raft.violation(
         anomaly,
         f"{leader}, leader of term {term}, changed the voters from {old_voters} to {new_voters} "
@@ -195,7 +195,7 @@ def _describe_wrong_voters(raft: Raft, at: int, is_election: bool) -> Violation:
     server = raft.name(at)
     term = raft.term[at]
     entry = int(voters.in_log(np.array([at - 1]))[0])
-    index = int(raft.logs.index_of(np.array([max(entry, 0)]))[0])
+    index = raft.shown(raft.logs.index_of(np.array([max(entry, 0)]))[0])
     in_log = voters.text(voters.of(np.array([entry]), raft.process[[at]])[0])
     used = voters.text(voters.used[at - 1])
 
@@ -203,7 +203,7 @@ def _describe_wrong_voters(raft: Raft, at: int, is_election: bool) -> Violation:
         did = f"won the election of term {term}"
         label = f"leads with the voters {used}"
     else:
-        did = f"committed up to entry {raft.commit[at]}"
+        did = f"committed up to entry {raft.shown(raft.commit[at])}"
         label = f"commits with the voters {used}"
     if voters.late:
         objection = (

@@ -114,7 +114,7 @@ def _describe_rewrite(raft: Raft, at: int, index: int) -> Violation:
         "leader-rewrote-log",
         f"{leader} {did} its own log while it led term {term}. A leader may only append.",
         events,
-        facts={"leader": leader, "term": term, "index": index},
+        facts={"leader": leader, "term": term, "index": raft.shown(index)},
     )
 
 
@@ -191,7 +191,12 @@ def _describe_removal(raft: Raft, at: int, index: int) -> Violation:
         f"{server} removed {removed}, although it was sent no conflicting entry. "
         "A server may remove entries only on a conflict.",
         events,
-        facts={"process": server, "index": index, "removed": following + 1, "term": raft.term[at]},
+        facts={
+            "process": server,
+            "index": raft.shown(index),
+            "removed": following + 1,
+            "term": raft.term[at],
+        },
     )
 
 
@@ -235,7 +240,7 @@ def log_matching(raft: Raft) -> Finding:
 def _describe_mismatch(raft: Raft, entries: Entries) -> Violation:
     column, pair = first_difference(entries, "command", "previous_term")
     pair = raft.in_file_order(pair)
-    index = pair.index[0]
+    index = raft.shown(pair.index[0])
     term = pair.term[0]
     names = [raft.name(at) for at in pair.at]
     if column == "command":
@@ -284,7 +289,7 @@ def commit_index_monotonic(raft: Raft) -> Finding:
     examined = int(raft.sections.count(commits)[raft.sections.having(comparable)].sum())
 
     def describe(case: int) -> Violation:
-        return _describe_lower_commit(raft, at[case], old[at[case]])
+        return _describe_lower_commit(raft, at[case], raft.shown(old[at[case]]))
 
     advice = "record raft.init or raft.restart at every start"
     if raft.trace.run.is_described:
@@ -297,7 +302,7 @@ def commit_index_monotonic(raft: Raft) -> Finding:
 
 def _describe_lower_commit(raft: Raft, at: int, old: int) -> Violation:
     server = raft.name(at)
-    new = raft.commit[at]
+    new = raft.shown(raft.commit[at])
     return raft.violation(
         "commit-index-decreased",
         f"{server}'s commit index fell from {old} to {new}. "
@@ -322,7 +327,7 @@ def commit_stability(raft: Raft) -> Finding:
     """5.3: committed entries are durable."""
     logs = raft.logs
     changes = logs.changes
-    commit_before = raft.before(raft.running_max(raft.commit))[changes.at]
+    commit_before = raft.before(raft.running_max(logs.commit))[changes.at]
     if logs.lag:  # Use what was known before the previous change.
         process = raft.process[changes.at]
         commit_before = np.where(process == np.roll(process, 1), np.roll(commit_before, 1), -1)
@@ -357,9 +362,29 @@ def commit_stability(raft: Raft) -> Finding:
         OTHER_CHANGES,
         certain=too_short,
         examined=int(changes.listed[commit_before >= 0].sum()),
+        reasons=_doubt_commits_beyond_logs(raft),
         rests_on=logs.rests_on,
     )
     return raft.keep_proven(finding, prove)
+
+
+def _doubt_commits_beyond_logs(raft: Raft) -> tuple[Statement, ...]:
+    """A reason if a server commits entries that it never stores.
+
+    That proves no violation, since the server may have been stopped before it recorded them.
+    """
+    unfilled = np.flatnonzero(raft.logs.unfilled)
+    if not len(unfilled) or (raft.trace.run.is_described and raft.described.omitted_writes):
+        return ()
+    at = int(unfilled[np.argmin(raft.rows[unfilled])])
+    last = raft.logs.last_index[at]
+    end = f"ended at entry {raft.shown(last)}" if last else "was empty"
+    sentence = (
+        f"{raft.name(at)} committed up to entry {raft.shown(raft.commit[at])} ({raft.place(at)}), "
+        f"but its log {end}, and it is never seen to store the rest. Check that it limits its "
+        "commit index to its own log, and that every stored entry is recorded."
+    )
+    return (Statement(Why.AMBIGUOUS, sentence),)
 
 
 def _describe_loss(raft: Raft, at: int, index: int, commit: int) -> Violation:
@@ -370,13 +395,18 @@ def _describe_loss(raft: Raft, at: int, index: int, commit: int) -> Violation:
     committed_at = begin + np.flatnonzero(raft.commit[begin:at] >= index)[0]
     return raft.violation(
         "committed-entry-lost",
-        f"{server} {did} {old}, which it knew to be committed (commit index {commit}). "
+        f"{server} {did} {old}, which it knew to be committed (commit index {raft.shown(commit)}). "
         "Committed entries never change.",
         [
-            (committed_at, f"commits up to {raft.commit[committed_at]}"),
-            (at, f"{raft.text(at)}: entry {index} is lost"),
+            (committed_at, f"commits up to {raft.shown(raft.commit[committed_at])}"),
+            (at, f"{raft.text(at)}: entry {raft.shown(index)} is lost"),
         ],
-        facts={"process": server, "index": index, "commit": commit, "term": raft.term[at]},
+        facts={
+            "process": server,
+            "index": raft.shown(index),
+            "commit": raft.shown(commit),
+            "term": raft.term[at],
+        },
     )
 
 
@@ -440,7 +470,7 @@ def _describe_too_few_replicas(
     raft: Raft, past: Past, commit: Commits, stored: Answers
 ) -> Violation:
     at = int(commit.at[0])
-    index = commit.index[0]
+    index = raft.shown(commit.index[0])
     entry = int(commit.entry[0])
     leader = raft.name(at)
     term = raft.term[at]

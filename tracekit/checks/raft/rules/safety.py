@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
 
 import numpy as np
@@ -9,8 +11,10 @@ import numpy as np
 from tracekit.base.arrays import Bool
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, listed
+from tracekit.checks.raft.commands import Commands, applied_commands, doubt_misplaced_commands
 from tracekit.checks.raft.damage import damage_of
 from tracekit.checks.raft.logs import SHORT, Commits, Committed
+from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.rules.common import (
     COMMIT,
     ENTRIES,
@@ -26,7 +30,7 @@ from tracekit.checks.raft.votes import Candidacy, Votes, candidacies
 from tracekit.checks.rules.answers import answer
 from tracekit.checks.rules.facts import first_difference
 from tracekit.checks.rules.fields import is_recorded, missing_fields
-from tracekit.checks.rules.rule import Finding, every, one
+from tracekit.checks.rules.rule import Finding, every, one, together
 from tracekit.results import Violation
 
 
@@ -97,8 +101,8 @@ def _describe_stale_vote(raft: Raft, vote: Votes, candidacy: Candidacy, log_at: 
     term = vote.term[0]
     voter = raft.name(at)
     candidate = raft.names[vote.candidate[0]]
-    voter_last = (int(logs.last_term[log_at]), int(logs.last_index[log_at]))
-    candidate_last = (int(candidacy.last_term[0]), int(candidacy.last_index[0]))
+    voter_last = (int(logs.last_term[log_at]), raft.shown(logs.last_index[log_at]))
+    candidate_last = (int(candidacy.last_term[0]), raft.shown(candidacy.last_index[0]))
     voter_ends = _ends_with(*voter_last)
     candidate_ends = _ends_with(*candidate_last)
 
@@ -126,6 +130,8 @@ def _describe_stale_vote(raft: Raft, vote: Votes, candidacy: Candidacy, log_at: 
 
 
 def _ends_with(term: int, index: int) -> str:
+    if index < 0:
+        return "is empty"
     return f"ends with entry {index} of term {term}"
 
 
@@ -183,7 +189,7 @@ def _are_steps_of_one_commit(raft: Raft, commits: Commits) -> Bool:
 def _describe_old_term_commit(raft: Raft, commit: Commits, entry_term: int) -> Violation:
     at = int(commit.at[0])
     entry = int(commit.entry[0])
-    index = commit.index[0]
+    index = raft.shown(commit.index[0])
     term = commit.term[0]
     leader = raft.name(at)
     what = f"entry {index} of term {entry_term}"
@@ -303,13 +309,16 @@ def _describe_missing_entry(
         "and every later leader must have it.",
         [
             (logs.writer(entry), f"stores {what}"),
-            (commit_at, f"commits up to {raft.commit[commit_at]}, in term {commit_term}"),
+            (
+                commit_at,
+                f"commits up to {raft.shown(raft.commit[commit_at])}, in term {commit_term}",
+            ),
             (at, f"leads term {term} without {what}"),
         ],
         facts={
             "leader": name,
             "term": term,
-            "index": index,
+            "index": raft.shown(index),
             "committed_by": committer,
             "committed_in": commit_term,
         },
@@ -317,13 +326,32 @@ def _describe_missing_entry(
 
 
 @raft_rule(
-    "raft.state-machine-safety", "applied entry", COMMIT, LOG, reads=(*ENTRIES, "raft.apply_index")
+    "raft.state-machine-safety",
+    "applied entry",
+    COMMIT,
+    LOG,
+    reads=(*ENTRIES, "raft.apply_index"),
+    doubts=doubt_misplaced_commands,
 )
 def state_machine_safety(raft: Raft) -> Finding:
     """5.4.3: if a server has applied a log entry at a given index, no other server ever applies
     another one there.
     """
     by_applied = _compares_applied_entries(raft)
+    finding = _compare_entries(raft, by_applied)
+    if not by_applied or OBSERVED not in raft.trace:
+        return finding
+
+    # States show the commit that leads to a wrong application, even if that never follows.
+    commits = _compare_entries(raft, by_applied=False)
+    if not len(commits.broken):
+        return finding
+    raft.sections.agree(np.arange(len(raft.sections)))  # This singles out each group.
+    method = "committed and applied entries, by index"
+    return together(raft, finding.unit, commits, finding, examined=finding.examined, method=method)
+
+
+def _compare_entries(raft: Raft, by_applied: bool) -> Finding:
     if by_applied:
         entries = raft.applied
         digest_fields = ["raft.apply_digest"]
@@ -353,7 +381,17 @@ def state_machine_safety(raft: Raft) -> Finding:
         unit=unit,
         method=method,
     )
-    return finding if by_applied else raft.keep_proven(finding)
+    if by_applied:
+        return finding
+
+    def confirmed() -> Sequence[Applied]:
+        # If a server goes on to apply an entry's command, that entry was not replaced unseen.
+        commands = Commands(entries.at, raft.process[entries.at], entries.index, entries.command)
+        is_applied = commands.among(applied_commands(raft), "process", "index", "command")
+        by_index = entries[is_applied].per("group", "index")
+        return by_index.where(by_index.differ("command"))
+
+    return raft.keep_proven(replace(finding, certain=confirmed))
 
 
 def _compares_applied_entries(raft: Raft) -> bool:
@@ -373,8 +411,10 @@ def _compares_applied_entries(raft: Raft) -> bool:
 
 
 def _describe_different_entries(raft: Raft, by_applied: bool, entries: Applied) -> Violation:
+    if not by_applied and (stale := _describe_stale_commit(raft, entries)):
+        return stale
     column, pair = first_difference(entries, "term", "command")
-    index = pair.index[0]
+    index = raft.shown(pair.index[0])
     names = [raft.name(at) for at in pair.at]
     if column == "term":
         details = [f"of term {term}" for term in pair.term]
@@ -392,4 +432,46 @@ def _describe_different_entries(raft: Raft, by_applied: bool, entries: Applied) 
         zip(pair.at, labels, strict=True),
         facts={"index": index, "processes": names},
         rivals=pair.at,
+    )
+
+
+def _describe_stale_commit(raft: Raft, entries: Applied) -> Violation | None:
+    """Blames a follower, if it committed an older entry than all leaders did at that index."""
+    entries = entries[entries.term >= 0]
+    by_leaders = entries[raft.leads[entries.at]]
+    if not len(by_leaders):
+        return None
+    # A commit before the leader's election may be right, and the leader wrong.
+    is_after_election = raft.logs.reached[entries.at] >= by_leaders.term[0]
+    if len(raft.time_rank):
+        elected = raft.took_lead(by_leaders.at[0])[0]
+        is_after_election |= raft.time_rank[entries.at] > raft.time_rank[elected]
+    is_older = entries.term < by_leaders.term.min()
+    stale = entries[is_older]
+    if not len(stale) or not is_after_election[is_older].all():
+        return None
+    logs = raft.logs
+    at = int(stale.at[0])
+    leader_at = int(by_leaders.at[0])
+    follower = raft.name(at)
+    leader = raft.name(leader_at)
+    own = logs.text(stale.entry[0])
+    right = logs.text(by_leaders.entry[0])
+
+    events = [
+        (event, f"stores {own}")
+        for event in logs.stored(stale.entry[0], raft.process[at])
+        if event < at
+    ]
+    events += [(leader_at, f"commits {right}"), (at, f"commits {own}")]
+    return raft.violation(
+        "different-entries-committed",
+        f"{follower} committed its stale {own}, but the leader {leader} committed {right}. "
+        "A follower may commit only the entries that it has checked against the leader's log.",
+        events,
+        facts={
+            "index": raft.shown(stale.index[0]),
+            "processes": [leader, follower],
+            "follower": follower,
+        },
     )

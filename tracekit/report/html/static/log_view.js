@@ -17,7 +17,7 @@ const NO_ENTRY = -2;
 const UNKNOWN_ENTRY = -1;
 
 export class LogView {
-  /** The index that the open finding is about. @type {number | null} */
+  /** The index that the open finding is about, as the run counts it. @type {number | null} */
   asked = null;
   /** The first index that the user chose to see. Otherwise the view follows the cursor. @type {number | null} */
   first = null;
@@ -34,8 +34,9 @@ export class LogView {
     const now = processes.map((process) => readLog(tree, cursor.cut, process, key));
     const before = processes.map((process) => readLog(tree, cursor.before, process, key));
     const longest = Math.max(1, ...now.map((log) => log.length));
-    const first = this.#chooseFirst(longest);
-    const count = Math.min(WINDOW, Math.max(longest, this.asked ?? 0) - first + 1);
+    const asked = this.asked === null ? null : this.asked + tree.shift;
+    const first = this.#chooseFirst(longest, asked);
+    const count = Math.min(WINDOW, Math.max(longest, asked ?? 0) - first + 1);
     const entries = now.map((log) => readEntries(tree, log, first, count));
     const oldEntries = before.map((log) => readEntries(tree, log, first, count));
 
@@ -46,24 +47,24 @@ export class LogView {
         const row = processes.indexOf(process);
         const cell = this.#drawEntry(tree, entries[row][offset], index <= now[row].commit, theme);
         cell.classList.toggle("rewritten", entries[row][offset] !== oldEntries[row][offset]);
-        cell.classList.toggle("asked", index === this.asked);
+        cell.classList.toggle("asked", index === asked);
         return cell;
       };
-      return { heading: index, name: `entry ${index}`, draw };
+      return { heading: index - tree.shift, name: `entry ${index - tree.shift}`, draw };
     });
     const summarize = (/** @type {number} */ process) => {
       const text = describeLog(tree, now[processes.indexOf(process)]);
       return el("td", { class: "muted whole-log", title: text }, traced(text, "value"));
     };
     columns.push({ heading: "whole log", name: "log", draw: summarize });
-    const footer = el("p", { class: "log-tools" }, this.#drawTools(first), this.#drawProgress(before, now, cursor));
+    const footer = el("p", { class: "log-tools" }, this.#drawTools(first, tree.shift), this.#drawProgress(before, now, cursor, tree.shift));
     return { columns, footer };
   }
 
-  /** @param {number} longest */
-  #chooseFirst(longest) {
+  /** @param {number} longest @param {number | null} asked */
+  #chooseFirst(longest, asked) {
     const atEnd = longest - WINDOW + 1;
-    const aroundFinding = this.asked === null ? atEnd : this.asked - WINDOW / 2;
+    const aroundFinding = asked === null ? atEnd : asked - WINDOW / 2;
     return Math.max(1, Math.min(atEnd, this.first ?? aroundFinding));
   }
 
@@ -76,7 +77,7 @@ export class LogView {
     }
     const term = tree.term[entry];
     const command = tree.command(entry) ?? "";
-    const title = `Entry ${tree.index[entry]}, term ${term}${isCommitted ? ", committed" : ""}\n${command}`;
+    const title = `Entry ${tree.index[entry] - tree.shift}, term ${term}${isCommitted ? ", committed" : ""}\n${command}`;
     const box = el("div", { class: "entry value", style: `--phase: ${theme.phase(term)}`, title },
       `t${term}`, this.showsCommands && traced(shortened(command, 28), "command"));
     box.classList.toggle("committed", isCommitted);
@@ -89,10 +90,10 @@ export class LogView {
     this.redraw();
   }
 
-  /** @param {number} first */
-  #drawTools(first) {
+  /** @param {number} first @param {number} shift */
+  #drawTools(first, shift) {
     const onkeydown = (/** @type {any} */ key) => {
-      if (key.key === "Enter") this.#scrollTo(parseInt(key.target.value, 10) || null);
+      if (key.key === "Enter") this.#scrollTo(parseInt(key.target.value, 10) + shift || null);
     };
     const toggleCommands = () => {
       this.showsCommands = !this.showsCommands;
@@ -100,7 +101,7 @@ export class LogView {
     };
     return [
       button("‹", () => this.#scrollTo(first - WINDOW), { "aria-label": "Earlier entries" }),
-      el("input", { value: first, inputmode: "numeric", "aria-label": "First entry shown", onkeydown }),
+      el("input", { value: String(first - shift), inputmode: "numeric", "aria-label": "First entry shown", onkeydown }),
       button("›", () => this.#scrollTo(first + WINDOW), { "aria-label": "Later entries" }),
       this.first !== null && button("follow", () => this.#scrollTo(null), { "aria-label": "Follow the cursor" }),
       button("commands", toggleCommands, { "aria-label": "Show commands", "aria-pressed": String(this.showsCommands) }),
@@ -108,11 +109,11 @@ export class LogView {
     ];
   }
 
-  /** Names the entries that no server knew to be committed before. @param {Log[]} before @param {Log[]} now @param {Cursor} cursor */
-  #drawProgress(before, now, cursor) {
+  /** Names the entries that no server knew to be committed before. @param {Log[]} before @param {Log[]} now @param {Cursor} cursor @param {number} shift */
+  #drawProgress(before, now, cursor, shift) {
     const [from, to] = [before, now].map((logs) => Math.max(0, ...logs.map((log) => log.commit)));
     if (to > from) {
-      const text = `Newly committed: ${to > from + 1 ? "entries" : "entry"} ${formatRange(from + 1, to)}`;
+      const text = `Newly committed: ${to > from + 1 ? "entries" : "entry"} ${formatRange(from + 1, to, shift)}`;
       return button(text, () => this.#scrollTo(from + 1), { class: "changed progress", "aria-label": text });
     }
     const isPeriod = cursor.since < cursor.event - 1;
@@ -153,15 +154,15 @@ function describeLog(tree, log) {
     const term = tree.term[entry] >= 0 ? `t${tree.term[entry]}` : UNKNOWN;
     entry = tree.previousRun[entry];
     const begin = Math.max(log.floor, tree.index[entry] + 1);
-    runs.unshift(`${formatRange(begin, end)} ${term}`);
+    runs.unshift(`${formatRange(begin, end, tree.shift)} ${term}`);
     end = begin - 1;
   }
-  if (end > 0) runs.unshift(`${formatRange(1, end)} ${end < log.floor ? UNKNOWN : "…"}`);
+  if (end > 0) runs.unshift(`${formatRange(1, end, tree.shift)} ${end < log.floor ? UNKNOWN : "…"}`);
   const text = runs.join(", ") || "empty";
   return log.isSure ? text : `${text} (may have changed)`;
 }
 
-/** @param {number} first @param {number} last */
-function formatRange(first, last) {
-  return first === last ? String(first) : `${first}-${last}`;
+/** @param {number} first @param {number} last @param {number} shift */
+function formatRange(first, last, shift) {
+  return first === last ? String(first - shift) : `${first - shift}-${last - shift}`;
 }

@@ -202,6 +202,7 @@ async function openTable(packed, events) {
 /** @param {any} packed @param {Events} events */
 async function openLogs(packed, events) {
   return {
+    shift: Number(packed.shift),
     parent: await integers(packed.parent),
     index: await integers(packed.index),
     term: await integers(packed.term),

@@ -25,9 +25,11 @@ from tracekit.analysis.parts.splitters.raft.handover import Handover
 from tracekit.analysis.parts.splitters.raft.logs import hand_on_logs
 from tracekit.analysis.parts.splitters.raft.messages import hand_on_messages
 from tracekit.base.arrays import Bool, isin
+from tracekit.checks.raft.commands import APPLY_VERB
 from tracekit.checks.raft.groups import GROUP, groups_of
 from tracekit.checks.raft.hints import may_have_clusters
 from tracekit.checks.raft.lives import BOOTSTRAP, CLUSTER, MEMBERS
+from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.state import CARRY_ENTRIES, STATE
 from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
@@ -55,7 +57,10 @@ def _without_calls(chunk: Trace) -> Bool:
 def _columns(sample: Trace) -> set[str]:
     """Raft's fields, and those that order events. An `index` that some events lack orders none."""
     order = {"message", "peer", *(["index"] if having(sample, "index").all() else [])}
-    return _fields(sample, "raft.", "fault.") | (sample.columns.keys() & (order | FOR_WITNESSES))
+    applied = APPLY_VERB if sample.run.is_described else ()
+    return _fields(sample, "raft.", "fault.", *applied) | (
+        sample.columns.keys() & (order | FOR_WITNESSES)
+    )
 
 
 def _ignores_vector_clocks(sample: Execution) -> bool:
@@ -106,6 +111,9 @@ def _carry(window: Window) -> Carry:
 
 def _compares_applied(sample: Execution) -> bool:
     """Otherwise the rule compares committed entries, which takes the logs."""
+    trace = sample.trace
+    if OBSERVED in trace or (trace.run.is_described and "raft.log_from" in trace):
+        return False
     return _is_one_group(sample) and sample.derive(Raft).appliers > 1
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
-from functools import partial
 
 import numpy as np
 
@@ -21,6 +20,10 @@ from tracekit.inputs.read.descriptions.linking.names import (
     number_of,
     pattern_of,
     resolve_names,
+)
+from tracekit.inputs.read.descriptions.linking.raft_zeros import (
+    declare_first_index,
+    doubt_votes_for_zero,
 )
 from tracekit.inputs.read.descriptions.linking.single_process import doubt_single_process
 from tracekit.inputs.read.descriptions.linking.snapshots import RECORD, complete_snapshots
@@ -62,13 +65,14 @@ def _link(trace: Trace) -> Trace:
     trace = with_vectors(trace, facts["processes"], {*known, *_strings(trace, "peer").labels})
     trace = _identify_messages(trace)
     if trace.run.is_described:
-        trace = _doubt_votes_for_zero(_doubt_strange_peers(trace, known), known)
+        trace = declare_first_index(_doubt_strange_peers(trace, known))
     if any(name.startswith("snapshot.") for name in trace.names):
         trace = complete_snapshots(trace, facts["in_flight"])
     trace = as_log(_settle_line_order(trace, has_sections=facts["sections"]))
     if len(facts["undescribed"]) == 1:
         trace = _doubt_missing_decisions(trace, facts["undescribed"][0], known)
-    return doubt_single_process(trace, facts["compares"], known - active.keys())
+    trace = doubt_single_process(trace, facts["compares"], known - active.keys())
+    return doubt_votes_for_zero(trace, known) if trace.run.is_described else trace
 
 
 def _strings(trace: Trace, name: str) -> Values:
@@ -108,27 +112,6 @@ def _refuse_strange_candidates(trace: Trace, processes: Collection[str]) -> None
             "=> vote candidate={process}"
         ),
     )
-
-
-def _doubt_votes_for_zero(trace: Trace, processes: Collection[str]) -> Trace:
-    """Where servers count from 1, a vote for 0 may be none, or one for a server without a log."""
-    counts_from_one = set(map(number_of, processes)) == set(range(1, len(processes) + 1))
-    if len(processes) < 3 or not counts_from_one or "0" not in _strings(trace, "raft.vote").labels:
-        return trace
-    advice = "put a template for the lines with 0 first, without the verb `vote`"
-    other = Alternative(
-        "it means nobody",
-        "the servers are numbered from 1",
-        advice,
-        reread=partial(_without_votes_for_zero, trace),
-    )
-    guess = Guess(Assumed.READER, "the candidate 0 is a server", "assumed", "add its log", [other])
-    return replace(trace, inferred=(*trace.inferred, guess))
-
-
-def _without_votes_for_zero(trace: Trace) -> Trace:
-    votes = _strings(trace, "raft.vote").map(lambda name: "" if name == "0" else name)
-    return replace(trace, columns={**trace.columns, "raft.vote": from_arrow(votes.texts())})
 
 
 def _doubt_strange_peers(trace: Trace, processes: Collection[str]) -> Trace:

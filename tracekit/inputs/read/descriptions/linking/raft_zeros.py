@@ -1,0 +1,68 @@
+"""Decides what 0 means in a described run of Raft: the first entry, a server, or none at all."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection
+from dataclasses import replace
+from functools import partial
+
+import numpy as np
+
+from tracekit.base.statements import Assumed
+from tracekit.inputs.parse.values import Values
+from tracekit.trace.columns import from_arrow
+from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.raft_entries import first_terms
+from tracekit.trace.trace import Trace
+from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
+
+VOTE = "raft.vote"
+
+
+def declare_first_index(trace: Trace) -> Trace:
+    """Declares that the logs count from 0 if that is the index of some server's first real entry.
+
+    Many logs that count from 1 have a placeholder there, of term 0.
+    """
+    index = trace.get("raft.log_from")
+    if index is None or index.texts is not None:
+        return trace
+    term = first_terms(trace)
+    is_real = (term > 0) | ((term < 0) & trace.named("raft.propose"))
+    rows = np.flatnonzero(is_real & index.filled & (index.array >= 0))
+    _, firsts = np.unique(trace.process[rows], return_index=True)
+    if not (index.array[rows[firsts]] == 0).any():
+        return trace
+    return replace(trace, run=replace(trace.run, other={**trace.run.other, COUNTS_FROM_ZERO: True}))
+
+
+def doubt_votes_for_zero(trace: Trace, processes: Collection[str]) -> Trace:
+    """Reads a vote for 0 both as a vote and as none, unless the logs show a server 0."""
+    zeros = set(filter(_is_zero, Values.of_column(trace.get(VOTE), len(trace)).labels))
+    if not zeros:
+        return trace
+    servers = set(processes)
+    for column in ("peer", "fault.process"):
+        servers.update(Values.of_column(trace.get(column), len(trace)).labels)
+    if any(map(_is_zero, servers)):
+        return trace
+    other = Alternative(
+        "it means nobody",
+        "no line shows a server 0",
+        "put a template for the lines with 0 first, without the verb `vote`",
+        reread=partial(_without_votes_for, zeros, trace),
+        fields=(VOTE,),
+    )
+    guess = Guess(Assumed.READER, "the candidate 0 is a server", "assumed", "add its log", [other])
+    return replace(trace, inferred=(*trace.inferred, guess))
+
+
+def _is_zero(name: str) -> bool:
+    return bool(re.fullmatch(r"\D*0+\D*", name))
+
+
+def _without_votes_for(names: Collection[str], trace: Trace) -> Trace:
+    votes = Values.of_column(trace.get(VOTE), len(trace))
+    votes = votes.map(lambda name: "" if name in names else name)
+    return replace(trace, columns={**trace.columns, VOTE: from_arrow(votes.texts())})
