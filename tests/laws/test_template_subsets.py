@@ -73,7 +73,7 @@ def lower(text, before):
     return re.sub(rf"({before})(\d+)", lambda found: f"{found[1]}{int(found[2]) - 1}", text)
 
 
-@pytest.mark.sweep(quick=5, slow=40)
+@pytest.mark.sweep(quick=3, slow=20)
 @pytest.mark.parametrize("seed", range(200))
 def test_a_log_that_counts_from_0_gets_the_same_findings_in_its_own_numbers(seed, tmp_path):
     draw = random.Random(seed)

@@ -70,7 +70,8 @@ def _find_alike(trace: Trace, row: int) -> Bool:
 
 
 def _count_comparisons(result: CheckResult, trace: Trace, is_alike: Bool) -> int:
-    if (column := trace.get(ONCE_PER.get(result.check, ""))) is not None:
+    column = trace.get(ONCE_PER.get(result.check, ""))
+    if column is not None and (is_alike & column.filled).any():
         return len(unique(column.array[is_alike & column.filled]))
     events = int(is_alike.sum())
     if result.check != "lock.mutual-exclusion":

@@ -84,6 +84,10 @@ def test_a_stale_commit_is_the_cause_of_what_follows(sequel):
     causes = [check.consequence_of for check in result.checks if check.violations]
     assert set(causes) == {None, "raft.state-machine-safety"}
     assert "a committed its stale entry 2" in result.violations[0].summary
+
+
+def test_one_stale_commit_among_many_casts_no_doubt_on_the_template():
+    log = STALE + " / c commits #2" * 10 + " / c applies #1 x"
     assert "template may be wrong" not in judge(log, "--complete")[1]
 
 
@@ -131,15 +135,16 @@ def observe(*states):
     clock = itertools.count(1)
     run = tracekit.Run(protocol="raft", n=3)
     recorders = {
-        name: tracekit.Recorder(f"{name}.jsonl", name, run, time_ns=clock.__next__) for name in "abc"
+        name: tracekit.Recorder(f"{name}.jsonl", name, run, time_ns=clock.__next__)
+        for name in "abc"
     }
     starts = [(name, "follower", 0, 0, []) for name in "abc"]
     for name, role, term, commit, terms in [*starts, *states]:
         log = [(one, f"c{one}") for one in terms]
         recorders[name].raft_state(term=term, vote=None, role=role, commit=commit, log=log)
-        for index in range(min(commit, 1)):
-            fields = {"raft.apply_index": index + 1, "raft.apply_term": 1}
-            recorders[name].event("raft.apply", **fields)
+        if commit:
+            fields = {"raft.apply_index": 1, "raft.apply_term": 1}
+            recorders[name].event("raft.apply", fields=fields)
     for recorder in recorders.values():
         recorder.close()
     result = tracekit.analyze([f"{name}.jsonl" for name in "abc"])

@@ -28,6 +28,7 @@ def read_changes(coverage: Coverage) -> tuple[Int64, Int64, Int64, Int64]:
     lists = [terms, digests, raft.trace.lists("raft.entry_configurations")]
     if terms is None and digests is None:
         start[:] = -1
+    is_placeholder = start == 0
     start[start < 1] = -1
     known[known < 2] = -1
     snapshot[snapshot < 1] = -1
@@ -50,7 +51,7 @@ def read_changes(coverage: Coverage) -> tuple[Int64, Int64, Int64, Int64]:
     # The entries of all changes go into one table, with a row for each of the three lists.
     rows = raft.rows[at]
     lengths = [_lengths(column, rows) for column in lists]
-    writes_entries = (start[at] >= 0) & (start[at] < MAX_INDEX)
+    writes_entries = (start[at] >= 0) & (start[at] < MAX_INDEX) & ~is_placeholder[at]
     counts = np.where(writes_entries, np.maximum(lengths[0], lengths[1]), 0)
     begin = np.cumsum(counts) - counts
     entries = np.full((3, int(counts.sum())), -1)

@@ -23,6 +23,7 @@ from tracekit.analysis.parts.splitters.raft.forgotten import (
 )
 from tracekit.analysis.parts.splitters.raft.handover import Handover
 from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.state import CARRY_ENTRIES
 from tracekit.kernels.raft import LOG_FROM, ROOT, SNAPSHOT
 from tracekit.trace.schema import Kind
@@ -278,9 +279,9 @@ class LogEnds:
     def _ignore_logs(self) -> tuple[str, ...]:
         """The rule about state machines, if several servers record what they apply.
 
-        It then compares only that.
+        It then compares only that, unless states are observed.
         """
-        return (MACHINES,) if self.raft.appliers > 1 else ()
+        return (MACHINES,) if self.raft.appliers > 1 and OBSERVED not in self.raft.trace else ()
 
     def doubt_old_commits(self) -> None:
         """Finds the commits and the leaders that must be compared with forgotten ones."""
