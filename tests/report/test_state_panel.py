@@ -251,3 +251,15 @@ def test_a_search_for_a_stale_key_keeps_the_replicas_at_the_read(tab, tmp_path):
     for server, held in store.held.items():
         earlier = sum(line < read for line in store.lines[server])  # Lines begin with their time.
         assert panel["Replicas", server, f"{key}: value"] == str(held[earlier - 1][key])
+
+
+def test_a_log_that_counts_from_0_is_shown_in_its_own_numbers(tab, tmp_path):
+    (tmp_path / "run.log").write_text("a stores 0 of 1\nb stores 0 of 1\na stores 1 of 2\n")
+    lines = ["{process} stores {index} of {term} => entry"]
+    result = tracekit.analyze(tmp_path / "run.log", lines=lines)
+    open_report(tab, tmp_path, result)
+    navigate(tab, "run?cut=2.1")
+    panel = read_panel(tab)
+    assert panel["Raft", "a", "entry 0"] == "t1"
+    assert panel["Raft", "a", "log"] == "0 t1, 1 t2"
+    assert read_terminal(result.require_execution(), "a:1")["Raft", "a", "log"] == "0 t1, 1 t2"
