@@ -11,6 +11,11 @@ from tracekit.base.arrays import Bool, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, count, listed
 from tracekit.checks.raft.logs import SHORT, Changes, Commits, Entries
+from tracekit.checks.raft.logs.replicas import (
+    add_acknowledgements,
+    add_removed_entries,
+    stored_before,
+)
 from tracekit.checks.raft.observed import (
     ENTRIES_ACKNOWLEDGED,
     OBSERVED,
@@ -109,7 +114,7 @@ def _describe_rewrite(raft: Raft, at: int, index: int) -> Violation:
         "leader-rewrote-log",
         f"{leader} {did} its own log while it led term {term}. A leader may only append.",
         events,
-        facts={"leader": leader, "term": term, "index": index},
+        facts={"leader": leader, "term": term, "index": raft.shown(index)},
     )
 
 
@@ -206,7 +211,12 @@ def _describe_removal(raft: Raft, at: int, index: int) -> Violation:
         "removed-without-conflict",
         f"{server} {fault}. A server may remove entries only on a conflict.",
         events,
-        facts={"process": server, "index": index, "removed": following + 1, "term": raft.term[at]},
+        facts={
+            "process": server,
+            "index": raft.shown(index),
+            "removed": following + 1,
+            "term": raft.term[at],
+        },
     )
 
 
@@ -250,7 +260,7 @@ def log_matching(raft: Raft) -> Finding:
 def _describe_mismatch(raft: Raft, entries: Entries) -> Violation:
     column, pair = first_difference(entries, "command", "previous_term")
     pair = raft.in_file_order(pair)
-    index = pair.index[0]
+    index = raft.shown(pair.index[0])
     term = pair.term[0]
     names = [raft.name(at) for at in pair.at]
     if column == "command":
@@ -299,7 +309,7 @@ def commit_index_monotonic(raft: Raft) -> Finding:
     examined = int(raft.sections.count(commits)[raft.sections.having(comparable)].sum())
 
     def describe(case: int) -> Violation:
-        return _describe_lower_commit(raft, at[case], old[at[case]])
+        return _describe_lower_commit(raft, at[case], raft.shown(old[at[case]]))
 
     advice = "record raft.init or raft.restart at every start"
     if raft.trace.run.is_described:
@@ -312,7 +322,7 @@ def commit_index_monotonic(raft: Raft) -> Finding:
 
 def _describe_lower_commit(raft: Raft, at: int, old: int) -> Violation:
     server = raft.name(at)
-    new = raft.commit[at]
+    new = raft.shown(raft.commit[at])
     return raft.violation(
         "commit-index-decreased",
         f"{server}'s commit index fell from {old} to {new}. "
@@ -337,7 +347,7 @@ def commit_stability(raft: Raft) -> Finding:
     """5.3: committed entries are durable."""
     logs = raft.logs
     changes = logs.changes
-    commit_before = raft.before(raft.running_max(raft.commit))[changes.at]
+    commit_before = raft.before(raft.running_max(logs.commit))[changes.at]
     if logs.lag:  # Use what was known before the previous change.
         process = raft.process[changes.at]
         commit_before = np.where(process == np.roll(process, 1), np.roll(commit_before, 1), -1)
@@ -372,9 +382,29 @@ def commit_stability(raft: Raft) -> Finding:
         OTHER_CHANGES,
         certain=too_short,
         examined=int(changes.listed[commit_before >= 0].sum()),
+        reasons=_doubt_commits_beyond_logs(raft),
         rests_on=logs.rests_on,
     )
     return raft.keep_proven(finding, prove)
+
+
+def _doubt_commits_beyond_logs(raft: Raft) -> tuple[Statement, ...]:
+    """A reason if a server commits entries that it never stores.
+
+    That proves no violation, since the server may have been stopped before it recorded them.
+    """
+    unfilled = np.flatnonzero(raft.logs.unfilled)
+    if not len(unfilled) or (raft.trace.run.is_described and raft.described.omitted_writes):
+        return ()
+    at = int(unfilled[np.argmin(raft.rows[unfilled])])
+    last = raft.logs.last_index[at]
+    end = f"ended at entry {raft.shown(last)}" if last else "was empty"
+    sentence = (
+        f"{raft.name(at)} committed up to entry {raft.shown(raft.commit[at])} ({raft.place(at)}), "
+        f"but its log {end}, and it is never seen to store the rest. Check that it limits its "
+        "commit index to its own log, and that every stored entry is recorded."
+    )
+    return (Statement(Why.AMBIGUOUS, sentence),)
 
 
 def _describe_loss(raft: Raft, at: int, index: int, commit: int) -> Violation:
@@ -385,13 +415,18 @@ def _describe_loss(raft: Raft, at: int, index: int, commit: int) -> Violation:
     committed_at = begin + np.flatnonzero(raft.commit[begin:at] >= index)[0]
     return raft.violation(
         "committed-entry-lost",
-        f"{server} {did} {old}, which it knew to be committed (commit index {commit}). "
+        f"{server} {did} {old}, which it knew to be committed (commit index {raft.shown(commit)}). "
         "Committed entries never change.",
         [
-            (committed_at, f"commits up to {raft.commit[committed_at]}"),
-            (at, f"{raft.text(at)}: entry {index} is lost"),
+            (committed_at, f"commits up to {raft.shown(raft.commit[committed_at])}"),
+            (at, f"{raft.text(at)}: entry {raft.shown(index)} is lost"),
         ],
-        facts={"process": server, "index": index, "commit": commit, "term": raft.term[at]},
+        facts={
+            "process": server,
+            "index": raft.shown(index),
+            "commit": raft.shown(commit),
+            "term": raft.term[at],
+        },
     )
 
 
@@ -455,7 +490,7 @@ def _describe_too_few_replicas(
     raft: Raft, past: Past, commit: Commits, stored: Answers
 ) -> Violation:
     at = int(commit.at[0])
-    index = commit.index[0]
+    index = raft.shown(commit.index[0])
     entry = int(commit.entry[0])
     leader = raft.name(at)
     term = raft.term[at]
@@ -484,13 +519,13 @@ def _describe_too_few_replicas(
 def _find_replicas(raft: Raft, past: Past) -> Answers:
     """Shape (commits, names): who had stored the entry in the past of each commit."""
     commits = raft.logs.commits
-    stored = raft.logs.stored_before(commits, past)
+    stored = stored_before(raft.logs, commits, past)
 
     # Look for further evidence only where a quorum is still lacking.
     lacks_quorum = raft.voters.quorum(commits.at, stored) != YES
-    raft.logs.add_removed_entries(stored, commits, lacks_quorum, past)
+    add_removed_entries(raft.logs, stored, commits, lacks_quorum, past)
     lacks_quorum = raft.voters.quorum(commits.at, stored) != YES
-    return raft.logs.add_acknowledgements(stored, commits, lacks_quorum)
+    return add_acknowledgements(raft.logs, stored, commits, lacks_quorum)
 
 
 def _judge_by_states(raft: Raft, stored_in_term: Answers) -> Answers:

@@ -23,6 +23,7 @@ from tracekit.analysis.parts.splitters.raft.forgotten import (
 )
 from tracekit.analysis.parts.splitters.raft.handover import Handover
 from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.state import CARRY_ENTRIES
 from tracekit.kernels.raft import LOG_FROM, ROOT, SNAPSHOT
 from tracekit.trace.schema import Kind
@@ -113,7 +114,9 @@ class LogEnds:
         for field in ("voters", *LOG_FIELDS):
             handover.keep(handover.latest(raft.present(f"raft.{field}")))
 
-        handover.keep(handover.latest(np.minimum(*logs.ends) >= 0), handover.latest(voters))
+        handover.keep(
+            handover.latest(np.minimum(*logs.coverage.ends) >= 0), handover.latest(voters)
+        )
         outside = ~tail
         outside[island] = False
         handover.blank |= {f"raft.{field}": outside for field in LOG_FIELDS}
@@ -263,7 +266,7 @@ class LogEnds:
         writes_entries = logs.spans[:, LOG_FROM] >= 1
         last_index = np.where(is_snapshot, logs.spans[:, SNAPSHOT], self.end[at])
         last_term = np.where(
-            is_snapshot, self.raft.numbers("raft.snapshot_term")[at], logs.ends[1][at]
+            is_snapshot, self.raft.numbers("raft.snapshot_term")[at], logs.coverage.ends[1][at]
         )
 
         floor = logs.floor[at]
@@ -276,9 +279,9 @@ class LogEnds:
     def _ignore_logs(self) -> tuple[str, ...]:
         """The rule about state machines, if several servers record what they apply.
 
-        It then compares only that.
+        It then compares only that, unless states are observed.
         """
-        return (MACHINES,) if self.raft.appliers > 1 else ()
+        return (MACHINES,) if self.raft.appliers > 1 and OBSERVED not in self.raft.trace else ()
 
     def doubt_old_commits(self) -> None:
         """Finds the commits and the leaders that must be compared with forgotten ones."""
