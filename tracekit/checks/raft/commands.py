@@ -43,7 +43,8 @@ def applied_commands(raft: ServerStates) -> Commands:
     if stored is not None and applied is not None and applied.texts is not None:
         codes = pc.index_in(applied.texts, stored.texts).fill_null(-1).to_numpy()
         command = np.append(codes, -1)[raft.texts(command_field)]
-    at = np.flatnonzero((index >= 0) & (command >= 0))
+    is_batch = raft.numbers("smr.batch_size") > 1
+    at = np.flatnonzero((index >= 0) & (command >= 0) & ~is_batch)
     return Commands(at, raft.process[at], index[at], command[at])
 
 
