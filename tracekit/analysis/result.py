@@ -18,6 +18,7 @@ from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation, codes_json
 from tracekit.trace.accounts import Account
 from tracekit.trace.guesses import guesses_among
+from tracekit.trace.runner_tests import RunnerTest
 from tracekit.trace.skip_codes import count_by_code, skip_code
 
 if TYPE_CHECKING:
@@ -46,6 +47,8 @@ class TraceSummary:
     accounts: tuple[Account, ...] = ()
     is_drafted_prose: bool = field(default=False, kw_only=True, compare=False)
     """Whether all events were guessed from the sentences of text logs in an unknown format."""
+    test: RunnerTest | None = field(default=None, kw_only=True)
+    """The test that the run comes from, if its log is the output of ``go test``."""
 
     @property
     def set_aside_codes(self) -> dict[str, int]:
@@ -204,6 +207,7 @@ class RunResult:
             "verdict": str(self.verdict),
             "seconds": round(self.seconds, 6),
             "trace": self.trace.to_json(),
+            "test": self.trace.test and asdict(self.trace.test),
             "rests_on": list(self.rests_on),
             "rests_on_codes": codes_json(self.rests_on),
             "guesses": [guess.to_json() for guess in guesses_among(self.rests_on)],

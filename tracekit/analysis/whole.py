@@ -32,6 +32,7 @@ from tracekit.trace.guesses import Guess
 from tracekit.trace.memory import is_lack_of_memory
 from tracekit.trace.packed import MIN_PACKED
 from tracekit.trace.run import EXCERPT, Run
+from tracekit.trace.runner_tests import marked_test
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import OUTCOME_WORD, Trace
 from tracekit.version import TOOL
@@ -339,6 +340,7 @@ def _summarize(trace: Trace, digest: str) -> TraceSummary:
         title=title(trace),
         accounts=trace.accounts,
         is_drafted_prose=_is_drafted_prose(trace),
+        test=marked_test(trace.run),
     )
 
 

@@ -32,6 +32,7 @@ from tracekit.report.measurements import (
     notable,
     undecided,
 )
+from tracekit.report.runner_tests import describe_test
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import SetAside, SkipKind, skip_kind
@@ -198,7 +199,10 @@ def render_violation(violation: Violation, style: Style, width: int) -> str:
 
 
 def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: bool) -> str:
-    blocks = [_head(result, width, verbose), *_finding_blocks(result, style, width, verbose, brief)]
+    blocks = [
+        _head(result, style, width, verbose),
+        *_finding_blocks(result, style, width, verbose, brief),
+    ]
     requests = _waterfalls(result, width, style)
     assumptions = assumptions_block(result, verbose, width)
 
@@ -352,7 +356,7 @@ def _title_lines(
     return [title + size.rjust(width - len(title))]
 
 
-def _head(result: RunResult, width: int, verbose: bool) -> str:
+def _head(result: RunResult, style: Style, width: int, verbose: bool) -> str:
     trace = result.trace
     lines = _title_lines(result, trace.title, count(trace.events, "event"), width, verbose)
     counted_in_accounts = {SkipKind.OTHER_OUTPUT}
@@ -373,6 +377,8 @@ def _head(result: RunResult, width: int, verbose: bool) -> str:
         lines += wrapped(
             clean(ignored if skip_kind(reason) is SkipKind.IGNORED else skipped), width
         )
+    if trace.test:
+        lines.append(describe_test(trace.test, style, width, holds=bool(result)))
     return "\n".join(lines)
 
 

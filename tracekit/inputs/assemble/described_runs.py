@@ -19,7 +19,7 @@ from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.rows.table import without_extensions
 from tracekit.trace.accounts import Account
 from tracekit.trace.guesses import PASS, Alternative, Guess
-from tracekit.trace.run import UNLINKED
+from tracekit.trace.run import TEST, UNLINKED
 from tracekit.trace.trace import Trace
 
 Origins = dict[Trace, tuple[str, ...]]
@@ -39,6 +39,14 @@ def group_described(
     A file without events in a run still belongs to it, since it is a process and may have lines
     that nearly match.
     """
+    tests = {log: files for log, files in logs.items() if _is_split_at_tests(log)}
+    if tests:
+        others = {log: files for log, files in logs.items() if log not in tests}
+        matter = any(len(log) or doubts_of_near_misses(log) for log in others)
+        runs = [{log: files} for log, files in tests.items()]
+        runs += group_described(others, group, join=join) if matter else []
+        return runs if _are_whole_outputs(logs) else _doubt_outputs(runs)
+
     by_number: dict[int, Origins] = defaultdict(dict)
     doubtful: dict[int, Origins] = defaultdict(dict)
     for log, files in logs.items():
@@ -63,6 +71,30 @@ def group_described(
                 _doubt_numbering(own | others) if number or len(by_number) > 1 else own | others
             )
     return runs or [logs]
+
+
+def _is_split_at_tests(log: Trace) -> bool:
+    """Whether a log has a number that no `new-run` line gave it. It means nothing in other files."""
+    return _run_number(log) > 0 and not any(map(_count_starts, log.accounts))
+
+
+def _are_whole_outputs(logs: Origins) -> bool:
+    """Whether each file with events is the output of some tests, with servers of the same names."""
+    processes = defaultdict(set)
+    for log in filter(len, logs):
+        if TEST not in log.run.other:
+            return False
+        processes[logs[log]].update(log.processes)
+    share_names = len(set().union(*processes.values())) < sum(map(len, processes.values()))
+    return share_names or len(processes) < 2
+
+
+def _doubt_outputs(runs: list[Origins]) -> list[Origins]:
+    advice = "describe the line that starts a test in each file as `new-run`"
+    evidence = "they seem to record different processes"
+    other = Alternative("they are about the same tests", evidence, advice, reverses=(PASS,))
+    guess = Guess(Assumed.READER, "the files are unrelated", "assumed", "--separate", [other])
+    return [_with_guess(run, guess) for run in runs]
 
 
 def _have_same_series(logs: Origins) -> bool:
@@ -95,7 +127,8 @@ def _doubt_separation(runs: list[Origins]) -> list[Origins]:
 
     That is surely right if they follow each other, or if their names show that they are runs.
     """
-    if len(runs) < 2 or _are_named_like_runs(runs):
+    are_tests = all(TEST in log.run.other for run in runs for log in run)
+    if len(runs) < 2 or are_tests or _are_named_like_runs(runs):
         return runs
     periods = [_period(run) for run in runs]
     if all(periods) and follow_each_other(sorted(filter(None, periods))):
@@ -173,7 +206,8 @@ def _is_beside(files: Sequence[str], run: Origins, runs: Sequence[Origins]) -> b
 
 
 def _without_events(log: Trace, model: Trace) -> Trace:
-    run = replace(log.run, claims=(), other=model.run.other)
+    marks = {key: value for key, value in model.run.other.items() if key != TEST}
+    run = replace(log.run, claims=(), other=marks)
     doubts = doubts_of_near_misses(log) if _run_number(log) == _run_number(model) else ()
     return replace(log.select(slice(0)), columns={}, run=run, inferred=doubts, kept=None)
 

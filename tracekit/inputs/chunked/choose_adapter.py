@@ -55,8 +55,9 @@ def choices_by_file(
         from tracekit.inputs.find.process_names import name_files
 
         alike = {name: file for name, file in files.items() if choices[name] == shared}
-        names = name_files(alike.values(), join=join or bool(config.settings(*alike).join))
-        choices |= dict.fromkeys(alike, with_file_names(shared, names))
+        is_joined = bool(config.settings(*alike).join)
+        names = name_files(alike.values(), join=join or is_joined)
+        choices |= dict.fromkeys(alike, with_file_names(shared, names, is_joined=is_joined))
     return choices
 
 

@@ -128,11 +128,19 @@ class LogFiles:
                     break
         return quoted
 
+    def own_text(self, path: Path) -> Text:
+        """A file's lines as they are, without those of its other runs."""
+        text = Text.of_file(path, self.name(path))
+        for account in self.accounts:
+            if account.run_bounds and account.source in (text.file, path.name):
+                return text.between(account.run_bounds[0], account.run_bounds[-1])
+        return text
+
     def search(self, path: Path, pattern: str) -> tuple[Int64, pa.Array]:
-        """The numbers and the texts of a file's lines that match an RE2 expression."""
+        """The numbers and the texts of the run's lines in a file that match an RE2 expression."""
         numbers = [np.empty(0, np.int64)]
         lines = [pa.array([], pa.large_string())]
-        for present, texts in read_pieces(path):
+        for present, texts in self.own_text(path).read():
             hits = np.flatnonzero(matching(texts, pattern))
             numbers.append(present[hits])
             lines.append(texts.take(hits).cast(pa.large_string()))

@@ -71,7 +71,8 @@ class Text:
         def read() -> Iterator[tuple[Int64, pa.Array]]:
             for numbers, texts in self.read():
                 own = slice(*np.searchsorted(numbers, [first, stop]).tolist())
-                yield numbers[own], texts[own]
+                if own.start < own.stop:
+                    yield numbers[own], texts[own]
                 if own.stop < len(numbers):
                     return
 

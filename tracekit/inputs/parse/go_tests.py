@@ -32,7 +32,15 @@ LINES = {
     "package ends": r"(?:ok|FAIL) *[\t ](\S+)\s+(?:[\d.]+s\b|\(cached\))",
 }
 """By sort, a pattern for the start of a line."""
-ANY_LINE = "^(?:{})".format("|".join(LINES.values()).replace(END, r"\s*$"))
+
+
+def _any_of(*sorts: str) -> str:
+    """Returns an expression for RE2, which cannot look ahead."""
+    return "^(?:{})".format("|".join(LINES[sort] for sort in sorts).replace(END, r"\s*$"))
+
+
+BANNER = _any_of("banner")
+BOUNDARY = _any_of("begins", "ends", "banner", "passed", "package ends")
 UNNAMED = "go test"
 MAX_MESSAGE = 300
 
@@ -44,11 +52,11 @@ def find_tests(texts: pa.Array, numbers: Int64 | None = None) -> list[RunnerTest
 
     numbers: the number of each line, if some lines are left out.
     """
-    if not len(texts):
+    if not len(texts) or not matching(texts, BOUNDARY).any():
         return []
     if numbers is None:
         numbers = np.arange(1, len(texts) + 1)
-    rows = np.flatnonzero(matching(texts, ANY_LINE))
+    rows = np.flatnonzero(matching(texts, _any_of(*LINES)))
     output = _Output()
     for number, text in zip(numbers[rows].tolist(), texts.take(rows).to_pylist(), strict=True):
         for sort, pattern in LINES.items():
@@ -76,8 +84,9 @@ class _Output:
     def __init__(self) -> None:
         self.tests: list[RunnerTest] = []
         self.running = _Running()
-        # The last test that has ended in this call of `go test`.
+        # The last test that has ended in this call of `go test`, and whether any has failed.
         self.previous: RunnerTest | None = None
+        self.has_failure = False
 
     def read(self, sort: str, value: str, text: str, line: int) -> None:
         running = self.running
@@ -138,12 +147,13 @@ class _Output:
         self._end(line, FAILED if running.failed_name else PASSED)
 
     def _end_package(self, line: int, verdict: str) -> None:
-        has_crashed = verdict == FAILED and bool(self.running.crash)
+        has_crashed = verdict == FAILED and (self.running.crash or not self.has_failure)
         if self.running.name or has_crashed or self.previous is None:
             self._end(line, verdict)
         self._amend(line)
         self.running = _Running()
         self.previous = None
+        self.has_failure = False
 
     def _interrupt(self, line: int) -> None:
         """Ends the running test, if there is one, although the runner has given no verdict."""
@@ -157,6 +167,7 @@ class _Output:
         name = running.name
         message = ""
         if verdict == FAILED:
+            self.has_failure = True
             name = running.failed_name or name
             message = shorten(running.crash or running.message, MAX_MESSAGE)
         first_line = self.tests[-1].last_line + 1 if self.tests else 1

@@ -34,24 +34,29 @@ class ByMapping:
     """A mapping's file.
 
     file_names: what ``@file`` stands for in some logs, by their paths or names.
+    is_joined: whether ``--join`` is given.
     """
 
     name: str
     file_names: Mapping[str, str] = field(default_factory=dict, compare=False)
+    is_joined: bool = field(default=False, compare=False)
 
     def load(self) -> MappingFile:
         """Reads the mapping. Raises TracekitError like `load_mapping`."""
         from tracekit.inputs.read.language.mapping_parser import load_mapping
 
-        return load_mapping(Path(self.name)).with_layout(file_names=self.file_names)
+        return load_mapping(Path(self.name)).with_layout(
+            file_names=self.file_names, is_joined=self.is_joined
+        )
 
 
 @immutable_value
 class ByLines:
-    """All values of ``--line``. For `file_names`, see `ByMapping`."""
+    """All values of ``--line``. For the other fields, see `ByMapping`."""
 
     lines: tuple[str, ...]
     file_names: Mapping[str, str] = field(default_factory=dict, compare=False)
+    is_joined: bool = field(default=False, compare=False)
 
     @property
     def name(self) -> str:
@@ -62,7 +67,9 @@ class ByLines:
         """Returns the mapping that the lines stand for. Raises TracekitError TK211."""
         from tracekit.inputs.read.language.mapping_parser import mapping_of_lines
 
-        return mapping_of_lines(self.lines).with_layout(file_names=self.file_names)
+        return mapping_of_lines(self.lines).with_layout(
+            file_names=self.file_names, is_joined=self.is_joined
+        )
 
 
 @immutable_value
@@ -167,9 +174,11 @@ def has_lines(choice: Choice) -> TypeGuard[WithMapping]:
         return False  # Reading reports it for each file.
 
 
-def with_file_names(choices: Iterable[Choice], file_names: Mapping[str, str]) -> list[Choice]:
+def with_file_names(
+    choices: Iterable[Choice], file_names: Mapping[str, str], *, is_joined: bool = False
+) -> list[Choice]:
     """Tells the choices that describe lines which process each file is."""
     return [
-        replace(choice, file_names=file_names) if has_lines(choice) else choice
+        replace(choice, file_names=file_names, is_joined=is_joined) if has_lines(choice) else choice
         for choice in choices
     ]

@@ -46,7 +46,7 @@ def read_described_logs(
 
 
 def _read_as(reader: Logs, files: Mapping[str, Path], names: Mapping[str, str]) -> Outcome:
-    choices = with_file_names(reader.choices, names)
+    choices = with_file_names(reader.choices, names, is_joined=bool(reader.join))
     return replace(reader, choices=choices).read_all(files)
 
 

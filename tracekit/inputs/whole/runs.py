@@ -32,6 +32,7 @@ from tracekit.trace.accounts import NOT_DECODED
 from tracekit.trace.fingerprints import take_fingerprint
 from tracekit.trace.output import same_file
 from tracekit.trace.run import EXCERPT, UNLINKED
+from tracekit.trace.runner_tests import marked_test
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
@@ -48,7 +49,7 @@ class Inputs:
 
     Attributes
     ----------
-    runs: one trace for each run, ready to be checked.
+    runs: one trace for each run, ready to be checked. Those of failed tests come first.
     errors: by path. Each one fails the command.
     skipped: by path, why a file is not a recording.
     unused: the templates that match no line.
@@ -130,10 +131,14 @@ def read_runs(
 
     inputs.errors |= {path: error for path, error in unread.items() if path not in inputs.skipped}
     _suggest_lines(inputs.errors, files)
-    inputs.runs = {
-        _with_files(run, own, inputs.skipped, files): own for run, own in inputs.runs.items()
-    }
+    failed_first = sorted(inputs.runs.items(), key=lambda entry: not _has_failed(entry[0]))
+    inputs.runs = {_with_files(run, own, inputs.skipped, files): own for run, own in failed_first}
     return inputs
+
+
+def _has_failed(run: Trace) -> bool:
+    test = marked_test(run.run)
+    return test is not None and test.has_failed
 
 
 def _find_data_files(logs: Origins, failed: Mapping[str, TracekitError], files: Files) -> set[str]:

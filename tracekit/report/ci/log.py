@@ -14,6 +14,7 @@ from tracekit.report.accounts import describe_accounts
 from tracekit.report.ci.outcome import Case, CheckedRun, Outcome, Status
 from tracekit.report.finding import LABEL, Style
 from tracekit.report.headline import caveats, warn_of_stall
+from tracekit.report.runner_tests import describe_test, name_with_verdict
 from tracekit.report.terminal import (
     NO_VERDICT,
     is_asked,
@@ -25,6 +26,7 @@ from tracekit.report.terminal import (
 )
 from tracekit.results import CheckResult
 from tracekit.trace.run import PROGRESS
+from tracekit.trace.runner_tests import PASSED
 
 FEW_RUNS = 3
 """With more runs than this, a run that holds gets a single line."""
@@ -37,12 +39,14 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     Known violations are only named, so that new ones stand out.
     """
     run = _as_shown(run, verbose)
-    if run.status is Status.HOLDS and among > FEW_RUNS and not verbose:
+    if _takes_one_line(run, among) and not verbose:
         number = "".join(re.findall(r"#\d+$", run.result.trace.path)) if "#" not in run.name else ""
         remarks = caveats(run.result)
         warning = warn_of_stall(run.result)
         if warning not in remarks:
             remarks = "; ".join(filter(None, [warning, remarks]))
+        if test := run.result.trace.test:
+            remarks = "; ".join(filter(None, [name_with_verdict(test), remarks]))
         return _labelled(run.status, f"{run.name}{number}   {remarks}".rstrip(), style)
     known = run.status is Status.ACCEPTED and not verbose
     if among > 1:
@@ -68,8 +72,15 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     blocks += (
         ["\n".join(_labelled(label, clean(note), style) for label, note in notes)] if notes else []
     )
-    ending = "\n" if among > FEW_RUNS else ""
+    ending = "\n" if among > (1 if run.result.trace.test else FEW_RUNS) else ""
     return "\n\n".join(blocks) + ending
+
+
+def _takes_one_line(run: CheckedRun, among: int) -> bool:
+    if run.status is not Status.HOLDS:
+        return False
+    test = run.result.trace.test
+    return among > 1 and test.verdict == PASSED if test else among > FEW_RUNS
 
 
 def _as_shown(run: CheckedRun, verbose: bool) -> CheckedRun:
@@ -102,13 +113,17 @@ def summarize(
     listed = set(Status) - {Status.ACCEPTED} if several else {Status.GONE}
     cases = [case for case in _list_findings(outcome, verbose) if case.status in listed]
     lines = ["", "== Summary", ""] if several else [""]
-    if outcome.statuses.total() > FEW_RUNS and not verbose:
+    among = outcome.statuses.total()
+    is_brief = among > FEW_RUNS or all(_takes_one_line(run, among) for run in outcome.runs)
+    if is_brief and not verbose:
         lines += _describe_reading(outcome.runs)
+    failed = outcome.failed_tests[:SUMMARY_CASES] if several else []
+    lines += [describe_test(test, style, width) for test in failed]
     lines += _describe_findings(cases[:SUMMARY_CASES], style, width)
 
     if len(cases) > SUMMARY_CASES:
         lines.append(f"and {count(len(cases) - SUMMARY_CASES, 'more finding')}")
-    lines += ["", ""] if cases else [""]
+    lines += ["", ""] if cases or failed else [""]
     for part in [
         f"{seconds:.1f} s, exit {outcome.exit_code}",
         *_next_steps(outcome, verbose, report),
@@ -156,7 +171,8 @@ def _describe_findings(cases: Sequence[Case], style: Style, width: int) -> list[
         alike.setdefault((case.status, case.summary), []).append(case)
     lines = []
     for (status, summary), group in alike.items():
-        lines += [_labelled(status, f"{one.place}   {one.check}".rstrip(), style) for one in group]
+        titles = (f"{one.place}   {one.check}   {one.test}".rstrip() for one in group)
+        lines += [_labelled(status, title, style) for title in titles]
         lines += [" " * LABEL + line for line in wrapped(summary, width - LABEL)]
     return lines
 

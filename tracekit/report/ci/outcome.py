@@ -30,6 +30,7 @@ from tracekit.report.finding import sentences
 from tracekit.report.terminal import WIDTH, explain
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.run import PROGRESS
+from tracekit.trace.runner_tests import RunnerTest
 
 
 class Status(StrEnum):
@@ -89,6 +90,7 @@ class Case:
     place: where the rule was first broken.
     summary, text: one line; the whole explanation.
     steps: the events of the first violation.
+    test: the name of the run's test, if it has one.
     """
 
     run: str
@@ -99,6 +101,7 @@ class Case:
     text: str = ""
     steps: tuple[tuple[Place, str], ...] = ()
     seconds: float = 0.0
+    test: str = ""
 
     @property
     def fingerprint(self) -> str:
@@ -186,7 +189,8 @@ class CheckedRun:
         cases = [self._case(check) for check in causes_first(checks) or [nothing]]
         if self.result.stall and self.warning:
             cases.append(self._stall_case(self.result.stall, self.warning))
-        return cases
+        test = self.result.trace.test
+        return [replace(case, test=clean(test.name)) for case in cases] if test else cases
 
     def _stall_case(self, stall: Stall, status: Status) -> Case:
         from tracekit.report.stall import describe_stall
@@ -294,6 +298,12 @@ class Outcome:
         return 2 if self.unwritten else worst(self.statuses).exit_code
 
     @property
+    def failed_tests(self) -> list[RunnerTest]:
+        """The tests that their own runner has failed, whatever the checks say."""
+        tests = (run.result.trace.test for run in self.runs)
+        return [test for test in tests if test and test.has_failed]
+
+    @property
     def tally(self) -> str:
         """``3 runs: 1 violated, 2 hold``."""
         numbers = self.statuses
@@ -305,6 +315,8 @@ class Outcome:
         )
         warnings = Counter(run.warning for run in self.runs)
         each += "".join(f"; {warnings[status]:,} {status}" for status in Status if warnings[status])
+        if self.failed_tests:
+            each += f"; {count(len(self.failed_tests), 'test')} failed"
         skipped = f"; {count(self.skipped, 'file')} skipped" if self.skipped else ""
         return f"{count(numbers.total(), 'run')}: {each}{skipped}"
 

@@ -52,6 +52,7 @@ from tracekit.report.html.stall import StallArticle
 from tracekit.report.html.states import pack_state
 from tracekit.report.html.violations import list_violations
 from tracekit.report.measurements import measured
+from tracekit.report.runner_tests import name_with_verdict
 from tracekit.results import CheckResult, Step, Verdict
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.run import PROGRESS
@@ -169,10 +170,13 @@ class Report:
 
     @property
     def badge(self) -> tuple[str, str]:
-        """The style and the text of the page's heading. A stuck run must not look like a pass."""
+        """The style and the text of the page's heading. A stall or a failed test is not a pass."""
         verdict = self.result.verdict
         if verdict is Verdict.HOLDS and self.stall and self.stall.is_warning:
             return "stuck", self.stall.label
+        test = self.result.trace.test
+        if verdict is Verdict.HOLDS and test and test.has_failed:
+            return "stuck", "TEST FAILED"
         return verdict, verdict.upper()
 
     @cached_property
@@ -310,7 +314,14 @@ class Report:
         line = verdict_line(self.result)
         if self.warning not in line:
             line += f"; {self.warning}"
-        return f"Holds: {line}" if self.warning and self.result.verdict is Verdict.HOLDS else line
+        style, _ = self.badge
+        return f"Holds: {line}" if style == "stuck" else line
+
+    @property
+    def test(self) -> str:
+        """The name and the verdict of the run's test, if it has one."""
+        test = self.result.trace.test
+        return name_with_verdict(test) if test else ""
 
     @property
     def summary(self) -> TraceSummary:

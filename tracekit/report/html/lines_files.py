@@ -17,7 +17,6 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.inputs.lines.files import LogFiles, list_endings, looks_like_log, name_apart
-from tracekit.inputs.lines.texts import Text
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
@@ -174,7 +173,7 @@ def _list_lines(sources: Sources, path: Path, room: int) -> FileLines:
     kept_numbers = [np.empty(0, np.int64)]
     kept_times = [np.empty(0, np.int64)]
     total = 0
-    text = Text.of_file(path, sources.name(path))
+    text = LogFiles(sources.trace).own_text(path)
     for numbers, texts in text.read():
         first, end = np.searchsorted(sorted_lines, [numbers[0], numbers[-1] + 1])
         has_event = isin(numbers, sorted_lines[first:end])

@@ -27,24 +27,26 @@ from tracekit.inputs.read.descriptions.account import Accountant
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.doubts.announcements import find_announcements
 from tracekit.inputs.read.descriptions.doubts.cut_values import Longer, Tails
-from tracekit.inputs.read.descriptions.doubts.late_lines import doubt_late_lines
 from tracekit.inputs.read.descriptions.doubts.near_misses import doubt_near_misses
 from tracekit.inputs.read.descriptions.doubts.placeholders import (
     describe_unread,
     doubt_long_names,
     read_if_possible,
 )
+from tracekit.inputs.read.descriptions.doubts.repeated_blocks import doubt_copies, find_copies
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import UnmatchedLines
 from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Fields
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matcher, merge_matches
-from tracekit.inputs.read.descriptions.repeated_blocks import doubt_copies, find_copies
+from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
+from tracekit.inputs.read.descriptions.runs.runner_output import RunnerOutput
 from tracekit.inputs.read.descriptions.times import find_line_times
 from tracekit.inputs.read.descriptions.traces import build_run
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import COUNTER
 from tracekit.inputs.read.language.mapping import MappingFile
+from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.mappings.rows.table import without_extensions
@@ -123,6 +125,14 @@ def _read(
     line_times = find_line_times(columns, description, matches, batches, mapping.zone)
     translator = Translator(log, description, line_times, mapping.zone)
     events = translator.translate(batches)
+    output = RunnerOutput(log)
+    if not (description.has(NEW_RUN) or mapping.layout.is_joined):
+        counts_lines = COUNTER in description.references
+        runs = output.split(events, counts_lines=counts_lines)
+        if runs is not None:
+            fields.runs = runs
+            if counts_lines:  # Each run counts from 1.
+                events = translator.translate(list(fields.batches(matches)))
     if not mapping.drafted:  # This names the value that is not a number.
         mistyped = list(fields.batches(leftovers.mistyped))
         Translator(log, description, None, mapping.zone).translate(mistyped)
@@ -131,13 +141,11 @@ def _read(
     traces = []
     near_rows = leftovers.near_rows
     announcements = find_announcements(fields, batches, leftovers.near_misses)
-    doubts_of_late_lines = doubt_late_lines(log, events, fields.runs)
-    for number, own in split_runs(events, fields.runs, near_rows):
+    events_by_run = dict(split_runs(events, fields.runs, near_rows))
+    for number, own in events_by_run.items():
         guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
         guesses.made += tails.offer(partial(_read_longer, reread, number, mapping))
         guesses.made += dict.fromkeys(fields.doubt_headers(number))
-        if number in doubts_of_late_lines:
-            guesses.made.append(doubts_of_late_lines[number])
         if not mapping.drafted:
             guesses.made += doubt_long_names(description, guesses)
         if len(rows := near_rows[fields.runs[near_rows] == number]):
@@ -152,7 +160,32 @@ def _read(
     last = accountant.close(traces.pop(), mapping, batches, tails)
     traces = [replace(trace, accounts=last.accounts, set_aside=last.set_aside) for trace in traces]
     traces.append(last)
-    return _with_run_bounds(traces, log, fields.runs) if fields.runs.any() else traces
+    if fields.runs.any():
+        traces = _with_run_bounds(traces, log, fields.runs)
+
+    late_lines = LateLines(log, events, fields.runs)
+    finished = []
+    for trace, (number, own) in zip(traces, events_by_run.items(), strict=True):
+        new_guesses = partial(Guesses, mapping, partial(_read_one, reread, number), log.scope)
+        build = partial(_rebuild, trace, path, translator, new_guesses)
+        doubts = (
+            *output.guess(late_lines.remove(own), build),
+            *late_lines.doubt(number, own, build),
+        )
+        finished.append(output.mark(replace(trace, inferred=(*trace.inferred, *doubts)), own))
+    return finished
+
+
+def _rebuild(
+    trace: Trace,
+    path: Path,
+    translator: Translator,
+    new_guesses: Callable[[], Guesses],
+    events: Events,
+) -> Trace:
+    """Returns a run with other events, without reading its file again."""
+    other = build_run(path, events, translator, new_guesses(), trace.run.other[UNLINKED]["run"])
+    return replace(other, accounts=trace.accounts, set_aside=trace.set_aside)
 
 
 def _with_run_bounds(traces: Sequence[Trace], log: Log, runs: Int64) -> list[Trace]:

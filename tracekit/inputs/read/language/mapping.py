@@ -164,6 +164,7 @@ class Layout:
     notation: how times and durations are written, if the mapping says so.
     logs_calls_first: whether each call has a line before it is made, so that half a last record
         hides nothing.
+    is_joined: whether ``--join`` says that all tests in the log are one run.
     file_names: by the name of a file, its ``@file``, if another file of the run has the same
         `stem`.
     """
@@ -182,6 +183,7 @@ class Layout:
     notation: Notation | None = None
     logs_calls_first: bool = False
     file_names: Mapping[str, str] = field(default_factory=dict)
+    is_joined: bool = field(default=False, kw_only=True)
 
     @property
     def slots(self) -> set[str]:

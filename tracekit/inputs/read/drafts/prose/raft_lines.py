@@ -32,7 +32,8 @@ from tracekit.trace.columns import matching
 
 VERBS = ("leader", "vote", "candidate")
 ELECTION = f"(?i){any_of('leader candidate @vote @election').pattern}"
-NEW_RUNS = ("=== RUN", "Test (")
+GO_TEST = "=== RUN"
+NEW_RUNS = (GO_TEST, "Test (", "Test: ")
 """With these, go test and the tester of MIT 6.824 begin a test, which has its own servers."""
 MAX_MESSAGES = 1000
 MAX_OPTIONS = 20
@@ -73,7 +74,8 @@ def guess_raft_lines(logs: Mapping[str, Sequence[str]]) -> list[str]:
 
     # A process must not be named after its file in one line, and by itself in another.
     options = [one for one in options if ("{process}" in one) == ("{process}" in options[0])]
-    return [f"{banner} => new-run", *options] if banner else options
+    # The course's banner comes after the servers have started, so it is left to the reader.
+    return [f"{banner} => new-run", *options] if banner == GO_TEST else options
 
 
 def _relevant_lines(lines: Sequence[str]) -> list[str]:

@@ -53,7 +53,7 @@ def separate_tests(
     tests = _find_tests(lines, headers, scope)
     is_several = _has_several(tests.test, scope, "test")
     if guesses.mapping.subtests:
-        events = _name_after(events, tests.step, with_keys=True)
+        events = name_instances(events, tests.step, with_keys=True)
         rows = np.flatnonzero(~tests.is_mixed)
         columns = {
             target: values.only(~tests.is_mixed).take(rows)
@@ -73,7 +73,7 @@ def separate_tests(
 
     # A later piece may have another test.
     if is_several or not scope.is_whole:
-        return _name_after(events, tests.test, with_keys=False)
+        return name_instances(events, tests.test, with_keys=False)
     return events
 
 
@@ -128,7 +128,7 @@ def _guess_shared(evidence: str, guesses: Guesses, *, can_try: bool) -> Guess:
     return Guess(Assumed.READER, shared, "assumed", ONE_AT_A_TIME, [other])
 
 
-def _name_after(events: Events, test: Values, *, with_keys: bool) -> Events:
+def name_instances(events: Events, test: Values, *, with_keys: bool) -> Events:
     """Names the instances after the tests.
 
     A store may well outlive a test, so its keys are only separated on trial.
