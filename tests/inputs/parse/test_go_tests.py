@@ -41,13 +41,17 @@ WHY = "config.go:9: no leader"
         (f"{PASSES} | panic: oh | {FAIL}", [FIRST, ("go test", "failed", "panic: oh", 7)]),
         (f"{PASSES} | {FAIL}", [FIRST, ("go test", "failed", "exit status 1", 6)]),
         (
-            f"=== RUN   TestA | {PASSES} | {PASSES} | --- PASS: TestA (1.00s) | late | "
-            f"=== RUN   TestB | === RUN   TestB/x |     {WHY} | --- FAIL: TestB (1.00s) | {FAIL}",
+            (
+                f"=== RUN   TestA | {PASSES} | {PASSES} | --- PASS: TestA (1.00s) | late | "
+                f"=== RUN   TestB | === RUN   TestB/x |     {WHY} | --- FAIL: TestB (1.00s) | {FAIL}"
+            ),
             [("TestA", "passed", "", 11), ("TestB", "failed", WHY, 17)],
         ),
         (
-            "=== RUN   TestA | === PAUSE TestA | === RUN   TestB | === PAUSE TestB | "
-            "--- PASS: TestB (1.00s) | work | --- PASS: TestA (1.00s)",
+            (
+                "=== RUN   TestA | === PAUSE TestA | === RUN   TestB | === PAUSE TestB | "
+                "--- PASS: TestB (1.00s) | work | --- PASS: TestA (1.00s)"
+            ),
             [("parallel tests", "passed", "", 7)],
         ),
     ],

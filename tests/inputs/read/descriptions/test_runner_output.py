@@ -84,6 +84,8 @@ X1, Y1, X2 = map(all_do, ("applies x 1", "applies y 1", "applies x 2"))
         ("S0 leads 1 / ann puts 1 | S0 leads 1 / ann gets nil", 1, VIOLATED),
         ("S0 leads 1 / S1 leads 2 | S2 leads 2", 1, UNKNOWN),
         # A late line accuses nobody, and excuses nobody.
+        ("S0 leads 1 / S0 leads 1 | S0 leads 1 / S1 stands 1 / S1 leads 1", 2, HOLDS),
+        ("S0 leads 1 / S0 leads 1 | S0 stands 1 / S0 leads 1 / S1 leads 1", 2, VIOLATED),
         ("S0 leads 1 / S0 leads 1 | S0 leads 1 / S1 leads 1", 2, UNKNOWN),
         ("S0 leads 1 / S0 leads 1 | S0 leads 1 / S1 leads 1 / S2 leads 1", 2, VIOLATED),
         ("S0 leads 4 | S0 stands 5 / S0 leads 1 / S2 leads 1", 2, VIOLATED),
@@ -99,6 +101,11 @@ def test_only_a_fresh_start_splits(tests, runs, expected, verbose):
 def test_servers_stop_and_start_before_the_next_banner():
     log = f"{output('S0 leads 4')} / {all_do('follows 4')} / {all_do('follows 0')}"
     log += f" / {output('S1 leads 1')}"
+    assert verdict(log, *templates(log)) == HOLDS
+
+
+def test_a_test_may_elect_its_leader_before_its_banner():
+    log = f"{output('S0 leads 3')} / {all_do('follows 3')} / S1 leads 2 / {output('S2 leads 3')}"
     assert verdict(log, *templates(log)) == HOLDS
 
 

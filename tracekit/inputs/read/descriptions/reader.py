@@ -141,7 +141,8 @@ def _read(
     traces = []
     near_rows = leftovers.near_rows
     announcements = find_announcements(fields, batches, leftovers.near_misses)
-    events_by_run = dict(split_runs(events, fields.runs, near_rows))
+    late_lines = LateLines(log, events, fields.runs)
+    events_by_run = dict(split_runs(late_lines.remove_certain(events), fields.runs, near_rows))
     for number, own in events_by_run.items():
         guesses = Guesses(mapping, partial(_read_one, reread, number), log.scope)
         guesses.made += tails.offer(partial(_read_longer, reread, number, mapping))
@@ -163,7 +164,6 @@ def _read(
     if fields.runs.any():
         traces = _with_run_bounds(traces, log, fields.runs)
 
-    late_lines = LateLines(log, events, fields.runs)
     finished = []
     for trace, (number, own) in zip(traces, events_by_run.items(), strict=True):
         new_guesses = partial(Guesses, mapping, partial(_read_one, reread, number), log.scope)

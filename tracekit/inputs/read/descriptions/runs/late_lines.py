@@ -5,8 +5,9 @@
     S0 sends a heartbeat in term 1       continues the test before, so it may be late
     S1 stands in term 1                  the first line that is surely of the new servers
 
-A violation counts only if it remains without the lines that may be late. Old servers that go on
-printing after that cannot be told from the new ones, so then no violation counts.
+Nobody leads before the first candidacy, so this heartbeat is left out. Other lines only may be
+late, and a violation counts if it remains without them. Old servers that go on printing after the
+new ones have begun cannot be told from them, so then no violation counts.
 """
 
 from __future__ import annotations
@@ -67,6 +68,18 @@ class LateLines:
         )
         chosen = "no line is left from an earlier run"
         return [Guess(Assumed.READER, chosen, "assumed", ADVICE, [other])]
+
+    def remove_certain(self, events: Events) -> Events:
+        """Returns some events without an old leader's heartbeats before a run's first candidacy."""
+        is_certain = self._is_late & self._is_heartbeat
+        if not is_certain.any():
+            return events
+        terms = self._counters[TERM]
+        others = terms.take(np.flatnonzero(~is_certain[terms.row] & (terms.value > 0)))
+        numbers, firsts = np.unique(self._runs[others.row], return_index=True)
+        opens_election = others.stands[firsts] & (others.value[firsts] == 1)
+        is_certain &= isin(self._runs, numbers[opens_election])
+        return select(events, np.flatnonzero(~is_certain[events.rows]))
 
     def remove(self, events: Events) -> Events:
         """Returns some events without those that may be the last lines of an earlier run."""

@@ -15,7 +15,7 @@ from tracekit.inputs.parse.go_tests import BANNER, BOUNDARY, find_tests
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.runs.counters import COUNTERS, TERM, Counter, read_counters
-from tracekit.inputs.read.descriptions.runs.fresh_starts import Start, judge_starts
+from tracekit.inputs.read.descriptions.runs.fresh_starts import FIRST_TERMS, Start, judge_starts
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.events.separate_tests import name_instances
@@ -74,9 +74,11 @@ class RunnerOutput:
         is_old = np.zeros(len(texts), np.bool_)
         may_be_new = np.zeros(len(texts), np.bool_)
         for counter in counters:
-            is_old[counter.row[counter.value > 1]] = True
-            may_be_new[counter.row[counter.value <= 1]] = True
-        may_be_new &= ~is_old
+            # Some tests elect a leader and use it before they print their banner.
+            is_active = counter.leads | counter.stands | (counter.answer >= 0)
+            is_early = counter.value <= np.where(is_active, FIRST_TERMS, 1)
+            is_old[counter.row[~is_early]] = True
+            may_be_new[counter.row[is_early]] = True
 
         boundaries = np.flatnonzero(matching(texts, BOUNDARY))
         is_banner = np.append(matching(texts.take(boundaries), BANNER), False)
