@@ -232,6 +232,26 @@ def test_a_followed_run_gets_the_same_verdict(system, has_bug, seed=0, horizon=5
         assert screen.early
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("term", "expected"), [(1, 3), (2, 0)])
+def test_separate_tests_are_not_accused_in_pieces(term, expected, monkeypatch, capsys):
+    idle = b"idle\n" * 100
+    chunks = [
+        b"n1 leads term 1\n",
+        idle,
+        b"  ... Passed\n",
+        idle,
+        b"n2 leads term %d\n" % term,
+        idle,
+    ]
+    line = "{process} " + LEADER
+    result, screen = follow_lines({"all.log": Script(chunks)}, [line])
+    assert result.exit_code == expected
+    assert not screen.violations
+    force_parts(monkeypatch, 80, 300)
+    assert analyze(capsys, "all.log", "--line", line)[0] in (0, expected)
+
+
 def test_a_template_need_not_match_in_every_run(monkeypatch, capsys):
     Path("a.log").write_text("n1 leads term 1\n")
     Path("b.log").write_text("n1 leads term 1\nn1 votes for n1 in 2\n")

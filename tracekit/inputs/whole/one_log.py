@@ -16,7 +16,6 @@ from tracekit.inputs.recognize.binaries import refuse_container, refuse_known_bi
 from tracekit.inputs.recognize.catalog import format_named, is_built_in
 from tracekit.inputs.recognize.choice import Choice
 from tracekit.inputs.recognize.choose_reader import choose_reader, mapping_for
-from tracekit.trace.runner_tests import mark_test, merge_tests
 from tracekit.trace.trace import SkipKind, Trace
 
 if TYPE_CHECKING:
@@ -45,21 +44,15 @@ def read_mapped(log: Path, mapping: MappingFile) -> list[Trace]:
     from tracekit.inputs.read.mappings.reader import read_with
 
     refuse_known_binary(log, head_of(log))
+    if mapping.tests and not mapping.lines:
+        from tracekit.inputs.whole.mapped_tests import read_tests
+
+        return [read_tests(log, mapping)]
     if not mapping.lines:
-        trace = read_with(log, mapping)
-        return [_with_tests(trace, log, mapping) if mapping.tests else trace]
+        return [read_with(log, mapping)]
     from tracekit.inputs.read.descriptions.reader import read_described
 
     return read_described(log, mapping)
-
-
-def _with_tests(trace: Trace, log: Path, mapping: MappingFile) -> Trace:
-    """Marks a run in which each test is a cluster of its own."""
-    from tracekit.inputs.parse.go_tests import find_tests
-    from tracekit.inputs.parse.lines import lines_by_number
-
-    tests = find_tests(lines_by_number(read_text(log, mapping.layout.encoding)))
-    return mark_test(trace, merge_tests(tests)) if tests else trace
 
 
 def read_known(log: Path, format: Format) -> list[Trace]:

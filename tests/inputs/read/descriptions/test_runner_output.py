@@ -16,6 +16,7 @@ from tests.inputs.read.descriptions.support import (
     verdict,
     write,
 )
+from tracekit.inputs.lines.files import LogFiles
 
 LINES = {
     "leads": "{process} leads {term} => leader",
@@ -107,6 +108,20 @@ def test_servers_stop_and_start_before_the_next_banner():
 def test_a_test_may_elect_its_leader_before_its_banner():
     log = f"{output('S0 leads 3')} / {all_do('follows 3')} / S1 leads 2 / {output('S2 leads 3')}"
     assert verdict(log, *templates(log)) == HOLDS
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("last", "expected"), [("S0 leads 2", UNKNOWN), ("S0 leads 1", VIOLATED)])
+def test_a_late_line_accuses_nobody_in_a_draft(last, expected):
+    log = output(f"S0 leads 1 / S1 leads 2 | S2 leads 3 / S2 leads 1 / {last}")
+    assert verdict(log.replace("leads", "became leader for term")) == expected
+
+
+def test_a_run_has_only_its_own_lines():
+    write(output("S0 leads 1 / oops | S1 leads 1 / oops"))
+    _, second = tracekit.read_traces("run.log", lines=[LINES["leads"]])
+    numbers, _ = LogFiles(second).search(Path("run.log"), "oops")
+    assert numbers.tolist() == [7]
 
 
 def test_join_and_new_run_overrule():

@@ -65,6 +65,7 @@ def read_described(
     writers: Values | None = None,
     reads_near_misses: bool = False,
     longer: Longer | None = None,
+    starts: Int64 | None = None,
 ) -> list[Trace]:
     """Returns an unlinked trace for each run in a file, or a single one without events.
 
@@ -72,6 +73,7 @@ def read_described(
     writers: the container or host of each line, if the file has several.
     reads_near_misses: whether to read them as if they had matched.
     longer: a field that also takes some of the text that follows it.
+    starts: where an earlier reading has split the log at its tests. This one must agree.
 
     Raises
     ------
@@ -88,7 +90,7 @@ def read_described(
     reread = partial(read_described, path, data=data, writers=writers)
     with collector_paused():
         return _read(
-            path, log, ledger, mapping, reread, longer, reads_near_misses=reads_near_misses
+            path, log, ledger, mapping, reread, longer, starts, reads_near_misses=reads_near_misses
         )
 
 
@@ -99,6 +101,7 @@ def _read(
     mapping: MappingFile,
     reread: Callable[..., list[Trace]],
     longer: Longer | None,
+    starts: Int64 | None,
     *,
     reads_near_misses: bool,
 ) -> list[Trace]:
@@ -128,9 +131,11 @@ def _read(
     output = RunnerOutput(log)
     if not (description.has(NEW_RUN) or mapping.layout.is_joined):
         counts_lines = COUNTER in description.references
-        runs = output.split(events, counts_lines=counts_lines)
-        if runs is not None:
-            fields.runs = runs
+        if starts is None:
+            starts = output.split(events, counts_lines=counts_lines)
+        reread = partial(reread, starts=starts)
+        if len(starts):
+            fields.runs = np.searchsorted(starts, log.numbers, "right")
             if counts_lines:  # Each run counts from 1.
                 events = translator.translate(list(fields.batches(matches)))
     if not mapping.drafted:  # This names the value that is not a number.
@@ -170,7 +175,7 @@ def _read(
         build = partial(_rebuild, trace, path, translator, new_guesses)
         doubts = (
             *output.guess(late_lines.remove(own), build),
-            *late_lines.doubt(number, own, build),
+            *late_lines.doubt(own, build),
         )
         finished.append(output.mark(replace(trace, inferred=(*trace.inferred, *doubts)), own))
     return finished

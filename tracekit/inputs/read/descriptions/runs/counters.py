@@ -74,6 +74,8 @@ def read_counters(log: Log, events: Events) -> dict[str, Counter]:
     _, server = factorize(combine_codes(group, process))
     leads = column("name").among(("raft.become_leader", "raft.propose"))
     stands = column("name").among(("raft.become_candidate",))
+    leads = leads | column("raft.role").among(("leader",))
+    stands = stands | column("raft.role").among(("candidate",))
     answers = {
         TERM: np.where(leads, process, column("raft.vote").codes),
         COMMITTED: absent.codes,

@@ -41,19 +41,20 @@ class LateLines:
         self._runs = runs
         self._is_late = np.zeros(len(log), np.bool_)
         self._is_heartbeat = np.zeros(len(log), np.bool_)
-        self._stragglers: dict[int, int] = {}
+        self._is_straggler = np.zeros(len(log), np.bool_)
         self._counters = read_counters(log, events) if runs.any() else {}
         if self._counters:
             self._is_late = self._find_last_lines()
         if TERM in self._counters:
-            self._stragglers = self._find_stragglers(self._counters[TERM])
+            self._is_straggler[self._find_stragglers(self._counters[TERM])] = True
 
-    def doubt(self, number: int, events: Events, build: Callable[[Events], Trace]) -> list[Guess]:
+    def doubt(self, events: Events, build: Callable[[Events], Trace]) -> list[Guess]:
         """Returns a guess if a run may have lines of the one before."""
         is_late = self._is_late[events.rows]
+        is_straggler = self._is_straggler[events.rows]
         reread = None
-        if number in self._stragglers:
-            row = self._stragglers[number]
+        if is_straggler.any():
+            row = events.rows[is_straggler.argmax()]
         elif is_late.any():
             row = events.rows[is_late.argmax()]
             reread = partial(build, self.remove(events))
@@ -142,14 +143,12 @@ class LateLines:
         ends[run[last] + 1, counter.server[last]] = counter.value[last]
         return ends[run, counter.server], ends.max(axis=1)[run]
 
-    def _find_stragglers(self, terms: Counter) -> dict[int, int]:
-        """Returns by run a later row after which a term falls from where the run before ended."""
+    def _find_stragglers(self, terms: Counter) -> Int64:
+        """Returns the later rows after which a term falls from where the run before ended."""
         terms = terms.take(np.flatnonzero(~self._is_late[terms.row]))
         terms = terms.take(order_by(terms.server))
         run = self._runs[terms.row]
         _, end = self._find_previous_ends(terms)
         continues = np.abs(terms.value - end) <= MAX_LATE_TERMS
         falls = (np.diff(terms.value) < 0) & (np.diff(terms.server) == 0) & (np.diff(run) == 0)
-        late = np.flatnonzero(falls & continues[:-1])
-        numbers, firsts = np.unique(run[late], return_index=True)
-        return dict(zip(numbers.tolist(), terms.row[late[firsts]].tolist(), strict=True))
+        return terms.row[np.flatnonzero(falls & continues[:-1])]

@@ -40,8 +40,8 @@ class RunnerOutput:
         self._possible_starts = self._first_rows[:0]
         self._guesses: list[Guess] = []
 
-    def split(self, events: Events, *, counts_lines: bool) -> Int64 | None:
-        """Returns the run of each row, counted from 1, or None if the log is one run.
+    def split(self, events: Events, *, counts_lines: bool) -> Int64:
+        """Returns the first line of each run, or nothing if the log is one run.
 
         counts_lines: whether the templates use ``{#}``, which may make indexes seem to go on.
         """
@@ -50,7 +50,7 @@ class RunnerOutput:
             other = Alternative(SEPARATE, evidence, READ_WHOLE, reverses=(VIOLATION,))
             self._guesses.append(Guess(Assumed.READER, SHARED, "assumed", READ_WHOLE, [other]))
         if len(self.tests) < 2:
-            return None
+            return np.zeros(0, np.int64)
 
         counters = read_counters(self.log, events)
         if counts_lines:
@@ -61,12 +61,12 @@ class RunnerOutput:
         starts = np.array(judge_starts(counters, bounds, has_restarts=has_restarts))
         self._possible_starts = self._first_rows[starts > Start.SAME]
         if Start.ANEW not in starts:
-            return None
+            return np.zeros(0, np.int64)
 
         chosen = "a test has its own servers if terms or indexes start over"
         declare = "--join, if all tests share their servers"
         self._guesses.append(Guess(Assumed.READER, chosen, "assumed", declare))
-        return np.repeat(1 + np.cumsum(starts >= Start.REPEATS), np.diff(bounds))
+        return np.append(1, self.log.numbers[self._first_rows[starts >= Start.REPEATS]])
 
     def _skip_shutdowns(self, counters: Iterable[Counter]) -> None:
         """Gives each test what its servers print between ``... Passed`` and the next banner."""

@@ -1,0 +1,64 @@
+"""Reads the output of ``go test`` with a mapping that has ``tests = true``, as drafts do.
+
+It stays one run, in which each test is a cluster of its own.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, order_by
+from tracekit.inputs.open.text import read_text
+from tracekit.inputs.parse.go_tests import find_tests
+from tracekit.inputs.parse.lines import lines_by_number, with_line_feeds
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.chunk_scope import ChunkScope
+from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.runs.counters import COUNTERS
+from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
+from tracekit.inputs.read.language.mapping import MappingFile
+from tracekit.inputs.read.mappings.events.from_rows import Events
+from tracekit.inputs.read.mappings.reader import read_with
+from tracekit.trace.runner_tests import mark_test, merge_tests
+from tracekit.trace.trace import Trace
+
+
+def read_tests(path: Path, mapping: MappingFile) -> Trace:
+    """Returns a run with the tester's verdict, and with a doubt about any late lines."""
+    data = read_text(path, mapping.layout.encoding, keep_escapes=mapping.layout.keeps_escapes)
+    trace = read_with(path, mapping, data)
+    texts = lines_by_number(data)
+    tests = find_tests(texts)
+    if not tests or "line" not in trace:
+        return trace
+
+    numbers = np.arange(1, len(texts) + 1)
+    log = Log(path.name, numbers, texts, Values.absent(len(texts)), ChunkScope())
+    events = _as_events(trace)
+    runs = np.searchsorted([test.last_line for test in tests], numbers)
+    read_some = partial(_read_some, path, mapping, data, events.rows)
+    doubts = LateLines(log, events, runs).doubt(events, read_some)
+    return mark_test(replace(trace, inferred=(*trace.inferred, *doubts)), merge_tests(tests))
+
+
+def _as_events(trace: Trace) -> Events:
+    """Returns the columns that tell late lines from others."""
+    columns = {"process": Values.of(trace.process.astype(np.int32), list(trace.processes))}
+    for name in ("name", "raft.role", "raft.vote", "raft.group"):
+        columns[name] = Values.of_column(trace.get(name), len(trace))
+    for name in trace.columns.keys() & COUNTERS:
+        if trace.columns[name].array.dtype == np.int64:
+            columns[name] = Values.of_column(trace.get(name), len(trace)).map(int)
+    rows = trace.columns["line"].array - 1
+    order = order_by(rows)
+    return Events(rows[order], {name: values.take(order) for name, values in columns.items()})
+
+
+def _read_some(path: Path, mapping: MappingFile, data: bytes, rows: Int64, kept: Events) -> Trace:
+    lines = np.array(with_line_feeds(data).split(b"\n"), object)
+    lines[np.setdiff1d(rows, kept.rows)] = b""  # The other lines keep their numbers.
+    return read_with(path, mapping, b"\n".join(lines))
