@@ -244,12 +244,15 @@ def test_separate_tests_are_not_accused_in_pieces(term, expected, monkeypatch, c
         b"n2 leads term %d\n" % term,
         idle,
     ]
+    text = b"".join(chunks)
     line = "{process} " + LEADER
     result, screen = follow_lines({"all.log": Script(chunks)}, [line])
     assert result.exit_code == expected
     assert not screen.violations
+    Path("all.log").write_bytes(text)
     force_parts(monkeypatch, 80, 300)
-    assert analyze(capsys, "all.log", "--line", line)[0] in (0, expected)
+    code, _, errors = analyze(capsys, "all.log", "--line", line)
+    assert code in (0, expected), errors
 
 
 def test_a_template_need_not_match_in_every_run(monkeypatch, capsys):

@@ -5,7 +5,7 @@ adjacent in their process and carry a time finer than a millisecond. Other equal
 events. Both are kept, with a guess that makes UNKNOWN any violation that rests only on the repeat.
 
 Templates read only parts of a line, so equal rows prove nothing there. Their reader makes the
-guess; see `tracekit.inputs.read.descriptions.doubts.repeated_blocks`.
+guess; see `tracekit.inputs.read.descriptions.runs.repeated_blocks`.
 """
 
 from __future__ import annotations

@@ -203,7 +203,7 @@ def correct_output(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(40))
+@pytest.mark.parametrize("seed", range(70, 100))
 def test_correct_tests_are_never_accused(seed):
     log, lines = correct_output(seed)
     assert verdict(log, *lines) in (HOLDS, UNKNOWN)

@@ -33,13 +33,13 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
     doubt_long_names,
     read_if_possible,
 )
-from tracekit.inputs.read.descriptions.doubts.repeated_blocks import doubt_copies, find_copies
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import UnmatchedLines
 from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Fields
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matcher, merge_matches
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
+from tracekit.inputs.read.descriptions.runs.repeated_blocks import doubt_copies, find_copies
 from tracekit.inputs.read.descriptions.runs.runner_output import RunnerOutput
 from tracekit.inputs.read.descriptions.times import find_line_times
 from tracekit.inputs.read.descriptions.traces import build_run

@@ -1,1 +1,1 @@
-"""Divides a log into runs, at `new-run` lines or where the servers of a test start anew."""
+"""Decides which lines make up each run of a log, and finds those that are late or repeated."""

@@ -107,7 +107,9 @@ def _judge(name: str, before: Counter, now: Counter, has_restarts: bool) -> Star
     servers_back = len(unique(now.server[is_back]))
     has_new_leader = (is_back & now.leads).any()
     if not has_new_leader and 2 * servers_back <= servers:
-        return Start.SAME
+        # After a short test, the next one soon reaches the same terms, so few of them fall.
+        was_short = name == TERM and reached <= FIRST_TERMS
+        return Start.UNCLEAR if was_short and (is_back[0] or not falls.any()) else Start.SAME
 
     lowest = now.value[is_back].min()
     is_at_start = lowest <= 1
