@@ -80,12 +80,13 @@ def _is_split_at_tests(log: Trace) -> bool:
 
 def _are_whole_outputs(logs: Origins) -> bool:
     """Whether each file with events is the output of some tests, with servers of the same names."""
-    processes = defaultdict(set)
+    processes: dict[tuple[str, ...], set[str]] = defaultdict(set)
     for log in filter(len, logs):
         if TEST not in log.run.other:
             return False
         processes[logs[log]].update(log.processes)
-    share_names = len(set().union(*processes.values())) < sum(map(len, processes.values()))
+    names = [name for own in processes.values() for name in own]
+    share_names = len(set(names)) < len(names)
     return share_names or len(processes) < 2
 
 

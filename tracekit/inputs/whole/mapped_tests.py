@@ -33,27 +33,28 @@ def read_tests(path: Path, mapping: MappingFile) -> Trace:
     trace = read_with(path, mapping, data)
     texts = lines_by_number(data)
     tests = find_tests(texts)
-    if not tests or "line" not in trace:
+    line = trace.get("line")
+    if not tests or line is None:
         return trace
 
     numbers = np.arange(1, len(texts) + 1)
     log = Log(path.name, numbers, texts, Values.absent(len(texts)), ChunkScope())
-    events = _as_events(trace)
+    events = _as_events(trace, line.array - 1)
     runs = np.searchsorted([test.last_line for test in tests], numbers)
     read_some = partial(_read_some, path, mapping, data, events.rows)
     doubts = LateLines(log, events, runs).doubt(events, read_some)
     return mark_test(replace(trace, inferred=(*trace.inferred, *doubts)), merge_tests(tests))
 
 
-def _as_events(trace: Trace) -> Events:
+def _as_events(trace: Trace, rows: Int64) -> Events:
     """Returns the columns that tell late lines from others."""
     columns = {"process": Values.of(trace.process.astype(np.int32), list(trace.processes))}
     for name in ("name", "raft.role", "raft.vote", "raft.group"):
         columns[name] = Values.of_column(trace.get(name), len(trace))
-    for name in trace.columns.keys() & COUNTERS:
-        if trace.columns[name].array.dtype == np.int64:
-            columns[name] = Values.of_column(trace.get(name), len(trace)).map(int)
-    rows = trace.columns["line"].array - 1
+    for name in COUNTERS:
+        column = trace.get(name)
+        if column is not None and column.array.dtype == np.int64:
+            columns[name] = Values.of_column(column, len(trace)).map(int)
     order = order_by(rows)
     return Events(rows[order], {name: values.take(order) for name, values in columns.items()})
 
