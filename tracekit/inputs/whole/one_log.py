@@ -44,6 +44,10 @@ def read_mapped(log: Path, mapping: MappingFile) -> list[Trace]:
     from tracekit.inputs.read.mappings.reader import read_with
 
     refuse_known_binary(log, head_of(log))
+    if mapping.tests and not mapping.lines:
+        from tracekit.inputs.whole.mapped_tests import read_tests
+
+        return [read_tests(log, mapping)]
     if not mapping.lines:
         return [read_with(log, mapping)]
     from tracekit.inputs.read.descriptions.reader import read_described
