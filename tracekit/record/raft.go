@@ -33,9 +33,9 @@ func (rf *Raft) stateToTrace() (s tracedState) {
 	s.snapshotIndex = int(rf.lastIncludedIndex)
 	s.snapshotTerm = int(rf.lastIncludedTerm)
 
-	// List the entries after the snapshot. Remove [1:] if your log has no placeholder.
+	// List the entries after the snapshot. Remove [1:] unless log[0] is always a placeholder.
 	for _, entry := range rf.log[1:] {
-		s.addEntry(int(entry.Term))
+		s.addEntry(int(entry.Term), entry.Command)
 	}
 	return s
 }
@@ -55,18 +55,22 @@ func (rf *Raft) tracedSend(applyCh chan<- ApplyMsg, msg ApplyMsg) {
 	applyCh <- msg
 }
 
-// Nothing below depends on your names.
+// The rest uses only the skeleton's names: mu, me, peers, persister and killed.
 
 type tracedRun struct{ term, length int }
 
 type tracedState struct {
 	term, vote, commit, snapshotIndex, snapshotTerm int
 	isLeader, isCandidate                           bool
-	next                                            interface{}
+	next, lastCommand                               interface{}
 	log                                             []tracedRun
 }
 
-func (s *tracedState) addEntry(term int) {
+func (s *tracedState) addEntry(term int, command interface{}) {
+	if term <= 0 { // This is a placeholder.
+		return
+	}
+	s.lastCommand = command
 	if len(s.log) == 0 || s.log[len(s.log)-1].term != term {
 		s.log = append(s.log, tracedRun{term: term})
 	}
@@ -129,11 +133,17 @@ func (m *tracedMutex) Unlock() {
 		return
 	}
 	wasHeldLong := m.watchdog != nil && !m.watchdog.Stop()
-	state := m.rf.stateToTrace().String()
-	if state != m.lastState || wasHeldLong || m.rf.killed() {
-		m.lastState = state
-		m.print("state", m.withSaved(), tracedCallers())
+	state := m.rf.stateToTrace()
+	text := state.String()
+	if text == m.lastState && !wasHeldLong && !m.rf.killed() {
+		return
 	}
+	m.lastState = text
+	fields := m.withSaved()
+	if state.isLeader && len(state.log) > 0 {
+		fields += " command=" + tracedCommand(state.lastCommand)
+	}
+	m.print("state", fields, tracedCallers())
 }
 
 // withSaved adds a checksum of the disk, which shows the steps that survive a crash.

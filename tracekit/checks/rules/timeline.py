@@ -29,6 +29,7 @@ from tracekit.results import Violation
 from tracekit.trace.code_places import place_of
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.packed import Expanding, Packed, in_runs
+from tracekit.trace.run import ONLY_CHANGES
 from tracekit.trace.schema import Kind
 
 
@@ -556,7 +557,8 @@ class Timeline:
             [positions[event.event] for event in violation.events], facts
         )
         others = tuple(self.event(at) for at in rivals if at != events[-1][0])
-        unless = f"One missing line would explain this: {missing}." if missing else ""
+        may_lack_line = missing and ONLY_CHANGES not in self.trace.run.other  # Those are numbered.
+        unless = f"One missing line would explain this: {missing}." if may_lack_line else ""
         return replace(violation, moment=picture, rivals=others, unless=unless)
 
     def _say_where(self, at: int | np.integer[Any]) -> str:

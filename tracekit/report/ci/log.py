@@ -50,7 +50,8 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
         return _labelled(run.status, f"{run.name}{number}   {remarks}".rstrip(), style)
     known = run.status is Status.ACCEPTED and not verbose
     if among > 1:
-        blocks = [f"\n== {run.name}"]
+        test = run.result.trace.test
+        blocks = [f"\n== {run.name}" + (f"   {name_with_verdict(test)}" if test else "")]
     elif known:
         blocks = [run.name]
     else:

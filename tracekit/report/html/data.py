@@ -166,7 +166,9 @@ class Report:
     @property
     def opens_with_stall(self) -> bool:
         """Whether the stall precedes all other articles. Only a safety violation outranks it."""
-        return bool(self.warning) and not self.having(Verdict.VIOLATED)
+        test = self.result.trace.test
+        explains_failure = bool(test and test.has_failed and self.stall)
+        return (bool(self.warning) or explains_failure) and not self.having(Verdict.VIOLATED)
 
     @property
     def badge(self) -> tuple[str, str]:

@@ -10,6 +10,7 @@ from tracekit.base.arrays import isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.raft.hearsay import known_leaders
+from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.rules.common import (
     ROLE,
     TERM,
@@ -227,9 +228,14 @@ def _describe_too_few_votes(raft: Raft, winner: Leaders, voted: Answers) -> Viol
 
     how = f"with votes only from {listed(names)}" if names else "without any votes"
     one_short = len(names) + 1 == configuration.needed
+    summary = (
+        f"{leader} became leader of term {term} {how}; it needs {configuration.needs(raft.names)}."
+    )
+    if raft.flags(OBSERVED)[at] and not raft.first[at] and raft.leads[at - 1]:
+        summary += f" It left term {raft.term[at - 1]} without stepping down."
     return raft.violation(
         "leader-without-quorum",
-        f"{leader} became leader of term {term} {how}; it needs {configuration.needs(raft.names)}.",
+        summary,
         events,
         facts={"term": term, "leader": leader, "votes": names, "needed": configuration.needed},
         missing=f"another server votes for {leader} in term {term}" if one_short else "",

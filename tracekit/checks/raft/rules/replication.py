@@ -10,6 +10,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import both, count, listed
+from tracekit.checks.raft.early_applications import find_early_applications
 from tracekit.checks.raft.logs import SHORT, Changes, Commits, Entries
 from tracekit.checks.raft.logs.replicas import (
     add_acknowledgements,
@@ -435,6 +436,13 @@ def commit_quorum(raft: Raft) -> Finding:
     """5.3: a log entry is committed once the leader that created it has replicated it on a majority
     of the servers.
     """
+    finding = _judge_commits(raft)
+    if not len(finding.broken) and len((early := find_early_applications(raft)).broken):
+        return replace(early, examined=max(finding.examined, early.examined), method=finding.method)
+    return finding
+
+
+def _judge_commits(raft: Raft) -> Finding:
     commits = raft.logs.commits
     if not raft.may_follow_messages and len(commits) and not raft.voters.reason:
         return _judge_described_commits(raft)

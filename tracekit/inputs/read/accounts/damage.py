@@ -156,11 +156,11 @@ def _split(texts: pa.Array, after: str, starts: str) -> Seams:
 def _is_value(line: str, sample: pa.Array) -> bool:
     """Whether a line is a bare value, such as the ``x 0 0 yx 0 1 y`` that a failed test prints.
 
-    Such a line has no time and starts with no word, and its start is also found inside at least as
+    Such a line has no time and no word, and its start is also found inside at least as
     many lines as it begins.
     """
     words = _FIRST_WORDS.match(line)
-    if not words or re.search(r"[^\W\d]{2}", words[0]) or _UP_TO_TIME.match(line):
+    if not words or re.search(r"[^\W\d]{2}", line) or _UP_TO_TIME.match(line):
         return False
     start = _escape(words[0], r"\d+")
     inside = matching(sample, rf"\S.*{start}").sum()

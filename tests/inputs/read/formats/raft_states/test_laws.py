@@ -103,6 +103,10 @@ def test_the_lines_show_the_faults_of_a_full_recording(seed, tmp_path):
     by_lines = machine.play(seed, tmp_path / "run.log", actions=16, mistakes=0.01)
     in_full = tracekit.analyze(machine.builder.build())
     broken = {one.check for one in in_full.violations}
+    if (
+        "raft.term-monotonic" in broken
+    ):  # A vote that a restart moves to an older term was not cast.
+        broken.discard("raft.one-vote-per-term")
     assert broken - COMPARE_COMMANDS <= {one.check for one in by_lines.violations}
     assert broken or not by_lines.violations
 

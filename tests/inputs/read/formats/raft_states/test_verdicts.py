@@ -35,6 +35,8 @@ def check(script, options=""):
         "1 vote=1 in=tick / 1 term=2 role=candidate in=tick",
         "0 term=2 vote=1 role=follower in=Vote / 1 term=2 role=candidate vote=1 / 1 role=leader",
         "1 term=2 vote=-1 saved=b / 1 start term=1 vote=0 saved=a",
+        f"{SECOND} / 0 apply index=2 command=y",
+        "1 term=2 vote=1 / 2 term=2 vote=1",
         "0 saved=a / 0 log=1x2 / 0 start log=1",
         f"{SNAPSHOT} / {REFUSING} / 1 apply index=2 command=y",
     ],
@@ -52,7 +54,8 @@ def test_a_habit_passes(steps):
             "grant (called from Vote), in a.go",
         ),
         ("2 term=1 role=candidate vote=2 in=tick / 2 vote=0 in=Vote", "S2 voted for S2 and S0"),
-        ("0 term=2 in=Append / 0 log=1,2 in=Start", "S0 became leader of term 2"),
+        ("0 term=2 in=Append / 0 log=1,2 in=Start", "It left term 1 without stepping down"),
+        ("0 log=1x2 / 0 apply index=2 command=y", "applied entry 2 when only S0 had stored it"),
         ("1 term=2 vote=-1 in=Beat / 1 start term=1", "term was changed but not saved in Beat"),
         ("0 log=1x2 / 1 log=1x2 in=Append / 1 start log=1", "S1 lost entry 2 of term 1 when it"),
         ("1 start term=0 vote=-1 log=", "The log did not survive the crash"),
@@ -72,6 +75,12 @@ def test_a_bug_is_named(steps, says):
         (HEALTHY.replace("start", "start log=0"), "leave out its placeholder"),
         (HEALTHY.replace("start", "start commit=-1"), "add 1 to the commit index"),
         (f"{HEALTHY} / 1 log= in=Snapshot", "set the snapshot's index"),
+        (f"{HEALTHY} / {SECOND} / 1 snapshot=1:1 log= in=Snapshot", "Snapshot is off by one"),
+        (f"{HEALTHY} / 0 command=x / 2 apply index=0 command=x", "the command of entry 1"),
+        (
+            f"{HEALTHY} / {SECOND} / 0 commit=2 command=y / 0 apply index=2 command=null",
+            "placeholder",
+        ),
         (f"{HEALTHY} / 1 role=2", "role= must be one of"),
         (f"{HEALTHY} / 1 log=1x99999999999", "up to 1,000,000 entries"),
         (
@@ -83,6 +92,11 @@ def test_a_bug_is_named(steps, says):
 def test_a_slip_in_tracing_is_explained(script, says):
     code, output = check(script)
     assert code == UNKNOWN and says in output, output
+
+
+def test_a_forgotten_vote_is_noted():
+    code, output = check(f"{HEALTHY} / 1 start vote=-1")
+    assert code == HOLDS and "could vote twice in term 1" in output
 
 
 def test_a_later_version_is_refused():

@@ -1,16 +1,21 @@
-"""Finds signs that state lines do not show the servers as they were. Then they prove nothing."""
+"""Finds what is suspicious in state lines, although it proves no violation."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from itertools import pairwise
 
 from tracekit.inputs.read.formats.raft_states.events import name_of
+from tracekit.inputs.read.formats.raft_states.lines import NOBODY
 from tracekit.inputs.read.formats.raft_states.lives import Cluster, Life
+from tracekit.trace.code_places import describe_place
+
+PLACEHOLDER = "null"
 
 
 def find_doubt(cluster: Cluster) -> str | None:
-    """Returns the first such sign, and what to do about it."""
+    """Returns the first sign that the lines misstate the servers. Then they prove nothing."""
     for find in (_find_missing_lines, _find_wrong_indexes, _find_namesakes):
         for life in cluster.lives:
             if doubt := next(find(life), None):
@@ -40,8 +45,14 @@ def _find_wrong_indexes(life: Life) -> Iterator[str]:
             yield "a new server's log is not empty; leave out its placeholder in stateToTrace"
 
     for (_, old), (line, new) in pairwise(life.states()):
-        shrinks = new.log.last_index < old.log.last_index
-        if shrinks and not new.log.snapshot_index and "snapshot" in line.functions.lower():
+        growth = new.log.last_index - old.log.last_index
+        is_first_snapshot = 0 == old.log.snapshot_index < new.log.snapshot_index <= old.commit
+        if is_first_snapshot and line.handler == "Snapshot" and abs(growth) == 1:
+            yield (
+                f"the first snapshot moves the end of the log by one entry, at line {line.number}; "
+                "either Snapshot is off by one, or stateToTrace is wrong about the placeholder"
+            )
+        if growth < 0 and not new.log.snapshot_index and "snapshot" in line.functions.lower():
             yield (
                 f"the log is compacted at line {line.number}, but its snapshot stays at 0; "
                 "set the snapshot's index and term in stateToTrace"
@@ -56,3 +67,40 @@ def _find_namesakes(life: Life) -> Iterator[str]:
             f"two servers named {name_of(life.lines[0].server)} run at once; "
             "trace one Raft group, and run one test at a time"
         )
+
+
+def find_misplaced_command(cluster: Cluster) -> str | None:
+    """Returns the first application of another entry's command. Another spelling is no sign."""
+    stored: dict[int, set[str]] = defaultdict(set, {0: {PLACEHOLDER}})
+    homes = {PLACEHOLDER: "the placeholder"}
+    for line, state in cluster.states():
+        if line.command:
+            stored[state.log.last_index].add(line.command)
+            homes.setdefault(line.command, f"entry {state.log.last_index}")
+
+    applied = (line for life in cluster.lives for line in life.lines if line.event == "apply")
+    for line in applied:
+        own = stored.get(line.amount)
+        if own and line.command in homes and line.command not in own:
+            place = describe_place(line.functions, line.file) or "your code"
+            return (
+                f"{name_of(line.server)} applied {line.command} at index {line.amount} "
+                f"(line {line.number}), but that is the command of {homes[line.command]}; "
+                f"check the index in {place}"
+            )
+    return None
+
+
+def find_forgotten_vote(cluster: Cluster) -> str | None:
+    """Returns the first restart that loses a vote. It breaks a rule only if a second vote follows."""
+    for life in cluster.lives:
+        start = life.lines[0]
+        earlier = [state for _, state in life.previous.states()] if life.previous else []
+        if not earlier or start.state is None or start.state.vote != NOBODY:
+            continue
+        if earlier[-1].term == start.state.term and earlier[-1].vote != NOBODY:
+            return (
+                f"{name_of(start.server)} forgot its vote when it restarted (line {start.number}), "
+                f"so it could vote twice in term {start.state.term}"
+            )
+    return None

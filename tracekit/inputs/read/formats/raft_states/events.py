@@ -40,7 +40,7 @@ class Translator:
 
     def translate(self) -> list[Row]:
         """Returns the events in the order of their lines."""
-        rows = []
+        rows: list[Row] = []
         for life in self._cluster.lives:
             rows += self._translate_states(life)
             rows += self._translate_deliveries(life)

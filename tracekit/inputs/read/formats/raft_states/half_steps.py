@@ -68,6 +68,8 @@ class Elections:
                 has_campaigned |= position == 0 and state.role == "candidate"
                 is_early = state.role == "candidate" and not has_campaigned and vote != line.server
                 role = "follower" if is_early else state.role
+                if before and before.term < state.term and vote == line.server and role != "leader":
+                    role = "candidate"  # It asks for votes, whatever it calls itself.
                 yield line, state._replace(vote=vote, role=role)
                 before = state
 

@@ -86,6 +86,7 @@ class Line(NamedTuple):
     functions: the stack, from the inside out and separated by commas. `file` has the first.
     amount: the size of the cluster at a start, the index of what is applied or installed, or the
         seconds for which a lock has been held.
+    command: the one that is applied, or that of the last entry in a leader's log.
     """
 
     number: int

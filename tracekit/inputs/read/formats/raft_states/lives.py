@@ -122,7 +122,7 @@ def _starts_anew(line: Line, test: int, cluster: Cluster) -> bool:
     # The runner shows no end, but only a tester can take away a disk that was in use.
     previous = cluster.running.get(line.server)
     disks = {state.saved for _, state in previous.states()} if previous else set()
-    return line.state.saved == EMPTY_DISK and len(disks - {EMPTY_DISK}) > 1
+    return line.state.saved == EMPTY_DISK and len(disks - {EMPTY_DISK, ""}) > 1
 
 
 def drop_undone_steps(cluster: Cluster) -> None:

@@ -17,7 +17,11 @@ from tracekit.inputs.parse.lines import lines_by_number
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format, wrong_format
-from tracekit.inputs.read.formats.raft_states.doubts import find_doubt
+from tracekit.inputs.read.formats.raft_states.doubts import (
+    find_doubt,
+    find_forgotten_vote,
+    find_misplaced_command,
+)
 from tracekit.inputs.read.formats.raft_states.events import Translator, name_of
 from tracekit.inputs.read.formats.raft_states.lines import MARK, Line, parse_line
 from tracekit.inputs.read.formats.raft_states.lives import (
@@ -28,7 +32,7 @@ from tracekit.inputs.read.formats.raft_states.lives import (
 )
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column, matching
-from tracekit.trace.run import ONLY_CHANGES, Run
+from tracekit.trace.run import ONLY_CHANGES, Run, about_subjects
 from tracekit.trace.runner_tests import RunnerTest, mark_test, merge_tests
 from tracekit.trace.trace import TORN, Trace
 
@@ -62,17 +66,19 @@ def read(path: Path) -> list[Trace]:
         if not lines:
             found = next(iter(ledger.counts), first_line(data))
             raise wrong_format(path, NAME, found, f"lines such as  {EXAMPLE}")
+        account, set_aside = ledger.settle(Clues(by_likeness=False))
         tests = find_tests(texts)
         clusters = find_clusters(lines, tests)
-        traces = [_build_trace(path, cluster) for cluster in clusters]
 
-    account, set_aside = ledger.settle(Clues(by_likeness=False))
-    traces = [replace(trace, accounts=(account,), set_aside=set_aside) for trace in traces]
-    own_tests = [_find_own_test(cluster, clusters, tests) for cluster in clusters]
-    return [
-        mark_test(trace, test) if test else trace
-        for trace, test in zip(traces, own_tests, strict=True)
-    ]
+        traces = []
+        for cluster in clusters:
+            trace = _build_trace(path, cluster)
+            note = find_forgotten_vote(cluster)
+            own_account = replace(account, notes=(note,)) if note else account
+            trace = replace(trace, accounts=(own_account,), set_aside=set_aside)
+            test = _find_own_test(cluster, clusters, tests)
+            traces.append(mark_test(trace, test) if test else trace)
+    return traces
 
 
 def _parse_lines(texts: pa.Array, ledger: Ledger) -> Iterator[Line]:
@@ -99,14 +105,15 @@ def _parse_lines(texts: pa.Array, ledger: Ledger) -> Iterator[Line]:
 
 def _build_trace(path: Path, cluster: Cluster) -> Trace:
     doubt = find_doubt(cluster)
-    doubts = (doubt,) if doubt else ()
+    misplaced = find_misplaced_command(cluster)
+    obstacle = doubt or (misplaced and about_subjects(misplaced, ["smr"]))
     drop_undone_steps(cluster)
     drop_teardown(cluster)
     run = Run(
         n=cluster.size,
         undecidable=BEYOND_THE_LINES,
-        unsure=doubts,
-        unread=doubts,
+        unsure=(doubt,) if doubt else (),
+        unread=(obstacle,) if obstacle else (),
         repeats="keep",
         other={ONLY_CHANGES: True},
     )
