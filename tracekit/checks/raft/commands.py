@@ -9,15 +9,16 @@ commands differently from the entries.
 from __future__ import annotations
 
 import numpy as np
-import pyarrow.compute as pc
+import pyarrow as pa
 
 from tracekit.base.arrays import Int64
+from tracekit.base.arrow_functions import cast, dictionary_encode
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import shorten
 from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.rules.facts import Facts, expand_ranges
-from tracekit.trace.columns import Column
+from tracekit.trace.columns import Column, numbers_of
 
 DIGESTS = "raft.entry_digests"
 APPLY_VERB = ("smr.machine", "smr.index", "smr.command")
@@ -41,11 +42,18 @@ def applied_commands(raft: ServerStates) -> Commands:
     stored = _digests(raft)
     command = np.full(len(index), -1, raft.narrow)
     if stored is not None and applied is not None and applied.texts is not None:
-        codes = pc.index_in(applied.texts, stored.texts).fill_null(-1).to_numpy()
+        codes = _positions_in(stored.texts, applied.texts)
         command = np.append(codes, -1)[raft.texts(command_field)]
     is_batch = raft.numbers("smr.batch_size") > 1
     at = np.flatnonzero((index >= 0) & (command >= 0) & ~is_batch)
     return Commands(at, raft.process[at], index[at], command[at])
+
+
+def _positions_in(known: pa.Array, texts: pa.Array) -> Int64:
+    """The position of each string among some distinct ones, or -1."""
+    both = pa.concat_arrays([cast(known, pa.large_string()), cast(texts, pa.large_string())])
+    codes = numbers_of(dictionary_encode(both).indices)[len(known) :]
+    return np.where(codes < len(known), codes, -1)
 
 
 def doubt_misplaced_commands(raft: ServerStates) -> tuple[Statement, ...]:

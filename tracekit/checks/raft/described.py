@@ -246,7 +246,9 @@ class DescribedLogs:
         is_extended = isin(following, appends)
         is_extended &= self._leads_alone(rebuilt.candidate, rebuilt.term, raft.term[following])
         return (
-            logs.coverage.states_end[at] | is_requested | (is_extended & self._is_copied(following))
+            logs.recording.states_end[at]
+            | is_requested
+            | (is_extended & self._is_copied(following))
         )
 
     def _leads_alone(self, server: Int64, first: Int64, last: Int64) -> Bool:

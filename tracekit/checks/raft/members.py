@@ -142,7 +142,7 @@ class Members:
 
         # Where a log changed without a record, the voters may have changed too.
         log_unknown = (
-            isin(np.arange(len(stated)), changes.at[changes.agrees < 0]) | self.logs.coverage.stale
+            isin(np.arange(len(stated)), changes.at[changes.agrees < 0]) | self.logs.recording.stale
         )
         voters_change = bool(raft.distinct("raft.entry_configurations"))
         used = raft.carry_forward(stated, (stated >= 0) | (log_unknown & voters_change))

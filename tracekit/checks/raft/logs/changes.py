@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin
-from tracekit.checks.raft.logs.coverage import MAX_INDEX, Coverage, cap
+from tracekit.checks.raft.logs.recording import MAX_INDEX, Recording, cap
 from tracekit.kernels.raft import (
     ANY,
     IN_SNAPSHOT,
@@ -13,13 +13,13 @@ from tracekit.kernels.raft import (
 from tracekit.trace.columns import Column, ListColumn
 
 
-def read_changes(coverage: Coverage) -> tuple[Int64, Int64, Int64, Int64]:
+def read_changes(recording: Recording) -> tuple[Int64, Int64, Int64, Int64]:
     """Reads the log changes in the form that ``log_tree`` in ``kernels/raft.py`` takes.
 
     Returns their positions, the changes, the entries written, and the configuration code of
     each entry.
     """
-    raft = coverage.raft
+    raft = recording.raft
     start = cap(raft.numbers("raft.log_from"))
     known = cap(raft.numbers("raft.log_known_from"))
     snapshot = cap(raft.numbers("raft.snapshot_index"))
@@ -32,7 +32,7 @@ def read_changes(coverage: Coverage) -> tuple[Int64, Int64, Int64, Int64]:
     start[start < 1] = -1
     known[known < 2] = -1
     snapshot[snapshot < 1] = -1
-    last, last_term = _new_ends(coverage, (start >= 0) | (known >= 0) | (snapshot >= 0))
+    last, last_term = _new_ends(recording, (start >= 0) | (known >= 0) | (snapshot >= 0))
 
     # A first start that says nothing about the log begins with an empty one.
     is_first_start = raft.named("raft.init") & ~raft.restart
@@ -41,11 +41,11 @@ def read_changes(coverage: Coverage) -> tuple[Int64, Int64, Int64, Int64]:
         first_write = raft.next_event(start >= 1, firsts)
         is_first_start[firsts] |= (first_write < 0) | (start[first_write] == 1)
     is_empty = is_first_start & (start < 0) & (known < 0) & (last < 0)
-    start[is_empty & coverage.records] = 1
+    start[is_empty & recording.records] = 1
 
     # If the log was stale before a write, it is known only from the first entry written.
     at = np.flatnonzero((start >= 0) | (known >= 0) | (last >= 0) | (snapshot >= 0))
-    after_stale = at[(start[at] > 1) & ~raft.first[at] & coverage.stale[at - 1]]
+    after_stale = at[(start[at] > 1) & ~raft.first[at] & recording.stale[at - 1]]
     known[after_stale] = np.maximum(known[after_stale], start[after_stale])
 
     # The entries of all changes go into one table, with a row for each of the three lists.
@@ -93,10 +93,10 @@ def read_changes(coverage: Coverage) -> tuple[Int64, Int64, Int64, Int64]:
     return at, np.stack(changes, axis=1), terms_and_digests, configurations
 
 
-def _new_ends(coverage: Coverage, changed: Bool) -> tuple[Int64, Int64]:
+def _new_ends(recording: Recording, changed: Bool) -> tuple[Int64, Int64]:
     """`ends`, without the events that only repeat the process's previous statement."""
-    raft = coverage.raft
-    index, term = coverage.ends
+    raft = recording.raft
+    index, term = recording.ends
     known = changed | (index >= 0)
 
     def stated_before(values: Int64) -> Int64:
@@ -105,7 +105,7 @@ def _new_ends(coverage: Coverage, changed: Bool) -> tuple[Int64, Int64]:
 
     same_index = index == stated_before(index)
     same_term = (term == stated_before(term)) | (term < 0)
-    again = same_index & same_term & ~changed & ~raft.restart & ~coverage.stale
+    again = same_index & same_term & ~changed & ~raft.restart & ~recording.stale
     return np.where(again, -1, index), np.where(again, -1, term)
 
 

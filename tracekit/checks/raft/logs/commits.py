@@ -115,9 +115,9 @@ class Logs(TrustedLogs):
         replaced[self.changes.at] = self.changes.replaced
 
         # What is committed may be the snapshot, not the entries that it replaced.
-        if self.coverage.unrecorded_installs.any():
-            restated = ~self.coverage.stale | (raft.numbers("raft.log_from") >= 1)
-            switches = self.coverage.unrecorded_installs | restated
+        if self.recording.unrecorded_installs.any():
+            restated = ~self.recording.stale | (raft.numbers("raft.log_from") >= 1)
+            switches = self.recording.unrecorded_installs | restated
             after_install = raft.carry_forward((~restated).astype(np.int64), switches) > 0
             log = np.where(after_install, -1, log)
 

@@ -6,7 +6,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, unique
 from tracekit.checks.raft.logs.commits import Commits, Logs
-from tracekit.checks.raft.logs.coverage import MAX_INDEX
+from tracekit.checks.raft.logs.recording import MAX_INDEX
 from tracekit.checks.raft.state import CARRY_ENTRIES
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, equal, unless
 from tracekit.checks.rules.past import Past

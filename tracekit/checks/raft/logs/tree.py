@@ -13,7 +13,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
 from tracekit.base.immutable import immutable
 from tracekit.checks.raft.logs.changes import read_changes
-from tracekit.checks.raft.logs.coverage import Coverage
+from tracekit.checks.raft.logs.recording import Recording
 from tracekit.checks.raft.rewrites import find_step_ends
 from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.rules.facts import Facts
@@ -101,9 +101,9 @@ class EntryTree:
 
     def __init__(self, raft: ServerStates) -> None:
         self.raft = raft
-        self.coverage = Coverage(raft)
+        self.recording = Recording(raft)
         self.loops = kernels("raft", work=raft.sections.work)
-        at, self.spans, entries, self.configurations = read_changes(self.coverage)
+        at, self.spans, entries, self.configurations = read_changes(self.recording)
         self.nodes, states = self._build_tree(at, self.spans, entries)
         self._indexes = np.append(self.nodes[:, DEPTH], -1).astype(raft.narrow)
         self._terms = np.append(np.maximum(self.nodes[:, TERM], -1), -1).astype(raft.narrow)

@@ -8,7 +8,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.base.statements import Assumed, Statement
-from tracekit.checks.raft.logs.coverage import MAX_INDEX
+from tracekit.checks.raft.logs.recording import MAX_INDEX
 from tracekit.checks.raft.logs.tree import Changes, EntryTree
 from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.state import CARRY_ENTRIES
@@ -30,7 +30,7 @@ class TrustedLogs(EntryTree):
         raft = self.raft
         count = len(self.log)
         confirms = np.full(len(self.log), -2, np.int8)
-        confirms[self.coverage.ends[0] >= 0] = 1
+        confirms[self.recording.ends[0] >= 0] = 1
         confirms[self.changes.at] = self.changes.agrees
         lacking = self.ahead | (
             (self.log >= 0) & (raft.numbers("raft.apply_index") > self.index_of(self.log))
@@ -40,7 +40,7 @@ class TrustedLogs(EntryTree):
         # Entries that arrive at an event which states the end of the stored log were not there
         # before.
         arriving = (
-            raft.named(*CARRY_ENTRIES) & raft.kind(Kind.RECEIVE) & (self.coverage.ends[0] >= 0)
+            raft.named(*CARRY_ENTRIES) & raft.kind(Kind.RECEIVE) & (self.recording.ends[0] >= 0)
         )
         confirms[lacking & ~arriving] = -1
         following = np.where(confirms > -2, np.arange(count, dtype=raft.narrow), count)
@@ -63,7 +63,7 @@ class TrustedLogs(EntryTree):
         Only then does a missing entry mean anything.
         """
         sure: Bool = (self._next_confirmation > 0) | (
-            (self._next_confirmation == 0) & self.coverage.records & ~self.coverage.stale
+            (self._next_confirmation == 0) & self.recording.records & ~self.recording.stale
         )
         return sure
 
@@ -73,20 +73,20 @@ class TrustedLogs(EntryTree):
 
         If there is no next event, it must have stayed so until the process's end.
         """
-        may_omit_receipts = self.coverage.receipts_unrecorded_from <= len(self.log)
+        may_omit_receipts = self.recording.receipts_unrecorded_from <= len(self.log)
         may_go_on = may_omit_receipts | self.raft.assumed_whole.may_end_early
         is_last = np.append(self.raft.first[1:], True)
         stale = np.where(
-            is_last, may_go_on[self.raft.process], np.append(self.coverage.stale[1:], True)
+            is_last, may_go_on[self.raft.process], np.append(self.recording.stale[1:], True)
         )
         settled: Bool = (self._next_confirmation > 0) | (
-            (self._next_confirmation == 0) & self.coverage.records & ~stale
+            (self._next_confirmation == 0) & self.recording.records & ~stale
         )
         return settled
 
     def is_refuted(self, at: Int64) -> Bool:
         """Whether an event refutes the rebuilt log, although its process records changes."""
-        refuted: Bool = (self._next_confirmation[at] < 0) & self.coverage.records[at]
+        refuted: Bool = (self._next_confirmation[at] < 0) & self.recording.records[at]
         return refuted
 
     def kept(self, at: Int64) -> Bool:
@@ -114,13 +114,13 @@ class TrustedLogs(EntryTree):
     @cached_property
     def ends_there(self) -> Bool:
         """By position, whether `last_index` and `last_term` can be trusted."""
-        there: Bool = self.coverage.states_end | self.changed | self.sure
+        there: Bool = self.recording.states_end | self.changed | self.sure
         return there
 
     @packed_property
     def last_index(self) -> Int64:
         """The index of the last entry as recorded, else as rebuilt; -1 if unknown."""
-        recorded = self.coverage.ends[0]
+        recorded = self.recording.ends[0]
         known = (recorded >= 0) | self.changed
         return self.raft.carry_forward(
             np.where(recorded >= 0, recorded, self.index_of(self.log)), known
@@ -129,7 +129,7 @@ class TrustedLogs(EntryTree):
     @packed_property
     def last_term(self) -> Int64:
         """The term of the last entry; 0 for an empty log, -1 if unknown."""
-        recorded = self.coverage.ends[1]
+        recorded = self.recording.ends[1]
         index = self.last_index
         rebuilt = np.where(self.index_of(self.log) == index, self.term_of(self.log), -1)
         known = (recorded >= 0) | self.changed | (index != self.raft.before(index))

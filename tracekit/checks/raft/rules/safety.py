@@ -53,7 +53,7 @@ def vote_up_to_date(raft: Raft) -> Finding:
     # Find the event that shows the voter's log as it was at the vote. Granting a request does not
     # change the log. Any other event changes it only after the vote.
     grants_request = candidacy.asked & (candidacy.at == votes.at)
-    shows_log_end = logs.coverage.states_end[votes.at]
+    shows_log_end = logs.recording.states_end[votes.at]
     shows_log_at_vote = grants_request & ~raft.present(LOG)[votes.at] & shows_log_end
     log_at = np.where(shows_log_at_vote, votes.at, votes.at - 1)
     last_term = logs.last_term[log_at]

@@ -115,7 +115,7 @@ class LogEnds:
             handover.keep(handover.latest(raft.present(f"raft.{field}")))
 
         handover.keep(
-            handover.latest(np.minimum(*logs.coverage.ends) >= 0), handover.latest(voters)
+            handover.latest(np.minimum(*logs.recording.ends) >= 0), handover.latest(voters)
         )
         outside = ~tail
         outside[island] = False
@@ -266,7 +266,7 @@ class LogEnds:
         writes_entries = logs.spans[:, LOG_FROM] >= 1
         last_index = np.where(is_snapshot, logs.spans[:, SNAPSHOT], self.end[at])
         last_term = np.where(
-            is_snapshot, self.raft.numbers("raft.snapshot_term")[at], logs.coverage.ends[1][at]
+            is_snapshot, self.raft.numbers("raft.snapshot_term")[at], logs.recording.ends[1][at]
         )
 
         floor = logs.floor[at]

@@ -16,7 +16,7 @@ MAX_INDEX = 1 << 60
 unknown."""
 
 
-class Coverage:
+class Recording:
     """What is known about the logs before they are rebuilt."""
 
     def __init__(self, raft: ServerStates) -> None:
