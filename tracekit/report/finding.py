@@ -11,6 +11,7 @@ from collections.abc import Callable, Container, Iterable
 
 from tracekit.base.words import clean, wrapped
 from tracekit.results import Step, Verdict, Violation
+from tracekit.trace.runner_tests import RunnerTest, name_with_verdict
 
 Style = Callable[[str, str], str]
 """Colors a string according to its role: ``style(text, "violated")``."""
@@ -117,3 +118,14 @@ def _quotation(step: Step, width: int) -> list[str]:
         placeholder=" …",
     )
     return [f"| {line}" for line in lines]
+
+
+def describe_test(test: RunnerTest, style: Style, width: int, *, holds: bool = False) -> str:
+    """Returns a block with a test's name, its verdict and the tester's message."""
+    if not test.has_failed:
+        return labelled_block("TEST", [name_with_verdict(test)], width)
+    texts = [f"{test.name}: {test.message}" if test.message else test.name]
+    if holds:
+        texts.append("The rules that could be checked hold, so they do not explain this failure.")
+    label = "FAILED"
+    return labelled_block(label, texts, width).replace(label, style(label, Verdict.VIOLATED), 1)

@@ -18,6 +18,7 @@ from tracekit.report.accounts import assumptions_block
 from tracekit.report.finding import (
     LABEL,
     Style,
+    describe_test,
     finding,
     labelled_block,
     plain,
@@ -32,7 +33,6 @@ from tracekit.report.measurements import (
     notable,
     undecided,
 )
-from tracekit.report.runner_tests import describe_test
 from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.trace import SetAside, SkipKind, skip_kind

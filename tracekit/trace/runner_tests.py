@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import asdict, replace
 
 from tracekit.base.immutable import immutable_value
-from tracekit.base.words import count
+from tracekit.base.words import clean, count
 from tracekit.trace.run import TEST, Run
 from tracekit.trace.trace import Trace
 
@@ -66,3 +66,8 @@ def marked_test(run: Run) -> RunnerTest | None:
         }:
             return RunnerTest(name, verdict, message, first_line, last_line)
     return None
+
+
+def name_with_verdict(test: RunnerTest) -> str:
+    """Returns a phrase such as ``TestRejoin2B passed``."""
+    return clean(f"{test.name} {test.verdict or 'did not finish'}")

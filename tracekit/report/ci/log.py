@@ -12,9 +12,8 @@ from tracekit.base import shell
 from tracekit.base.words import clean, count, wrapped
 from tracekit.report.accounts import describe_accounts
 from tracekit.report.ci.outcome import Case, CheckedRun, Outcome, Status
-from tracekit.report.finding import LABEL, Style
+from tracekit.report.finding import LABEL, Style, describe_test
 from tracekit.report.headline import caveats, warn_of_stall
-from tracekit.report.runner_tests import describe_test, name_with_verdict
 from tracekit.report.terminal import (
     NO_VERDICT,
     is_asked,
@@ -26,7 +25,7 @@ from tracekit.report.terminal import (
 )
 from tracekit.results import CheckResult
 from tracekit.trace.run import PROGRESS
-from tracekit.trace.runner_tests import PASSED
+from tracekit.trace.runner_tests import PASSED, name_with_verdict
 
 FEW_RUNS = 3
 """With more runs than this, a run that holds gets a single line."""

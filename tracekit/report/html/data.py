@@ -52,10 +52,10 @@ from tracekit.report.html.stall import StallArticle
 from tracekit.report.html.states import pack_state
 from tracekit.report.html.violations import list_violations
 from tracekit.report.measurements import measured
-from tracekit.report.runner_tests import name_with_verdict
 from tracekit.results import CheckResult, Step, Verdict
 from tracekit.trace.guesses import guesses_among
 from tracekit.trace.run import PROGRESS
+from tracekit.trace.runner_tests import name_with_verdict
 from tracekit.trace.schema import Kind
 
 if TYPE_CHECKING:
