@@ -160,7 +160,10 @@ def _is_value(line: str, sample: pa.Array) -> bool:
     many lines as it begins.
     """
     words = _FIRST_WORDS.match(line)
-    if not words or re.search(r"[^\W\d]{2}", line) or _UP_TO_TIME.match(line):
+    if not words or _UP_TO_TIME.match(line):
+        return False
+    # Two letters may meet where two pieces of a value are joined, but not at its start.
+    if re.search(r"[^\W\d]{2}", words[0]) or re.search(r"[^\W\d]{3}", line):
         return False
     start = _escape(words[0], r"\d+")
     inside = matching(sample, rf"\S.*{start}").sum()

@@ -17,13 +17,15 @@ a minimal core.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
 from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.words import shorten
 from tracekit.checks.consistency.linearizability.search.refinement import decide_key
 from tracekit.checks.consistency.linearizability.search.sweep import EXACT, MEMORY, Stuck, Sweep
 from tracekit.checks.consistency.linearizability.search.timeline import timeline
@@ -33,7 +35,7 @@ from tracekit.checks.consistency.subhistories import (
     without_unobserved,
 )
 from tracekit.execution import Budget
-from tracekit.history.models import ANY, COMPUTED, States
+from tracekit.history.models import ANY, COMPUTED, States, Values
 from tracekit.history.operations import BEGINNING, NEVER
 from tracekit.kernels.linearizability_layout import HOLDS, UNLIMITED
 
@@ -53,6 +55,7 @@ STATES_STEPS_PER_EVENT = 50
 
 MAX_STATES = 100
 """A cut with more computed states than this explains nothing, so an earlier one is used."""
+MAX_LOOKUPS = 1_000_000
 
 
 @immutable_value
@@ -245,3 +248,61 @@ def _minimize(window: _Window, kept: Bool) -> tuple[Bool, bool]:
             if window.breaks(fewer):
                 kept = fewer
     return kept, window.budget.left >= 0
+
+
+def explain_duplicate(subhistories: Subhistories, read: int) -> tuple[int, str] | None:
+    """Returns the entry of an append that a read shows several times, and a summary.
+
+    Those two operations say more than a core. Counting a piece in the string is not enough, since
+    "a1" also occurs in "a12". So the string is split into the values that were written, and an
+    append is blamed only if there is just one way.
+    """
+    actions = subhistories.actions
+    values = actions.values
+    if not isinstance(values, Values) or actions.effect[read] != ANY or actions.equals[read] < 0:
+        return None
+    key = subhistories.key[read]
+    has_begun = (subhistories.key == key) & (actions.start <= actions.end[read])
+    is_put = has_begun & (actions.effect >= 0)
+
+    # The read cannot show an append that a put has overwritten.
+    last_put = actions.start[is_put & (actions.end < actions.start[read])].max(initial=BEGINNING)
+    appends = np.flatnonzero(has_begun & (actions.effect == COMPUTED) & (actions.end >= last_put))
+    if not len(appends):
+        return None
+
+    def spell(code: int) -> str:
+        return values.text(code).removeprefix('"').removesuffix('"') if code >= 0 else ""
+
+    pieces = list(map(spell, actions.argument[appends].tolist()))
+    puts = {int(subhistories.initial[key]), *actions.effect[is_put].tolist()}
+    shown = _split(spell(int(actions.equals[read])), {"", *map(spell, puts)}, set(pieces))
+    appended = Counter(pieces)
+    for piece, times in Counter(shown).items():
+        if times > appended[piece] == 1:
+            did = subhistories.history.did(int(actions.operation[read]))
+            how_often = "twice" if times == 2 else f"{times} times"
+            summary = f'{did}, so one append of "{shorten(piece, 60)}" took effect {how_often}.'
+            return int(appends[pieces.index(piece)]), summary
+    return None
+
+
+def _split(text: str, heads: Collection[str], pieces: Collection[str]) -> list[str]:
+    """Returns the pieces that follow a head in a text; none unless it splits in exactly one way."""
+    lengths = set(map(len, pieces)) - {0}
+    if len(text) * len(lengths) > MAX_LOOKUPS:
+        return []
+    ways = Counter(len(head) for head in heads if text.startswith(head))
+    previous = {}
+    for start in filter(ways.get, range(len(text))):
+        for end in (start + length for length in lengths):
+            if text[start:end] in pieces:
+                ways[end] = min(ways[end] + ways[start], 2)
+                previous[end] = start
+
+    end = len(text)
+    backward = []
+    while ways[end] == 1 and end in previous:
+        backward.append(text[previous[end] : end])
+        end = previous[end]
+    return backward[::-1]

@@ -20,7 +20,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.threads import parallel_map
 from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
 from tracekit.checks.consistency.history import BEFORE, Tie, either
-from tracekit.checks.consistency.linearizability.search.core import Core, core_of
+from tracekit.checks.consistency.linearizability.search.core import Core, core_of, explain_duplicate
 from tracekit.checks.consistency.linearizability.search.refinement import NARROW, decide_key
 from tracekit.checks.consistency.linearizability.search.sweep import MEMORY, Stuck, Sweep, words_of
 from tracekit.checks.consistency.linearizability.search.timeline import open_at_once, timeline
@@ -222,8 +222,6 @@ def _describe_stuck(
     possible_states = list(stuck.values[:4])
     ties: Sequence[Tie] = ()
     summary = _say_why_stuck(subhistories, stuck)
-    from tracekit.checks.consistency.linearizability.search.duplicates import explain_duplicate
-
     if duplicate := explain_duplicate(subhistories, stuck.entry):
         append, summary = duplicate
         shown = [append, stuck.entry]
