@@ -6,6 +6,8 @@ from importlib.resources import files
 
 import click
 
+from tracekit.cli.output import emit
+
 
 @click.command(
     short_help="Print a Go file that makes your Raft lab report its state.",
@@ -19,4 +21,4 @@ def command() -> None:
     Save it beside raft.go, and follow the four steps at its top. Then pipe the output of go test
     into `tracekit analyze -`. See `tracekit explain raft-lab`.
     """
-    click.echo(files("tracekit.record").joinpath("raft.go").read_text("utf-8"), nl=False)
+    emit(files("tracekit.record").joinpath("raft.go").read_text("utf-8").rstrip())
