@@ -21,6 +21,13 @@ def test_a_case_in_parts_gets_its_whole_verdicts_or_unknown(case, monkeypatch, c
         assert code == 2 and "convert those to Parquet first" in errors
         return
     assert code in (whole_code, 3), errors
+    # Tests are told apart only in a log that is read whole, so their conflicts prove nothing.
+    if len(whole) > len(merged) and all(run["test"] for run in whole):
+        (together,) = merged
+        assert code == 3 and "violated" not in verdicts(together).values()
+        for name, verdict in verdicts(together).items():
+            assert verdict != "holds" or all(verdicts(run).get(name) != "violated" for run in whole)
+        return
     for one, other in zip(whole, merged, strict=True):
         assert other["trace"]["path"] == one["trace"]["path"]
         for name, verdict in verdicts(other).items():
