@@ -71,7 +71,7 @@ def test_no_run_passes_while_a_default_check_is_violated(name, capsys):
     ("123", "1123", UNKNOWN, VIOLATED),
     ("123", "12123", HOLDS, VIOLATED),
     ("134", "13", HOLDS, HOLDS),
-    ("123", "3", HOLDS, HOLDS),
+    ("123", "3", HOLDS, VIOLATED),
 ])  # fmt: skip
 def test_commands_are_applied_in_order_apart_from_restarts_and_no_ops(
     first, second, plain, complete

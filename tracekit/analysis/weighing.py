@@ -24,7 +24,7 @@ from tracekit.results import CheckResult, Verdict, Violation
 from tracekit.trace.accounts import DRAFTED, Shape
 from tracekit.trace.excerpt import Mark
 from tracekit.trace.guesses import ANY_FIELD, PASS, RIVALS, Alternative, Guess, guesses_among
-from tracekit.trace.run import NOT_READ_BACK, SUBJECTS
+from tracekit.trace.run import NOT_READ_BACK, ONLY_CHANGES, SUBJECTS
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
 from tracekit.vocabulary.near_misses import misspellings
 
@@ -477,6 +477,8 @@ def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Do
     """A question about both verdicts is also the likely reason why a required check has neither."""
     run = trace.run
     steps = ("answer the question in the mapping, and delete any line that asks it",)
+    if ONLY_CHANGES in run.other:  # State lines have no mapping.
+        steps = ("correct that, and run the test again",)
     both = [question for question in run.unsure if question in run.unread]
     for result in results:
         at_stake = {Verdict.VIOLATED: run.unsure, Verdict.HOLDS: run.unread, Verdict.UNKNOWN: both}

@@ -81,6 +81,7 @@ def test_a_bug_is_named(steps, says):
             f"{HEALTHY} / {SECOND} / 0 commit=2 command=y / 0 apply index=2 command=null",
             "placeholder",
         ),
+        (HEALTHY.replace("index=1", "index=0") + " / 0 command=x", "the command of entry 1"),
         (f"{HEALTHY} / 1 role=2", "role= must be one of"),
         (f"{HEALTHY} / 1 log=1x99999999999", "up to 1,000,000 entries"),
         (

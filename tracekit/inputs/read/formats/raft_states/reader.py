@@ -32,7 +32,7 @@ from tracekit.inputs.read.formats.raft_states.lives import (
 )
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column, matching
-from tracekit.trace.run import ONLY_CHANGES, Run, about_subjects
+from tracekit.trace.run import ONLY_CHANGES, Run
 from tracekit.trace.runner_tests import RunnerTest, mark_test, merge_tests
 from tracekit.trace.trace import TORN, Trace
 
@@ -105,8 +105,7 @@ def _parse_lines(texts: pa.Array, ledger: Ledger) -> Iterator[Line]:
 
 def _build_trace(path: Path, cluster: Cluster) -> Trace:
     doubt = find_doubt(cluster)
-    misplaced = find_misplaced_command(cluster)
-    obstacle = doubt or (misplaced and about_subjects(misplaced, ["smr"]))
+    obstacle = doubt or find_misplaced_command(cluster)
     drop_undone_steps(cluster)
     drop_teardown(cluster)
     run = Run(
