@@ -144,3 +144,11 @@ def test_a_failed_test_shows_the_last_states_even_after_conversion():
     for output in (direct, command("analyze", "run.parquet")[1]):
         assert "S1: follower in term 1, log to 1 (term 1), commit 1, applied 1." in output
         assert "S0's next index is 2 for S1 and 1 for S2." in output
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_a_failed_test_without_state_lines_is_shown(order):
+    named = HEALTHY.replace("start", "start test=TestOne")
+    passed = f"=== RUN   TestOne / {named} / --- PASS: TestOne (1.00s)"
+    _, output = check(" / ".join([passed, f"=== RUN   TestRejoin / {FAILED}"][::order]))
+    assert "FAILED TestRejoin (with 1 other test)" in output

@@ -105,7 +105,11 @@ def find_clusters(lines: Iterable[Line], tests: Sequence[RunnerTest]) -> list[Cl
         end = following.first_test if following else len(tests)
         active = (line for life in cluster.lives for line in life.lines if line.event != "stop")
         last_active = bisect_left(test_ends, max((line.number for line in active), default=0))
-        cluster.last_test = max(cluster.first_test, min(last_active, end - 1))
+        # A test that fails before it starts a server is shown with its neighbor.
+        first = 0 if cluster is clusters[0] else cluster.first_test
+        failed = [number for number in range(first, end) if tests[number].has_failed]
+        cluster.last_test = max(cluster.first_test, min(last_active, end - 1), *failed)
+        cluster.first_test = min([cluster.first_test, *failed])
     return clusters
 
 

@@ -136,7 +136,9 @@ def _find_own_test(
     if own and sharing[-1] is cluster:
         test = merge_tests(own)
         first = first if len(sharing) > 1 else min(first, test.first_line)
-        return replace(test, name=cluster.name or test.name, first_line=first)
+        may_be_neighbor = test.has_failed and len(own) > 1
+        name = test.name if may_be_neighbor else cluster.name or test.name
+        return replace(test, name=name, first_line=first)
     last = max(life.lines[-1].number for life in cluster.lives)
     return RunnerTest(cluster.name, None, "", first, last) if cluster.name else None
 
