@@ -178,8 +178,11 @@ class TrustedLogs(EntryTree):
         if not self._overshoots.any():
             return self._overshoots
         begins = self._overshoots & raft.flags(OBSERVED)
-        # A leader has what it commits. So that, like a late entry, is a habit of the recording.
-        is_habit = self._overshoots & (~self.unfilled | raft.leads)
+
+        # The recording is at fault if the entry comes late, or if a leader seems to lack it. And a
+        # server that never shows an entry may not record its log at all.
+        shows_log = raft.shows_in_run(lambda view: view.numbers("raft.log_from") >= 1)
+        is_habit = self._overshoots & (~self.unfilled | raft.leads | ~shows_log[raft.process])
         if not raft.sections.any(is_habit) and not raft.trace.has_other_parts:
             begins |= self.unfilled
         ends = (self.log != raft.before(self.log)) | (raft.commit != raft.before(raft.commit))
