@@ -33,11 +33,11 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
     doubt_long_names,
     read_if_possible,
 )
-from tracekit.inputs.read.descriptions.doubts.unmatched_lines import UnmatchedLines
+from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers, UnmatchedLines
 from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Fields
 from tracekit.inputs.read.descriptions.log import Log
-from tracekit.inputs.read.descriptions.matching import Matcher, merge_matches
+from tracekit.inputs.read.descriptions.matching import Matcher, Matches, merge_matches
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
 from tracekit.inputs.read.descriptions.runs.repeated_blocks import doubt_copies, find_copies
 from tracekit.inputs.read.descriptions.runs.runner_output import RunnerOutput
@@ -108,17 +108,7 @@ def _read(
     description = Description(mapping.lines)
     columns = Columns(log, dict.fromkeys([*description.references, *COLUMNS]))
     matcher = Matcher(log, description, is_drafted=mapping.drafted)
-    if columns.table is not None:
-        matcher.is_free[columns.header] = False
-    matches = matcher.match_all()
-    if columns.header == 0:
-        matcher.is_free[0] = False
-    leftovers = UnmatchedLines(matcher, matches).sort(ledger.data)
-    if reads_near_misses:
-        for near in leftovers.near_misses:
-            matches = [
-                merge_matches(own, near) if own.line is near.line else own for own in matches
-            ]
+    matches, leftovers = _match(matcher, columns, ledger.data, reads_near_misses)
     tails = Tails(log, description, is_drafted=mapping.drafted)
     if longer:
         matches = [tails.lengthen(some, longer) for some in matches]
@@ -179,6 +169,24 @@ def _read(
         )
         finished.append(output.mark(replace(trace, inferred=(*trace.inferred, *doubts)), own))
     return finished
+
+
+def _match(
+    matcher: Matcher, columns: Columns, data: bytes, reads_near_misses: bool
+) -> tuple[list[Matches], Leftovers]:
+    """Returns the matches of each template, and the lines that have none."""
+    if columns.table is not None:
+        matcher.is_free[columns.header] = False
+    matches = matcher.match_all()
+    if columns.header == 0:
+        matcher.is_free[0] = False
+    leftovers = UnmatchedLines(matcher, matches).sort(data)
+    if reads_near_misses:
+        for near in leftovers.near_misses:
+            matches = [
+                merge_matches(own, near) if own.line is near.line else own for own in matches
+            ]
+    return matches, leftovers
 
 
 def _rebuild(
