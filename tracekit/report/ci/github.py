@@ -20,9 +20,10 @@ PROPERTY = MESSAGE | str.maketrans({":": "%3A", ",": "%2C"})
 
 
 def render(outcome: Outcome) -> str:
-    """Errors for failures, warnings for stalls, and notices for known violations that are gone."""
+    """Errors for failures, warnings for stalls and failed tests, and notices for the baseline."""
     errors = [case for case in outcome.findings if case.status.exit_code]
-    warnings = [case for case in outcome.findings if case.status in WARNINGS.values()]
+    warns = (Status.FAILED, *WARNINGS.values())
+    warnings = [case for case in outcome.findings if case.status in warns]
     notices = [case for case in outcome.findings if case.status is Status.GONE]
     shown = ANNOTATIONS - 1  # the runner adds an error for the exit code
     lines = [_annotation("error", case) for case in errors[:shown]]

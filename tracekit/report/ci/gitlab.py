@@ -9,6 +9,7 @@ SEVERITIES = {
     Status.UNREADABLE: "blocker",
     Status.VIOLATED: "critical",
     Status.UNKNOWN: "major",
+    Status.FAILED: "minor",
     Status.STUCK: "minor",
     Status.MAYBE_STUCK: "info",
     Status.ACCEPTED: "info",

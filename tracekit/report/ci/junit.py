@@ -20,6 +20,7 @@ TAGS = {
     Status.UNKNOWN: "error",
     Status.UNREADABLE: "error",
     Status.ACCEPTED: "skipped",
+    Status.FAILED: "skipped",
     Status.STUCK: "skipped",
     Status.MAYBE_STUCK: "skipped",
 }

@@ -101,6 +101,25 @@ def _describe_reading(runs: Sequence[CheckedRun]) -> list[str]:
     ]
 
 
+def _describe_notes(runs: Sequence[CheckedRun], style: Style, width: int) -> list[str]:
+    """The first of the notes on tests, such as a lost vote, for which their lines have no room."""
+    notes = dict.fromkeys(
+        note
+        for run in runs
+        if run.result.trace.test
+        for account in run.result.trace.accounts
+        if not account.is_described
+        for note in account.notes
+    )
+    if not notes:
+        return []
+    text, *others = notes
+    if others:
+        text += f"; -v shows {count(len(others), 'more note')}"
+    first, *rest = wrapped(clean(text), width - LABEL)
+    return [_labelled("notable", first, style), *(" " * LABEL + line for line in rest)]
+
+
 def summarize(
     outcome: Outcome, style: Style, verbose: bool, width: int, report: str | None, seconds: float
 ) -> str:
@@ -110,13 +129,15 @@ def summarize(
     """
     outcome = replace(outcome, runs=[_as_shown(run, verbose) for run in outcome.runs])
     several = outcome.statuses.total() > 1
-    listed = set(Status) - {Status.ACCEPTED} if several else {Status.GONE}
+    listed = set(Status) - {Status.ACCEPTED, Status.FAILED} if several else {Status.GONE}
     cases = [case for case in _list_findings(outcome, verbose) if case.status in listed]
     lines = ["", "== Summary", ""] if several else [""]
     among = outcome.statuses.total()
-    is_brief = among > FEW_RUNS or all(_takes_one_line(run, among) for run in outcome.runs)
-    if is_brief and not verbose:
-        lines += _describe_reading(outcome.runs)
+    brief = [run for run in outcome.runs if _takes_one_line(run, among)]
+    if not verbose:
+        if among > FEW_RUNS or len(brief) == len(outcome.runs):
+            lines += _describe_reading(outcome.runs)
+        lines += _describe_notes(brief, style, width)
     failed = outcome.failed_tests[:SUMMARY_CASES] if several else []
     lines += [describe_test(test, style, width) for test in failed]
     lines += _describe_findings(cases[:SUMMARY_CASES], style, width)

@@ -30,19 +30,20 @@ from tracekit.report.finding import sentences
 from tracekit.report.terminal import WIDTH, explain
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.run import PROGRESS
-from tracekit.trace.runner_tests import RunnerTest
+from tracekit.trace.runner_tests import RunnerTest, name_with_verdict
 
 
 class Status(StrEnum):
     """The status of a case or a run, worst first.
 
     ACCEPTED and GONE are violations in the baseline. STUCK and MAYBE_STUCK are warnings about a
-    run whose progress is not required.
+    run whose progress is not required. FAILED warns that the run's own test failed.
     """
 
     UNREADABLE = "unreadable"
     VIOLATED = "violated"
     UNKNOWN = "unknown"
+    FAILED = "failed"
     STUCK = "stuck"
     MAYBE_STUCK = "maybe stuck"
     GONE = "gone"
@@ -83,7 +84,9 @@ class Place(NamedTuple):
 
 @immutable_value
 class Case:
-    """A required check of a run, a stall, or an unreadable file. No text has control characters.
+    """A required check of a run, a stall, a failed test, or an unreadable file.
+
+    No text has control characters.
 
     Attributes
     ----------
@@ -190,7 +193,17 @@ class CheckedRun:
         if self.result.stall and self.warning:
             cases.append(self._stall_case(self.result.stall, self.warning))
         test = self.result.trace.test
+        if test and test.has_failed:
+            cases.append(self._failed_test_case(test))
         return [replace(case, test=clean(test.name)) for case in cases] if test else cases
+
+    def _failed_test_case(self, test: RunnerTest) -> Case:
+        text = name_with_verdict(test)
+        if test.message:
+            text += f": {clean(test.message)}"
+        accounts = self.result.trace.accounts
+        place = self.locate(f"{accounts[0].source}:{test.last_line}" if accounts else None)
+        return Case(self.name, "test", Status.FAILED, place, shorten(text, 500), text)
 
     def _stall_case(self, stall: Stall, status: Status) -> Case:
         from tracekit.report.stall import describe_stall

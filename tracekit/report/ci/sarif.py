@@ -25,6 +25,7 @@ LEVELS = {
     Status.UNREADABLE: "error",
     Status.VIOLATED: "error",
     Status.UNKNOWN: "warning",
+    Status.FAILED: "warning",
     Status.STUCK: "warning",
     Status.MAYBE_STUCK: "note",
 }

@@ -100,6 +100,13 @@ def test_a_forgotten_vote_is_noted():
     assert code == HOLDS and "could vote twice in term 1" in output
 
 
+def test_a_forgotten_vote_is_noted_among_tests_that_pass():
+    fresh = HEALTHY.replace("start", "start term=0 vote=-1 log=")
+    test = f"=== RUN   TestOne / {fresh} / 1 start vote=-1 / --- PASS: TestOne (1.00s)"
+    code, output = check(f"{test} / {test.replace('One', 'Two')}")
+    assert code == HOLDS and "could vote twice in term 1; -v shows 1 more note" in output
+
+
 def test_a_later_version_is_refused():
     code, output = analyze("\n".join(print_script(HEALTHY)).replace("raft/1", "raft/2"))
     assert code == ERROR and "upgrade tracekit" in output
@@ -152,3 +159,11 @@ def test_a_failed_test_without_state_lines_is_shown(order):
     passed = f"=== RUN   TestOne / {named} / --- PASS: TestOne (1.00s)"
     _, output = check(" / ".join([passed, f"=== RUN   TestRejoin / {FAILED}"][::order]))
     assert "FAILED TestRejoin (with 1 other test)" in output
+
+
+@pytest.mark.parametrize("form", ["junit", "sarif", "github", "gitlab"])
+def test_a_ci_host_is_warned_of_a_failed_test_that_breaks_no_rule(form):
+    script = f"=== RUN   TestRejoin / {HEALTHY} / {FAILED}"
+    code, output = check(script, f"--format {form}")
+    assert code == HOLDS and "TestRejoin failed" in output
+    assert "failed" not in check(script.replace("FAIL", "PASS"), f"--format {form}")[1]
