@@ -106,18 +106,20 @@ def join(traces: Sequence[Trace]) -> Trace:
     return _join(traces, is_asked=False)
 
 
-def join_as_asked(traces: Sequence[Trace]) -> Trace:
+def join_as_asked(traces: Sequence[Trace], *, by_time: bool = False) -> Trace:
     """Does what `join` does for logs that the user says are one run.
 
     They may name different systems, and times order a process's events if its logs record no `seq`.
+
+    by_time: whether the user says that they do so even if those logs overlap.
     """
-    return _join(traces, is_asked=True)
+    return _join(traces, is_asked=True, by_time=by_time)
 
 
-def _join(traces: Sequence[Trace], *, is_asked: bool) -> Trace:
+def _join(traces: Sequence[Trace], *, is_asked: bool, by_time: bool = False) -> Trace:
     if len(traces) == 1:
         return traces[0]
-    join_again = partial(_join, is_asked=is_asked)
+    join_again = partial(_join, is_asked=is_asked, by_time=by_time)
     guesses = joint_guesses(traces, join_again)
     if combine := next((trace.fragment.combine for trace in traces if trace.fragment), None):
         fragments = [
@@ -136,7 +138,7 @@ def _join(traces: Sequence[Trace], *, is_asked: bool) -> Trace:
     if shared:
         from tracekit.trace.interleaving import number_by_time
 
-        return number_by_time(run, traces, shared)
+        return number_by_time(run, traces, shared, may_overlap=by_time)
     return run
 
 

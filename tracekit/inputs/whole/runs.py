@@ -439,7 +439,7 @@ def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
     # Joining looks again for absent processes and late starts, so this must be declared after it.
     complete = settings.complete and all(config.settings(file).complete for file in files)
     ordered = [config.settings(*own).declare_order(log) for log, own in logs.items()]
-    run = join_aligned(ordered, is_asked=is_asked)
+    run = join_aligned(ordered, is_asked=is_asked, by_time=settings.order == "times")
     if UNLINKED in run.run.other:
         from tracekit.inputs.assemble.linking import finish_run
 
@@ -451,7 +451,7 @@ def as_run(logs: Origins, config: Config, *, is_asked: bool = False) -> Trace:
     return settings.declare(run, complete)
 
 
-def join_aligned(logs: list[Trace], *, is_asked: bool = False) -> Trace:
+def join_aligned(logs: list[Trace], *, is_asked: bool = False, by_time: bool = False) -> Trace:
     """Joins the logs of one run on one time axis."""
     if len(logs) == 1:
         return logs[0]
@@ -461,7 +461,7 @@ def join_aligned(logs: list[Trace], *, is_asked: bool = False) -> Trace:
     from tracekit.trace.join import join, join_as_asked
 
     if is_asked:
-        return join_as_asked(align(logs))
+        return join_as_asked(align(logs), by_time=by_time)
     return join(align(logs))
 
 

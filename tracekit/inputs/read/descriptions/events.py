@@ -52,6 +52,8 @@ WHOLE = "@whole"
 """The column that marks the lines with a whole call."""
 HAS_ENTRY = "@entry"
 """The column that marks the lines which write one entry."""
+ITEM = "@item"
+"""The column whose codes order the items of a list."""
 SIZE = "smr.batch_size"
 INSTANT = "instant"
 DATA = ("value", "old", "answer")
@@ -82,15 +84,20 @@ class Translator:
         self.times: dict[str, list[Times]] = {}
 
     def translate(self, batches: Sequence[Batch]) -> Events:
-        """Returns the events in the order of their rows and verbs. Raises TracekitError TK213."""
+        """Returns the events in the order of their rows, items and verbs.
+
+        Raises TracekitError TK213.
+        """
         parts = [self._translate(batch, batches) for batch in batches]
         rows = np.concatenate([np.zeros(0, np.int64), *(part.rows for part in parts)])
         order = order_by(rows)
+        if any(ITEM in part.columns for part in parts):
+            order = order_by(rows, np.concatenate([part.column(ITEM).codes for part in parts]))
         positions = np.split(
             inverse_permutation(order), np.cumsum([len(part.rows) for part in parts])
         )
         columns = {}
-        names = [name for part in parts for name in part.columns]
+        names = [name for part in parts for name in part.columns if name != ITEM]
         for name in dict.fromkeys(["process", "kind", *names]):
             own = [
                 (at, part.columns[name])
@@ -125,6 +132,8 @@ class Translator:
             columns[HAS_ENTRY] = Values.constant(1, size)
         if {"commit.vote", "commit.decision"} & columns.keys():
             columns.setdefault("commit.txn", Values.constant("1", size))
+        if not np.diff(batch.rows).all():
+            columns[ITEM] = _as_values(np.arange(size))
         events = Events(batch.rows, columns)
         if self.description.has_range(batch.line, batch.clause):
             return (

@@ -12,7 +12,7 @@ from functools import cached_property
 import numpy as np
 import pyarrow as pa
 
-from tracekit.base.arrays import Bool, Int64, combine_codes, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, inverse_permutation, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
@@ -54,16 +54,13 @@ class Headers:
         """Returns each row's value for its process, and whether others have had another since."""
         log = self.log
         headers = np.flatnonzero(self.owners.present)
-        # A line may be a header too, so each takes two positions: as a header, then as an event.
-        names = scatter(
-            [(2 * headers, self.owners.take(headers)), (2 * rows + 1, process)], 2 * len(log)
-        )
-        positions = np.sort(np.concatenate([2 * headers, 2 * rows + 1]))
-        groups = combine_codes(
-            deduplicate(names).codes[positions] + 1, log.writers.codes[positions // 2]
-        )
-        is_header = positions % 2 == 0
-        own = np.append(positions // 2, -1)[latest(is_header, groups)[~is_header]]
+        # A line may be a header too. It then counts as a header first.
+        all_rows = np.append(headers, rows)
+        order = order_by(all_rows)
+        of_headers, of_events = np.split(inverse_permutation(order), [len(headers)])
+        names = scatter([(of_headers, self.owners.take(headers)), (of_events, process)], len(order))
+        groups = combine_codes(deduplicate(names).codes + 1, log.writers.codes[all_rows[order]])
+        own = np.append(all_rows[order], -1)[latest(order < len(headers), groups)[of_events]]
         origins = np.maximum(own, self._last_shared[rows])
 
         has_origin = origins >= 0

@@ -39,8 +39,9 @@ class Log:
         return len(self.numbers)
 
     def texts_at(self, rows: Int64) -> pa.Array:
-        """Returns the texts of distinct rows in ascending order."""
-        return self.texts if len(rows) == len(self) else self.texts.take(rows)
+        """Returns the texts of rows in ascending order."""
+        is_every_row = len(rows) == len(self) and np.diff(rows).all()
+        return self.texts if is_every_row else self.texts.take(rows)
 
     def place(self, row: int) -> str:
         """Returns ``file:line``."""

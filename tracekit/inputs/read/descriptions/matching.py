@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import field, replace
+from itertools import dropwhile, takewhile
 
 import numpy as np
 import pyarrow as pa
@@ -13,6 +14,7 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.inputs.parse.regex.captures import SLICE, bytes_of
 from tracekit.inputs.parse.regex.expressions import Expression
+from tracekit.inputs.parse.regex.lists import split_items
 from tracekit.inputs.parse.regex.prefilter import have_words
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.damage import Damage, hold_any
@@ -24,6 +26,7 @@ from tracekit.inputs.read.descriptions.templates import (
     compile_line,
     find_quoted,
     fixed_words,
+    parts_of,
     stem_of,
 )
 from tracekit.inputs.read.language.description import TIME_FIELD, Description
@@ -33,6 +36,9 @@ from tracekit.inputs.read.tables.cells import build_columns
 from tracekit.trace.columns import matching, numbers_of
 
 _WRAPPING = np.isin(np.arange(256), list(b"\"' \t"))
+_SEPARATOR = r"^[\s\pZ\pP\pS]*$"
+_ENDS_VALUE = r"^[^\[({<]"
+"""A bracket right behind a value may be the start of a line that has cut the value short."""
 
 
 @immutable
@@ -41,11 +47,12 @@ class Matches:
 
     Attributes
     ----------
-    rows: the first row of each match.
+    rows: the first row of each match. The items of a list share their row.
     values: by placeholder, its text in each match.
     before: the text that precedes some of the matches.
     behind: the text that follows each match.
-    glued: more rows that it matched, but in which some template matches another part too.
+    glued: more rows that it matched, but in which some template matches another part too, and
+        which are not lists.
     damaged: more rows that it matched, but into which another line has run.
     """
 
@@ -120,6 +127,8 @@ class Matcher:
             self.is_free[rows + offset] = False
         groups = expressions.exact.extract(texts).flatten()
         is_glued = self._match_again(line, expressions, groups)
+        origins, items = self._read_lists(line, expressions, groups, is_glued)
+        is_glued[origins] = False
         is_damaged = self.have_seams(line, texts, groups) & ~is_glued
         if self.damage.is_usual(str(line), self.log.numbers[rows], is_damaged):
             is_damaged[:] = False
@@ -129,7 +138,36 @@ class Matcher:
         whole = as_matches(line, rows[is_whole], groups)
         if len(whole.rows) and not line.has(IGNORE):
             self.lead_ins.append(_unusual_parts(whole.rows, groups[0]))
+        if is_whole[origins].any():
+            items = [group.filter(is_whole[origins]) for group in items]
+            whole = _add_items(whole, as_matches(line, rows[origins[is_whole[origins]]], items))
         return replace(whole, glued=rows[is_glued], damaged=rows[is_damaged])
+
+    def _read_lists(
+        self, line: Line, expressions: Expressions, groups: Sequence[pa.Array], has_more: Bool
+    ) -> tuple[Int64, list[pa.Array]]:
+        """Finds the matches that follow a first one with only blanks or punctuation in between.
+
+        Returns the position of the first match that each follows, and their groups. A line is read
+        as a list completely or not at all.
+        """
+        candidates = np.flatnonzero(has_more)
+        if not len(candidates) or self.is_drafted or not _may_be_item(line):
+            return candidates[:0], []
+        first = [group.take(candidates) for group in groups]
+        items = split_items(first[-1], expressions.glued)
+        found = [group.fill_null("") for group in expressions.exact.extract(items.texts).flatten()]
+        fits = expressions.found.found_in(items.texts) & matching(found[0], _SEPARATOR)
+        if not _ends_in_punctuation(line):
+            fits &= matching(found[0], _ENDS_VALUE)
+
+        is_list = ~self._match_again(line, expressions, [*first[:-1], items.rests])
+        # Leaving out an item that is cut off or garbled would falsify a sum.
+        is_list &= ~numbers_of(pc.match_substring(items.rests, _first_fixed_text(line)))
+        is_list[items.origins[~fits]] = False
+        is_read = is_list[items.origins]
+        found[-1] = items.rests.take(items.origins)
+        return candidates[items.origins[is_read]], [group.filter(is_read) for group in found]
 
     def search(self, line: Line, expression: Expression, among: Bool) -> tuple[Int64, pa.Array]:
         """Returns the rows at which an expression is found, and their texts.
@@ -204,6 +242,29 @@ class Matcher:
         return is_second | hold_any([*own, *others], behind)
 
 
+def _may_be_item(line: Line) -> bool:
+    """Whether a template can match the items of a list. With ``...``, it could skip any words."""
+    is_bounded = line.height == 1 and "..." not in line.template
+    return is_bounded and line.has_events and bool(_first_fixed_text(line))
+
+
+def _first_fixed_text(line: Line) -> str:
+    characters = dropwhile(lambda text: not text, (part["text"] for part in parts_of(line)))
+    return "".join(takewhile(bool, characters))
+
+
+def _ends_in_punctuation(line: Line) -> bool:
+    last = parts_of(line)[-1]["text"]
+    return bool(last) and not last.isalnum()
+
+
+def _add_items(firsts: Matches, others: Matches) -> Matches:
+    """Adds the later items of lists. Only the last item of each leaves text unread."""
+    merged = merge_matches(firsts, others)
+    is_last = np.diff(merged.rows, append=-1) != 0
+    return replace(merged, behind=pc.if_else(is_last, merged.behind, ""))
+
+
 def _unusual_parts(rows: Int64, lead_ins: pa.Array) -> tuple[Int64, pa.Array]:
     """Returns the rows with more text before their match than the least, and that extra text."""
     if len(rows) == 1:
@@ -276,7 +337,7 @@ def as_matches(line: Line, rows: Int64, groups: Sequence[pa.Array]) -> Matches:
 def merge_matches(some: Matches, more: Matches) -> Matches:
     """Returns the matches of one template in two sets of rows."""
     rows = np.append(some.rows, more.rows)
-    order = np.argsort(rows)
+    order = np.argsort(rows, kind="stable")
     own, others = np.split(np.argsort(order), [len(some.rows)])
     values = {
         name: deduplicate(scatter([(own, column), (others, more.values[name])], len(rows)))
