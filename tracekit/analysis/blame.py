@@ -28,6 +28,7 @@ from tracekit.results import CheckResult, Verdict, Violation
 AT_THE_END = (
     "atomic-commit.termination",
     "consistency.eventual",
+    "dht.placement",
     "dht.replication",
     "predicate.inevitable",
 )

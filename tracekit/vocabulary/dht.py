@@ -14,6 +14,9 @@ from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import Expected, name_with
 from tracekit.vocabulary.state import Collection, State
+from tracekit.vocabulary.verbs import Evidence, Verb
+
+EVENTUAL = "dht.eventual"
 
 FIELDS = (
     Field(
@@ -47,6 +50,13 @@ FIELDS = (
         "for lookups, in the process.",
     ),
     Field("dht.replicas", Type.INT, "The number of hosts that must store the key."),
+    Field(
+        EVENTUAL,
+        Type.BOOL,
+        "True if nodes learn of a change only by stabilizing, and the log does not say when. "
+        "Lookups, neighbors and keys then need to be right only once the ring has settled. "
+        "The short verbs for Chord set it.",
+    ),
 )
 
 EVENTS = {
@@ -146,6 +156,31 @@ STATE = State(
     ),
 )
 
+
+def _verb(name: str, fields: str, needs: str = "", status: str = "") -> Verb:
+    constants: dict[str, object] = {"name": name, EVENTUAL: True}
+    if status:
+        constants["dht.status"] = status
+    columns = {field: f"dht.{field}" for field in fields.split()}
+    return Verb(constants, columns, tuple(needs.split()))
+
+
+_LINKS = "node successor predecessor"
+VERBS = {
+    "join": _verb("dht.state", _LINKS, status="member"),
+    "leave": _verb("dht.state", "node", status="left"),
+    "successor": _verb("dht.state", _LINKS, needs="successor"),
+    "predecessor": _verb("dht.state", _LINKS, needs="predecessor"),
+    "store": _verb("dht.store", "node key position", needs="position"),
+    "lookup": _verb("dht.found", "position owner", needs="position owner"),
+}
+
+EVIDENCE: Evidence = {
+    "dht.lookup": ("lookup",),
+    "dht.ring": ("successor|predecessor|join successor|join predecessor",),
+    "dht.placement": ("store",),
+}
+
 VOCABULARY = Vocabulary(
     domain="dht",
     summary="Distributed hash tables: nodes on a ring, lookups, and replicas of keys",
@@ -154,4 +189,6 @@ VOCABULARY = Vocabulary(
     describe=describe,
     expected=EXPECTED,
     state=STATE,
+    verbs=VERBS,
+    evidence=EVIDENCE,
 )

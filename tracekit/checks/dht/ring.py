@@ -22,6 +22,7 @@ from tracekit.checks.rules.fields import missing_fields
 from tracekit.checks.rules.real_time import RealTime
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.trace.schema import Kind
+from tracekit.vocabulary.dht import EVENTUAL
 
 POSITIONS = ("dht.node", "dht.successor", "dht.predecessor", "dht.owner", "dht.position")
 # Whether a node is on the ring. One that is joining or about to leave may count as either.
@@ -47,6 +48,7 @@ class States(Facts):
     incarnation: Int64
     member: Int64
     successor: Int64
+    predecessor: Int64
     known: Bool
     changed: Bool
 
@@ -91,10 +93,13 @@ class Calls(Facts):
 class Lookups(Calls):
     """Lookups.
 
-    If `bounded` is false, the lookup may have begun before `began`, which is then the start of the
-    log.
+    Attributes
+    ----------
+    has_start: whether its start is recorded. If not, `began` is the start of the log.
+    bounded: whether it cannot have begun before `began`.
     """
 
+    has_start: Bool
     bounded: Bool
 
 
@@ -127,6 +132,18 @@ class Puts(Facts):
 
     key: Int64
     replicas: Int64
+
+
+def on_the_way(nodes: Stays, start: Int64, end: Int64) -> tuple[Int64, Int64]:
+    """The nodes in each arc [start, end), as a range of indices into `nodes`.
+
+    `nodes` is in ring order.
+
+    Indices past the last node wrap around to the first.
+    """
+    low = np.searchsorted(nodes.node, start)
+    high = np.searchsorted(nodes.node, end)
+    return low, np.where(end < start, high + len(nodes), high)
 
 
 class Ring(Timeline):
@@ -169,7 +186,12 @@ class Ring(Timeline):
     def time(self) -> RealTime:
         """The order of events in real time."""
         about = self.present("dht.node") | self.present("dht.call") | self.present("dht.key")
-        return RealTime(self, np.flatnonzero(about))
+        return RealTime(self, np.flatnonzero(about | self.present("dht.owner")))
+
+    @cached_property
+    def is_eventual(self) -> bool:
+        """Whether the ring needs to be right only once it has settled."""
+        return bool(self.flags(EVENTUAL).any())
 
     # Nodes
 
@@ -208,7 +230,7 @@ class Ring(Timeline):
         predecessor = self.rank("dht.predecessor")[at]
         status = self.texts("dht.status", lambda text: STATUSES.get(text, MAYBE_IN), at)
         unstated = ~self.present("dht.status")[at]
-        member = np.where(unstated & (successor >= 0), IN, status)
+        member = np.where(unstated & ((successor >= 0) | self.is_eventual), IN, status)
 
         # In Chord a node joins before anyone knows it. The first node to learn of it becomes its
         # predecessor.
@@ -220,7 +242,15 @@ class Ring(Timeline):
         says = np.stack([node[at], self.incarnation[at], member, successor, predecessor])
         changed = np.append(True, (says[:, 1:] != says[:, :-1]).any(axis=0))[: len(at)]
         return States(
-            at, node[at], self.process[at], self.incarnation[at], member, successor, known, changed
+            at,
+            node[at],
+            self.process[at],
+            self.incarnation[at],
+            member,
+            successor,
+            predecessor,
+            known,
+            changed,
         )
 
     @cached_property
@@ -262,10 +292,14 @@ class Ring(Timeline):
         down = since + np.append(self.kind(Kind.CRASH), False)[since]
         until = np.where(left | joins[states.process], until, np.minimum(until, down))
         # While its host is away, another one may have taken over a node's position.
-        hosts = states.per("node")
-        is_shared = states.among(hosts.where(hosts.differ("process")).facts, "node")
-        sure = (since < until) & ~is_shared
+        sure = (since < until) & ~self._is_shared
         return Spans(since[sure], until[sure], states.node[sure], states.process[sure])
+
+    @cached_property
+    def _is_shared(self) -> Bool:
+        """Shape (states,): whether another process records states of the same node."""
+        hosts = self.states.per("node")
+        return self.states.among(hosts.where(hosts.differ("process")).facts, "node")
 
     @cached_property
     def final(self) -> States:
@@ -373,7 +407,9 @@ class Ring(Timeline):
             ]
         )
         began = np.where(recorded, began, self.begin[at])
-        return Lookups(at, began, process, position[at], self.rank("dht.owner")[at], bounded)
+        return Lookups(
+            at, began, process, position[at], self.rank("dht.owner")[at], recorded, bounded
+        )
 
     @cached_property
     def moved(self) -> Moves:
@@ -502,4 +538,19 @@ class Ring(Timeline):
                 Why.NOT_SETTLED,
                 "the run is not marked quiescent, so it may have ended before the ring stabilized",
             )
+        return self.unhealed
+
+    @cached_property
+    def excuse(self) -> Statement | None:
+        """What may explain a mistake in a ring that needs to be right only eventually."""
+        if self._is_shared.any():
+            node = self.value("dht.node", self.states.at[self._is_shared.argmax()])
+            return Statement(Why.ORDER_UNKNOWN, f"several processes speak for node {node}")
+        if not self.trace.run.quiescent:
+            sentence = "the ring is not known to have settled (--settle declares that)"
+            return Statement(Why.NOT_SETTLED, sentence)
+        lacks_node = self.named("dht.state", "dht.store") & ~self.present("dht.node")
+        if lacks_node.any() or not self.declared_to_end[self.states.process].all():
+            sentence = "a change may have left no line, such as the death of a node"
+            return Statement(Why.EVENTS_MISSING, sentence)
         return self.unhealed

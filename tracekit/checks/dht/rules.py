@@ -8,6 +8,7 @@ Spaces: How to Make Chord Correct".
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from math import log, sqrt
 from typing import Any
@@ -18,13 +19,16 @@ from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.dht.picture import DrawnRing
-from tracekit.checks.dht.ring import MAYBE_IN, Copies, Lookups, Ring, Stays
+from tracekit.checks.dht.results import Objections, find_suspect_results, is_stable_at
+from tracekit.checks.dht.ring import MAYBE_IN, Copies, Lookups, Ring, on_the_way
 from tracekit.checks.dht.violations import (
     describe_absent_node,
     describe_lost_key,
+    describe_misplaced_key,
     describe_skipped_node,
     describe_too_few_copies,
     describe_wrong_move,
+    describe_wrong_predecessor,
     describe_wrong_successor,
 )
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, unless
@@ -32,6 +36,7 @@ from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.checks.rules.rule import Finding, every, rule
 from tracekit.execution import Execution
 from tracekit.results import Violation
+from tracekit.vocabulary.dht import EVENTUAL
 
 dht_rule = partial(rule, DrawnRing)
 
@@ -39,18 +44,6 @@ dht_rule = partial(rule, DrawnRing)
 def occurs(name: str) -> Callable[[Execution], bool]:
     """A test for whether a trace has events with this name."""
     return lambda execution: name in execution.trace.names
-
-
-def on_the_way(nodes: Stays, start: Int64, end: Int64) -> tuple[Int64, Int64]:
-    """The nodes in each arc [start, end), as a range of indices into `nodes`.
-
-    `nodes` is in ring order.
-
-    Indices past the last node wrap around to the first.
-    """
-    low = np.searchsorted(nodes.node, start)
-    high = np.searchsorted(nodes.node, end)
-    return low, np.where(end < start, high + len(nodes), high)
 
 
 # A position belongs to the first node at or after it (Karger et al. 1997; Stoica et al. 2003, IV-B)
@@ -74,33 +67,58 @@ def lookup(ring: Ring) -> Finding:
     answers = answer(True, known=is_complete & lookups.among(ring.states, "node"))
 
     # The node that was found must have been on the ring, and no closer node may have been.
-    absence = _absence_of_result(ring, lookups)
     skipped, may_have_skipped = _skipped_nodes(ring, lookups, is_complete)
-    answers[may_have_skipped] = MAYBE
-    is_wrong = is_complete & ((skipped >= 0) | (absence >= 0))
-    answers[is_wrong] = np.where(lookups.bounded[is_wrong], NO, MAYBE)
+    throughout = Objections(skipped, _absence_of_result(ring, lookups))
+    is_wrong = is_complete & (throughout.evidence >= 0)
+    is_proven = is_wrong & lookups.bounded & (not ring.is_eventual)
+    if not ring.is_eventual:
+        answers[may_have_skipped | is_wrong] = MAYBE
+
+    is_only_result = ~lookups.has_start | ring.is_eventual
+    at_result = find_suspect_results(ring, lookups, is_complete & is_only_result & ~is_proven)
+    is_suspect = at_result.evidence >= 0
+    answers[is_suspect] = MAYBE
+    answers[is_proven | _is_wrong_on_stable_ring(ring, lookups, at_result)] = NO
 
     def describe(case: int) -> Violation:
-        if skipped[case] >= 0:
-            return describe_skipped_node(ring, lookups[[case]], int(ring.inside.at[skipped[case]]))
-        return describe_absent_node(ring, lookups[[case]], int(ring.outside.at[absence[case]]))
+        objections = at_result if is_suspect[case] else throughout
+        explain = describe_skipped_node if objections.skipped[case] >= 0 else describe_absent_node
+        evidence = int(objections.evidence[case])
+        return explain(ring, lookups[[case]], evidence, throughout=not is_suspect[case])
 
     missing = (
         "dht.state of the node that was found is not recorded, or a closer one may still have been "
         "on the ring"
     )
-    if (is_wrong & ~lookups.bounded).any():
-        missing = (
-            "a lookup may have started before its log begins (record dht.lookup or dht.init), "
-            f"or {missing}"
-        )
+    if ring.is_eventual:
+        missing = "no line says that the node that was found is on the ring"
     why = Statement(Why.EVENTS_MISSING, missing)
     order = Statement(Assumed.REAL_TIME, f"order between hosts: {ring.time.text}")
-    return every(lookups, answers, describe, why, rests_on=(order,) if NO in answers else ())
+    if NO in answers or not is_suspect.any():
+        return every(lookups, answers, describe, why, rests_on=(order,) if NO in answers else ())
+    answers[is_suspect] = NO
+    return every(lookups, answers, describe, why, doubt=_excuse_results(ring))
+
+
+def _is_wrong_on_stable_ring(ring: Ring, lookups: Lookups, objections: Objections) -> Bool:
+    is_wrong = (objections.evidence >= 0) & ring.is_eventual
+    if not is_wrong.any() or ring.excuse:
+        return np.zeros(len(lookups), np.bool_)
+    is_wrong &= ring.time.before(objections.evidence, lookups.at)
+    return is_wrong & is_stable_at(ring, lookups.at)
+
+
+def _excuse_results(ring: Ring) -> Statement:
+    """Returns why suspect results are not violations."""
+    if not ring.is_eventual:
+        sentence = "the start of the lookup is not recorded (record dht.lookup or dht.init)"
+        return Statement(Why.EVENTS_MISSING, sentence)
+    sentence = "no times show that the ring had been stable for as long as --settle says"
+    return ring.excuse or Statement(Why.NOT_SETTLED, sentence)
 
 
 def _absence_of_result(ring: Ring, lookups: Lookups) -> Int64:
-    """For each lookup, the row of `Ring.outside` that has its result off the ring throughout.
+    """For each lookup, the event from which its result was off the ring throughout.
 
     It is -1 if there is none.
     """
@@ -111,14 +129,14 @@ def _absence_of_result(ring: Ring, lookups: Lookups) -> Int64:
     throughout = left_before & returned_after
 
     absence = np.full(len(lookups), -1)
-    absence[case[throughout]] = span[throughout]
+    absence[case[throughout]] = absences.at[span[throughout]]
     return absence
 
 
 def _skipped_nodes(ring: Ring, lookups: Lookups, is_complete: Bool) -> tuple[Int64, Bool]:
     """Finds nodes between a lookup's position and its result that were on the ring throughout.
 
-    Returns the first for each lookup, as a row of `Ring.inside` or -1, and whether the lookup
+    Returns the first for each lookup, as the event of its joining or -1, and whether the lookup
     passed a node that may have been.
     """
     nodes = ring.inside
@@ -130,7 +148,7 @@ def _skipped_nodes(ring: Ring, lookups: Lookups, is_complete: Bool) -> tuple[Int
         case = np.flatnonzero(is_complete & (skipped < 0) & (low + step < high))
         node = (low[case] + step) % len(nodes)
         on_ring = ring.throughout(nodes[node], lookups.began[case], lookups.at[case])
-        skipped[case[on_ring == YES]] = node[on_ring == YES]
+        skipped[case[on_ring == YES]] = nodes.at[node[on_ring == YES]]
         may_have_skipped[case[on_ring == MAYBE]] = True
     return skipped, may_have_skipped
 
@@ -148,28 +166,86 @@ def _skipped_nodes(ring: Ring, lookups: Lookups, is_complete: Bool) -> tuple[Int
 )
 def one_ring(ring: Ring) -> Finding:
     """Once the ring is settled, every node's successor is the next node."""
-    nodes = ring.members
-    next_nodes = nodes[np.roll(np.arange(len(nodes)), -1)]
-    is_correct = nodes.successor == next_nodes.node
+    successors = _judge_neighbors(ring, "successor", 1)
+    if not ring.is_eventual:
+        return successors
+    finding = successors
+    if ring.present("dht.predecessor").any() and not len(successors.broken):
+        predecessors = _judge_neighbors(ring, "predecessor", -1)
+        if len(predecessors.broken) or not len(successors.undecided):
+            finding = predecessors
+    return _once_settled(ring, finding)
 
-    # A successor that is not recorded, or is about to join, may be the next node.
+
+def _judge_neighbors(ring: Ring, side: str, step: int) -> Finding:
+    """Compares the successor or predecessor of each node with the node that is `step` ahead."""
+    nodes = ring.members
+    expected = nodes[np.roll(np.arange(len(nodes)), -step)]
+    named = nodes.columns[side]
+    is_alone = ring.is_eventual and len(nodes) == 1
+    is_correct = (named == expected.node) | (is_alone & (named < 0))
+
+    # A neighbor that is not recorded, or is about to join, may be the right one.
     final = ring.final
-    successors = final[np.minimum(np.searchsorted(final.node, nodes.successor), len(final) - 1)]
-    is_recorded = successors.node == nodes.successor
-    is_certain = is_recorded & (successors.member != MAYBE_IN) & (not ring.unsettled)
-    for involved in (nodes, next_nodes, successors):
-        is_certain &= ring.recorded_to_end[involved.process]
+    neighbors = final[np.minimum(np.searchsorted(final.node, named), len(final) - 1)]
+    is_certain = (neighbors.node == named) & (neighbors.member != MAYBE_IN)
+    why = Statement(Why.EVENTS_MISSING, f"it names no {side} that is known to be on the ring")
+    if not ring.is_eventual:
+        is_certain &= not ring.unsettled
+        for involved in (nodes, expected, neighbors):
+            is_certain &= ring.recorded_to_end[involved.process]
+        why = ring.unsettled or Statement(
+            Why.EVENTS_MISSING,
+            "nodes may have changed after their last event, or their links are not recorded",
+        )
 
     def describe(case: int) -> Violation:
         at = int(nodes.at[case])
-        return describe_wrong_successor(ring, at, int(next_nodes.at[case]), successors[[case]])
+        if side == "predecessor":
+            return describe_wrong_predecessor(ring, at, int(expected.at[case]))
+        return describe_wrong_successor(ring, at, int(expected.at[case]), neighbors[[case]])
 
-    why = ring.unsettled or Statement(
-        Why.EVENTS_MISSING,
-        "nodes may have changed after their last event, or their links are not recorded",
-    )
     answers = answer(is_correct, known=is_correct | is_certain)
     return every(nodes, answers, describe, why, rests_on=ring.assumed_ends(answers))
+
+
+def _once_settled(ring: Ring, finding: Finding) -> Finding:
+    """Makes mere suspicions of the violations, unless the ring is declared settled and complete."""
+    return replace(finding, doubt=ring.excuse, rests_on=()) if len(finding.broken) else finding
+
+
+# A key is stored at the first node at or after it (Stoica et al. 2003, IV-B)
+
+
+@dht_rule(
+    "dht.placement",
+    "key",
+    "dht.position",
+    "dht.node",
+    applies=lambda execution: EVENTUAL in execution.trace and occurs("dht.store")(execution),
+    selects=("dht.state", "dht.store"),
+)
+def placement(ring: Ring) -> Finding:
+    """Once the ring is settled, the owner of every key has stored it. Others may have replicas."""
+    members = ring.members.node
+    position = ring.rank("dht.position")
+    node = ring.rank("dht.node")
+    stores = ring.stored[ring.stored.held & ring.stored.among(ring.held, "key")]
+    # Without replication, the keys of a node that has failed are lost with it.
+    stores = stores[(position[stores.at] >= 0) & isin(node[stores.at], members)]
+    stores = stores[~isin(stores.key, ring.key[ring.named("dht.delete")])]
+
+    def find_owners(at: Int64) -> Int64:
+        return np.searchsorted(members, position[at]) % max(len(members), 1)
+
+    keys = stores.first("key")
+    at_owner = stores[members[find_owners(stores.at)] == node[stores.at]]
+    owners = ring.members.at[find_owners(keys.at)]
+
+    def describe(case: int) -> Violation:
+        return describe_misplaced_key(ring, int(keys.at[case]), int(owners[case]))
+
+    return _once_settled(ring, every(keys, answer(keys.among(at_owner, "key")), describe))
 
 
 # Copies are at the nodes that follow a key (Stoica et al. 2003, IV-E), on different hosts (DeCandia

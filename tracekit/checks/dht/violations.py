@@ -11,16 +11,26 @@ from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
 
-def describe_skipped_node(ring: Ring, lookup: Lookups, joined_at: int) -> Violation:
-    """Describes a lookup that passed over the node that was on the ring from `joined_at` on."""
-    node = f"{ring.value('dht.node', joined_at)} of {ring.name(joined_at)}"
-    objection = f"although node {node} is closer and was on the ring the whole time"
+def describe_skipped_node(
+    ring: Ring, lookup: Lookups, joined_at: int, *, throughout: bool
+) -> Violation:
+    """Describes a lookup that passed over the node that was on the ring from `joined_at` on.
+
+    throughout: whether that is known for the whole lookup, and not only for its end.
+    """
+    objection = f"although node {_name_node(ring, joined_at)} is closer"
+    if throughout:
+        objection += " and was on the ring the whole time"
     return _lookup_violation(ring, "nearer-node-skipped", lookup, objection, joined_at)
 
 
-def describe_absent_node(ring: Ring, lookup: Lookups, left_at: int) -> Violation:
+def describe_absent_node(
+    ring: Ring, lookup: Lookups, left_at: int, *, throughout: bool
+) -> Violation:
     """Describes a lookup that found a node that was off the ring from `left_at` on."""
-    objection = "which was not on the ring at any time during the lookup"
+    objection = "which had left the ring"
+    if throughout:
+        objection = "which was not on the ring at any time during the lookup"
     return _lookup_violation(ring, "absent-node-found", lookup, objection, left_at)
 
 
@@ -54,7 +64,7 @@ def describe_wrong_successor(ring: Ring, at: int, next_at: int, successor: State
     rule = "On a stable ring, every node's successor is the next node"
     if successor.node[0] in ring.members.node:
         anomaly = "node-skipped"
-        objection = f"skipping node {expected} of {ring.name(next_at)}"
+        objection = f"skipping node {_name_node(ring, next_at)}"
     else:
         anomaly = "successor-gone"
         objection = "which is no longer on the ring"
@@ -66,9 +76,34 @@ def describe_wrong_successor(ring: Ring, at: int, next_at: int, successor: State
         departure.append(last_event if ring.kind(Kind.CRASH)[last_event] else successor_at)
     return ring.violation(
         anomaly,
-        f"Node {node} of {ring.name(at)} has node {actual} as its successor, {objection}. {rule}.",
+        f"Node {_name_node(ring, at)} has node {actual} as its successor, {objection}. {rule}.",
         _witness(ring, [*departure, next_at, at]),
         facts={"node": node, "successor": actual, "next": expected},
+    )
+
+
+def describe_wrong_predecessor(ring: Ring, at: int, previous_at: int) -> Violation:
+    """Describes a node whose predecessor is not the previous node, given their final states."""
+    actual = ring.value("dht.predecessor", at)
+    return ring.violation(
+        "wrong-predecessor",
+        f"Node {_name_node(ring, at)} has node {actual} as its predecessor instead of node "
+        f"{_name_node(ring, previous_at)}. "
+        "On a stable ring, every node's predecessor is the previous node.",
+        _witness(ring, [previous_at, at]),
+        facts={"node": ring.value("dht.node", at), "predecessor": actual},
+    )
+
+
+def describe_misplaced_key(ring: Ring, at: int, owner_at: int) -> Violation:
+    """Describes a key that was stored at `at`, but never by the node whose state is `owner_at`."""
+    position = ring.value("dht.position", at)
+    return ring.violation(
+        "key-not-at-owner",
+        f"Node {_name_node(ring, at)} stored the key at position {position}, but its owner, node "
+        f"{_name_node(ring, owner_at)}, never did. A key belongs to the first node at or after it.",
+        _witness(ring, [owner_at, at]),
+        facts={"position": position, "owner": ring.value("dht.node", owner_at)},
     )
 
 
@@ -129,6 +164,14 @@ def describe_wrong_move(ring: Ring, move: Moves, closer_hosts: Int64) -> Violati
         _witness(ring, [began, at]),
         facts={"key": key, "position": position, "nearer": hosts},
     )
+
+
+def _name_node(ring: Ring, at: int) -> str:
+    """Returns a node's position, with its host unless that is named after it or is the only one."""
+    position = str(ring.value("dht.node", at))
+    if position == ring.name(at) or len(ring.trace.processes) == 1:
+        return position
+    return f"{position} of {ring.name(at)}"
 
 
 def _witness(ring: Ring, events: Iterable[int]) -> list[tuple[int, str]]:

@@ -31,6 +31,7 @@ from tracekit.trace.columns import Column, matching
 from tracekit.trace.join import without_line_order
 from tracekit.trace.trace import Trace
 from tracekit.trace.vectors import VECTORS
+from tracekit.vocabulary.dht import EVENTUAL
 
 
 class Described(Mapped):
@@ -60,6 +61,7 @@ class Described(Mapped):
             "groups lines into transactions": description.has_transactions,
             r"has a template that spans lines (\n)": spans_lines,
             "has vector clocks, whose components depend on all logs": has_vectors,
+            "has the short verbs for Chord, whose lines complete each other": EVENTUAL in targets,
             "numbers the markers of snapshots": any(name.startswith("snapshot.") for name in names),
             (
                 "lets each sender count its own messages "

@@ -33,7 +33,7 @@ CLOCKS_DIFFER = Statement(
 def _is_timed(sample: Execution) -> bool:
     """A clock must order the hosts, because a part lacks most messages."""
     ring = sample.derive(Ring)
-    about = having(sample.trace, "dht.node", "dht.call", "dht.key")
+    about = having(sample.trace, "dht.node", "dht.call", "dht.key", "dht.owner")
     has_clock = (ring.time.total or ring.time.assumed) and evenly_timed(sample, about)
     return has_clock and keeps_order(sample.trace) and not ring.unreadable()
 

@@ -25,6 +25,7 @@ from tracekit.inputs.read.descriptions.linking.raft_zeros import (
     declare_first_index,
     doubt_votes_for_zero,
 )
+from tracekit.inputs.read.descriptions.linking.ring import complete_ring
 from tracekit.inputs.read.descriptions.linking.single_process import doubt_single_process
 from tracekit.inputs.read.descriptions.linking.snapshots import RECORD, complete_snapshots
 from tracekit.inputs.read.descriptions.linking.vectors import with_processes, with_vectors
@@ -68,6 +69,8 @@ def _link(trace: Trace) -> Trace:
         trace = declare_first_index(_doubt_strange_peers(trace, known))
     if any(name.startswith("snapshot.") for name in trace.names):
         trace = complete_snapshots(trace, facts["in_flight"])
+    if "dht.state" in trace.names or "dht.store" in trace.names:
+        trace = complete_ring(trace)
     trace = as_log(_settle_line_order(trace, has_sections=facts["sections"]))
     if len(facts["undescribed"]) == 1:
         trace = _doubt_missing_decisions(trace, facts["undescribed"][0], known)
