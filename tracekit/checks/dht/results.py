@@ -19,7 +19,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
-from tracekit.checks.dht.ring import OUT, Lookups, Ring, Stays, on_the_way
+from tracekit.checks.dht.ring import IN, OUT, Lookups, Ring, Stays, on_the_way
 
 
 @immutable
@@ -47,9 +47,12 @@ def find_suspect_results(ring: Ring, lookups: Lookups, among: Bool) -> Objection
     chosen = np.flatnonzero(among)
     if not len(chosen) or not len(ring.states):
         return objections
-    stays = _find_possible_stays(ring)
-    objections.skipped[chosen] = _find_closer_nodes(ring, lookups[chosen], stays)
-    objections.absence[chosen] = _find_departures(ring, lookups[chosen], stays)
+    # A node that says that it is joining or leaving may be found, but need not be.
+    states = ring.states
+    to_be_found = _find_stays(ring, (states.member == IN) | ~ring.present("dht.status")[states.at])
+    may_be_found = _find_stays(ring, states.member != OUT)
+    objections.skipped[chosen] = _find_closer_nodes(ring, lookups[chosen], to_be_found)
+    objections.absence[chosen] = _find_departures(ring, lookups[chosen], may_be_found)
 
     doubted = np.flatnonzero(objections.evidence >= 0)
     explained = doubted[_follow_outdated_successors(ring, lookups[doubted])]
@@ -58,10 +61,9 @@ def find_suspect_results(ring: Ring, lookups: Lookups, among: Bool) -> Objection
     return objections
 
 
-def _find_possible_stays(ring: Ring) -> Stays:
-    """Returns when each node may have been on the ring: until it says that it has left, or stops."""
+def _find_stays(ring: Ring, is_there: Bool) -> Stays:
+    """Returns the runs of chosen states. Each lasts until the node's next state, or until it stops."""
     states = ring.states
-    is_there = states.member != OUT
     has_next = np.diff(states.codes("node", "incarnation"), append=-1) == 0
     goes_on = has_next & is_there & np.roll(is_there, -1)
     first = states[is_there & ~np.roll(goes_on, 1)]

@@ -12,7 +12,7 @@ from tests.inputs.read.descriptions.support import (
     write,
 )
 
-DECLARED = "--settle 0 --complete"
+DECLARED = "--settle 0s --complete"
 LINK = "{process} at {node} precedes {successor}"
 RESULT = "{process} finds {position} on {owner}"
 SHORT = (f"{LINK} => successor", f"{RESULT} => lookup", "{process} quits => leave?")
@@ -39,7 +39,7 @@ def test_a_result_that_has_left_is_wrong_once_its_predecessor_knows():
 
 def test_a_late_line_does_not_bring_a_node_back():
     log = f"{RING} / b quits / b at 40 precedes 77 / a at 12 precedes 77 / a finds 33 on 77"
-    assert verdict(log, *SHORT, options=DECLARED) in (HOLDS, UNKNOWN)
+    assert verdict(log, *SHORT, options=DECLARED) == HOLDS
 
 
 @pytest.mark.parametrize(("second", "expected"), [(1, UNKNOWN), (9, VIOLATED)])

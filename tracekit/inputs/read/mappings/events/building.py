@@ -125,7 +125,9 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
         return _expand(values, values.distinct, _ARROW[wanted])
     if not typed and target == "value" and are_decimals(values):
         return _expand(values, values.distinct, pa.string())
-    if not typed:  # CSV and text have only strings
+    if not typed and not _has_hexadecimal_positions(
+        target, values
+    ):  # CSV and text have only strings
         of_values = as_appended_values if appends else as_values
         values = of_values(values) if target == "value" else as_names(values)
     items = values.distinct
@@ -152,6 +154,12 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
             values, list(map(write, values.items)) if as_json else values.labels, pa.string()
         )
     return _expand(values, values.distinct, pa.string())
+
+
+def _has_hexadecimal_positions(target: str, values: Values) -> bool:
+    """Whether a ring has a position such as ``1e10``, which only looks like a power of ten."""
+    is_text_of_ring = target.startswith("dht.") and values.is_text
+    return is_text_of_ring and bool(matching(values.distinct, r"^\d+[eE]\d+$").any())
 
 
 def _op_names(values: Values, *, typed: bool) -> dict[str, AnyColumn]:
