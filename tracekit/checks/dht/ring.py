@@ -303,6 +303,24 @@ class Ring(Timeline):
 
     @cached_property
     def final(self) -> States:
+        """The last state of each node, in ring order. A shutdown of the whole ring does not count."""
+        last = self._last_states
+        if not self.is_shut_down:
+            return last
+        on_ring = self.states[self.states.member == IN]
+        last_change = on_ring.at[self.time.in_order(on_ring.at)[-1]]
+        stop = self.next_event(self.stops, last.at)
+        gone = np.where(stop >= 0, stop, last.at)
+        left_earlier = last[self.time.before(gone, np.full(len(last), last_change))]
+        return (left_earlier + on_ring[::-1]).first("node")
+
+    @cached_property
+    def is_shut_down(self) -> bool:
+        """Whether all nodes of an eventual ring are gone by the end, which leaves nothing to judge."""
+        return self.is_eventual and IN in self.states.member and IN not in self._last_states.member
+
+    @cached_property
+    def _last_states(self) -> States:
         """The last state of each node, in ring order.
 
         A node whose process crashed is off the ring. If the process restarted, or may have, the

@@ -211,7 +211,12 @@ def _judge_neighbors(ring: Ring, side: str, step: int) -> Finding:
 
 def _once_settled(ring: Ring, finding: Finding) -> Finding:
     """Makes mere suspicions of the violations, unless the ring is declared settled and complete."""
-    return replace(finding, doubt=ring.excuse, rests_on=()) if len(finding.broken) else finding
+    if not len(finding.broken):
+        return finding
+    doubt = ring.excuse
+    if ring.is_shut_down:
+        doubt = Statement(Why.NOT_SETTLED, "the nodes were shutting down")
+    return replace(finding, doubt=doubt, rests_on=())
 
 
 # A key is stored at the first node at or after it (Stoica et al. 2003, IV-B)
@@ -231,6 +236,7 @@ def placement(ring: Ring) -> Finding:
     position = ring.rank("dht.position")
     node = ring.rank("dht.node")
     stores = ring.stored[ring.stored.held & ring.stored.among(ring.held, "key")]
+    at_strangers = stores.at[~isin(node[stores.at], ring.states.node)]
     # Without replication, the keys of a node that has failed are lost with it.
     stores = stores[(position[stores.at] >= 0) & isin(node[stores.at], members)]
     stores = stores[~isin(stores.key, ring.key[ring.named("dht.delete")])]
@@ -245,7 +251,13 @@ def placement(ring: Ring) -> Finding:
     def describe(case: int) -> Violation:
         return describe_misplaced_key(ring, int(keys.at[case]), int(owners[case]))
 
-    return _once_settled(ring, every(keys, answer(keys.among(at_owner, "key")), describe))
+    # A node without states may be the true owner.
+    named = np.append(ring.members.successor, ring.members.predecessor)
+    has_strangers = len(at_strangers) > 0 or not isin(named[named >= 0], ring.states.node).all()
+    answers = unless(has_strangers, answer(keys.among(at_owner, "key")))
+    why = Statement(Why.EVENTS_MISSING, "some nodes have no line that puts them on the ring")
+    finding = every(keys, answers, describe, why, reasons=(why,) if len(at_strangers) else ())
+    return _once_settled(ring, finding)
 
 
 # Copies are at the nodes that follow a key (Stoica et al. 2003, IV-E), on different hosts (DeCandia

@@ -82,3 +82,26 @@ def test_the_verdicts_survive_conversion():
         assert command("convert", log, "-o", target, *(f"--line={line}" for line in SHORT))[0] == 0
         assert command("analyze", target)[0] == UNKNOWN
         assert command("analyze", target, *DECLARED.split())[0] == VIOLATED
+
+
+STORE = "{process} keeps {position} => store"
+
+
+@pytest.mark.parametrize("verb", ["leave", "crash"])
+@pytest.mark.parametrize(
+    ("lines", "expected"),
+    [
+        ("b keeps 33", HOLDS),
+        ("d at 90 precedes 12 / d ends / c at 77 precedes 12 / a keeps 80", HOLDS),
+        ("c keeps 33", UNKNOWN),
+        ("b keeps 33 / a at 12 precedes 77", UNKNOWN),
+    ],
+)
+def test_a_shutdown_hides_no_mistake(verb, lines, expected):
+    log = f"{RING} / a finds 5 on 12 / {lines} / a ends / b ends / c ends"
+    assert verdict(log, *SHORT, STORE, f"{{process}} ends => {verb}") == expected
+
+
+@pytest.mark.parametrize("line", ["b keeps 33 / d keeps 5", "a at 12 precedes 35 / c keeps 33"])
+def test_a_node_without_states_leaves_the_placement_open(line):
+    assert verdict(f"{RING} / {line}", SHORT[0], STORE, options=DECLARED) == UNKNOWN

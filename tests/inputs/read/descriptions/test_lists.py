@@ -66,6 +66,10 @@ def test_glued_lines_are_not_a_list(line):
     assert verdict(log, LEADER, "{process} stands in {term} => candidate?") == UNKNOWN
 
 
+def test_a_later_item_can_break_a_rule():
+    assert verdict("n1 leads term 1 / n3 leads term 2 n2 leads term 1", LEADER) == VIOLATED
+
+
 def test_each_item_gets_the_header_of_its_own_process():
     lines = ("{process} is in {term} => header", "{process} won => leader")
     assert column("a is in 1 / b is in 2 / a won, b won", "raft.term", *lines) == [1, 2]

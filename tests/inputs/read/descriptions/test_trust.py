@@ -60,7 +60,7 @@ def test_a_mistake_is_an_error_that_says_what_to_do(log, lines, phrases):
 
 @pytest.mark.sweep(quick=3)
 @pytest.mark.parametrize("line", [
-    "n2 LEADS term 1", "n2 leads term", "leads term 1", "n2 leads term -", "n3 leads term 2 n2 leads term 1",
+    "n2 LEADS term 1", "n2 leads term", "leads term 1", "n2 leads term -", "n3 leads term 2 and n2 leads term 1",
     "n3 leads term 2n2 leads term 1", "n2 ｌｅａｄｓ term 1",
 ])  # fmt: skip
 def test_a_line_that_nearly_matches_or_matches_twice_blocks_a_pass(line):
