@@ -122,7 +122,13 @@ def own_headers(k, a, b, bug):
         yield "all.log", f"n{node} wins"
 
 
+def lists(k, a, b, bug):
+    items = [f"n{node}:x{k + (bug and node == a)}" for node in (1, 2, 3)]
+    yield "all.log", f"applied {', '.join(items)}"
+
+
 IN_PIECES = {
+    lists: ["{process}:{command} => apply index={#}"],
     raft: [LEADER, VOTE],
     counted: ["{process} applied {command...} => apply index={#}"],
     headers: ["== server {process} => header", LEADER],

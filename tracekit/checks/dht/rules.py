@@ -15,12 +15,16 @@ from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.arrays import Int64, isin
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
+from tracekit.checks.dht.lookups import (
+    find_suspect_results,
+    find_wrong_results,
+    is_wrong_on_stable_ring,
+)
 from tracekit.checks.dht.picture import DrawnRing
-from tracekit.checks.dht.results import Objections, find_suspect_results, is_stable_at
-from tracekit.checks.dht.ring import MAYBE_IN, Copies, Lookups, Ring, on_the_way
+from tracekit.checks.dht.ring import MAYBE_IN, Copies, Ring, on_the_way
 from tracekit.checks.dht.violations import (
     describe_absent_node,
     describe_lost_key,
@@ -67,8 +71,7 @@ def lookup(ring: Ring) -> Finding:
     answers = answer(True, known=is_complete & lookups.among(ring.states, "node"))
 
     # The node that was found must have been on the ring, and no closer node may have been.
-    skipped, may_have_skipped = _skipped_nodes(ring, lookups, is_complete)
-    throughout = Objections(skipped, _absence_of_result(ring, lookups))
+    throughout, may_have_skipped = find_wrong_results(ring, lookups, is_complete)
     is_wrong = is_complete & (throughout.evidence >= 0)
     is_proven = is_wrong & lookups.bounded & (not ring.is_eventual)
     if not ring.is_eventual:
@@ -78,7 +81,7 @@ def lookup(ring: Ring) -> Finding:
     at_result = find_suspect_results(ring, lookups, is_complete & is_only_result & ~is_proven)
     is_suspect = at_result.evidence >= 0
     answers[is_suspect] = MAYBE
-    answers[is_proven | _is_wrong_on_stable_ring(ring, lookups, at_result)] = NO
+    answers[is_proven | is_wrong_on_stable_ring(ring, lookups, at_result)] = NO
 
     def describe(case: int) -> Violation:
         objections = at_result if is_suspect[case] else throughout
@@ -96,16 +99,8 @@ def lookup(ring: Ring) -> Finding:
     order = Statement(Assumed.REAL_TIME, f"order between hosts: {ring.time.text}")
     if NO in answers or not is_suspect.any():
         return every(lookups, answers, describe, why, rests_on=(order,) if NO in answers else ())
-    answers[is_suspect] = NO
+    answers[is_suspect] = NO  # With a doubt, the first is shown as a suspicion.
     return every(lookups, answers, describe, why, doubt=_excuse_results(ring))
-
-
-def _is_wrong_on_stable_ring(ring: Ring, lookups: Lookups, objections: Objections) -> Bool:
-    is_wrong = (objections.evidence >= 0) & ring.is_eventual
-    if not is_wrong.any() or ring.excuse:
-        return np.zeros(len(lookups), np.bool_)
-    is_wrong &= ring.time.before(objections.evidence, lookups.at)
-    return is_wrong & is_stable_at(ring, lookups.at)
 
 
 def _excuse_results(ring: Ring) -> Statement:
@@ -115,42 +110,6 @@ def _excuse_results(ring: Ring) -> Statement:
         return Statement(Why.EVENTS_MISSING, sentence)
     sentence = "no times show that the ring had been stable for as long as --settle says"
     return ring.excuse or Statement(Why.NOT_SETTLED, sentence)
-
-
-def _absence_of_result(ring: Ring, lookups: Lookups) -> Int64:
-    """For each lookup, the event from which its result was off the ring throughout.
-
-    It is -1 if there is none.
-    """
-    absences = ring.outside
-    case, span = lookups.join(absences, "node")
-    left_before = ring.time.before(absences.at[span], lookups.began[case])
-    returned_after = ring.time.before(lookups.at[case], absences.until[span])
-    throughout = left_before & returned_after
-
-    absence = np.full(len(lookups), -1)
-    absence[case[throughout]] = absences.at[span[throughout]]
-    return absence
-
-
-def _skipped_nodes(ring: Ring, lookups: Lookups, is_complete: Bool) -> tuple[Int64, Bool]:
-    """Finds nodes between a lookup's position and its result that were on the ring throughout.
-
-    Returns the first for each lookup, as the event of its joining or -1, and whether the lookup
-    passed a node that may have been.
-    """
-    nodes = ring.inside
-    skipped = np.full(len(lookups), -1)
-    may_have_skipped = np.zeros(len(lookups), np.bool_)
-    low, high = on_the_way(nodes, lookups.position, lookups.node)
-    # One node at a time; most lookups pass none.
-    for step in range(int((high - low).max(initial=0))):
-        case = np.flatnonzero(is_complete & (skipped < 0) & (low + step < high))
-        node = (low[case] + step) % len(nodes)
-        on_ring = ring.throughout(nodes[node], lookups.began[case], lookups.at[case])
-        skipped[case[on_ring == YES]] = nodes.at[node[on_ring == YES]]
-        may_have_skipped[case[on_ring == MAYBE]] = True
-    return skipped, may_have_skipped
 
 
 # The ring is one cycle in the order of positions (Zave 2017, "ideal state")

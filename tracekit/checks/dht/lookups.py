@@ -1,7 +1,8 @@
-"""Compares the result of a lookup with the ring as it was when the result was recorded.
+"""Compares the results of lookups with the ring.
 
-Most programs print only the result. Nobody knows when such a lookup began, and an early start would
-excuse nearly any result. Chord also needs a while to learn of a change:
+A result is wrong if it was wrong from the start of its lookup to the end. But most programs print
+only the result, and an early start would excuse nearly any. So such a result is compared with the
+ring at the time of its line, allowing that Chord needs a while to learn of a change:
 
     1  node 12 has successor 77
     2  node 40 joins
@@ -20,6 +21,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.checks.dht.ring import IN, OUT, Lookups, Ring, Stays, on_the_way
+from tracekit.checks.rules.answers import MAYBE, YES
 
 
 @immutable
@@ -39,6 +41,54 @@ class Objections:
     def evidence(self) -> Int64:
         """The event that a violation would cite."""
         return np.where(self.skipped >= 0, self.skipped, self.absence)
+
+
+# Lookups with a start
+
+
+def find_wrong_results(ring: Ring, lookups: Lookups, among: Bool) -> tuple[Objections, Bool]:
+    """Returns what spoke against each result throughout, and whether a closer node may have."""
+    skipped, may_have_skipped = _skipped_nodes(ring, lookups, among)
+    return Objections(skipped, _absence_of_result(ring, lookups)), may_have_skipped
+
+
+def _absence_of_result(ring: Ring, lookups: Lookups) -> Int64:
+    """For each lookup, the event from which its result was off the ring throughout.
+
+    It is -1 if there is none.
+    """
+    absences = ring.outside
+    case, span = lookups.join(absences, "node")
+    left_before = ring.time.before(absences.at[span], lookups.began[case])
+    returned_after = ring.time.before(lookups.at[case], absences.until[span])
+    throughout = left_before & returned_after
+
+    absence = np.full(len(lookups), -1)
+    absence[case[throughout]] = absences.at[span[throughout]]
+    return absence
+
+
+def _skipped_nodes(ring: Ring, lookups: Lookups, is_complete: Bool) -> tuple[Int64, Bool]:
+    """Finds nodes between a lookup's position and its result that were on the ring throughout.
+
+    Returns the first for each lookup, as the event of its joining or -1, and whether the lookup
+    passed a node that may have been.
+    """
+    nodes = ring.inside
+    skipped = np.full(len(lookups), -1)
+    may_have_skipped = np.zeros(len(lookups), np.bool_)
+    low, high = on_the_way(nodes, lookups.position, lookups.node)
+    # One node at a time; most lookups pass none.
+    for step in range(int((high - low).max(initial=0))):
+        case = np.flatnonzero(is_complete & (skipped < 0) & (low + step < high))
+        node = (low[case] + step) % len(nodes)
+        on_ring = ring.throughout(nodes[node], lookups.began[case], lookups.at[case])
+        skipped[case[on_ring == YES]] = nodes.at[node[on_ring == YES]]
+        may_have_skipped[case[on_ring == MAYBE]] = True
+    return skipped, may_have_skipped
+
+
+# Results alone
 
 
 def find_suspect_results(ring: Ring, lookups: Lookups, among: Bool) -> Objections:
@@ -123,7 +173,16 @@ def _follow_outdated_successors(ring: Ring, lookups: Lookups) -> Bool:
     return np.bincount(case[covers & is_current], minlength=len(lookups)) > 0
 
 
-def is_stable_at(ring: Ring, at: Int64) -> Bool:
+def is_wrong_on_stable_ring(ring: Ring, lookups: Lookups, objections: Objections) -> Bool:
+    """Returns which suspect results are violations."""
+    is_wrong = (objections.evidence >= 0) & ring.is_eventual
+    if not is_wrong.any() or ring.excuse:
+        return np.zeros(len(lookups), np.bool_)
+    is_wrong &= ring.time.before(objections.evidence, lookups.at)
+    return is_wrong & _is_stable_at(ring, lookups.at)
+
+
+def _is_stable_at(ring: Ring, at: Int64) -> Bool:
     """Returns at which events no change of the ring is nearer than its declared time to settle."""
     settle = ring.trace.run.bounds.get("settle_ns")
     changes = np.append(ring.states.at[ring.states.changed], np.flatnonzero(ring.stops))
