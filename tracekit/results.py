@@ -109,6 +109,12 @@ class Cause:
     unmapped: tuple[Mapping[str, Any], ...] = field(default=(), compare=False, repr=False)
 
 
+CUT_UNCHECKED = "cut not checked"
+"""Ends the remark about snapshots whose log shows no cut."""
+PARTS_OF_SUM = "parts of the sum"
+"""A violation with this fact blames no event. Its events are some of that many parts."""
+
+
 @public_value
 class Violation:
     """One violation of a property.

@@ -35,6 +35,8 @@ AT_THE_END = (
 OMISSIONS = ("channel-not-recorded", "never-recorded", "never-delivered", "message-not-in-time")
 """The same for anomalies of other checks: their witnesses show only what should have been followed
 by something."""
+SYMPTOMS = ("inconsistent-cut", "total-not-conserved")
+"""What a wrong step does to a snapshot. The states that show it may be recorded before that step."""
 UNDATED = ("dht.ring",)
 """The end of a run shows that these were broken, but not when. The family's other rules rest on
 them."""
@@ -169,9 +171,9 @@ class _Recording(_Witnesses):
             or (rows := self._rows(violation.culprit for violation in violations)).min() < 0
         ):
             return result
-        late = np.array([violation.anomaly in OMISSIONS for violation in violations])
+        late = np.array(list(map(_lateness, violations)))
         keys = list(zip(late.tolist(), clock_at(self.trace, rows).tolist(), strict=True))
-        order = _in_order(self._precedes(rows[:, None], rows) & ~late[:, None], keys)
+        order = _in_order(self._precedes(rows[:, None], rows) & (late == 0)[:, None], keys)
         return replace(
             result, violations=(*(violations[k] for k in order), *result.violations[MAX_SORTED:])
         )
@@ -229,6 +231,13 @@ class _Recording(_Witnesses):
                     return int(row)
         row = self.trace.find(event)
         return -1 if row is None else row
+
+
+def _lateness(violation: Violation) -> int:
+    """Ranks a check's violations: wrong steps are 0, then come omissions, and then symptoms."""
+    if violation.anomaly in SYMPTOMS:
+        return 2 + SYMPTOMS.index(violation.anomaly)
+    return int(violation.anomaly in OMISSIONS)
 
 
 def _suspects(violation: Violation) -> list[str]:

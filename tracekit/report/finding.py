@@ -10,7 +10,7 @@ import textwrap
 from collections.abc import Callable, Container, Iterable
 
 from tracekit.base.words import clean, wrapped
-from tracekit.results import Step, Verdict, Violation
+from tracekit.results import PARTS_OF_SUM, Step, Verdict, Violation
 from tracekit.trace.runner_tests import RunnerTest, name_with_verdict
 
 Style = Callable[[str, str], str]
@@ -56,7 +56,10 @@ def finding(violation: Violation, width: int = 100, style: Style = plain) -> lis
     lines += wrapped(clean(violation.cause.summary), width) if violation.cause else []
     if violation.broken_assumption:
         lines += wrapped(clean(f"Assumption broken: {violation.broken_assumption}"), width)
-    lines += ["", *_steps(violation, width, style)] if violation.events else []
+    if PARTS_OF_SUM in violation.facts:
+        lines += ["", *_parts(violation, width, style)]
+    elif violation.events:
+        lines += ["", *_steps(violation, width, style)]
     lines += [""] if violation.argument else []
     for first, *more in (wrapped(clean(sentence), width - 4) for sentence in violation.argument):
         lines += [f"  {first}", *(f"    {line}" for line in more)]
@@ -64,6 +67,19 @@ def finding(violation: Violation, width: int = 100, style: Style = plain) -> lis
         ["", *wrapped(clean(f"Consequence: {violation.damage}"), width)] if violation.damage else []
     )
     lines += ["", *wrapped(clean(violation.unless), width)] if violation.unless else []
+    return lines
+
+
+def _parts(violation: Violation, width: int, style: Style) -> list[str]:
+    """Lists the parts of a wrong sum, without numbers or blame."""
+    lines = ["The sum does not show which part is wrong:"]
+    for step in violation.steps:
+        source = f"   ({step.source})" if step.source else ""
+        first, *more = wrapped(clean(f"{step.event}  {step.text}{source}"), width - 4)
+        lines += [f"  + {first}", *(f"    {line}" for line in more)]
+        lines += [f"    {style(line, 'dim')}" for line in _quotation(step, width - 4)]
+    if others := violation.facts[PARTS_OF_SUM] - len(violation.steps):
+        lines.append(f"  + {others:,} more")
     return lines
 
 

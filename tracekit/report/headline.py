@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from itertools import groupby
+from typing import NamedTuple
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import State
@@ -16,7 +17,7 @@ from tracekit.base.statements import facts_of
 from tracekit.base.words import count
 from tracekit.checks.consistency.ladder import FAMILIES, implied
 from tracekit.report.measurements import examined
-from tracekit.results import CheckResult, Verdict
+from tracekit.results import CUT_UNCHECKED, CheckResult, Verdict
 
 FAMILY_NAMES = {
     "raft": "Raft",
@@ -177,7 +178,7 @@ def what_holds(
             or family in BACKGROUND
             or (family == "monitor" and len(members) <= NAMED_MONITORS)
         ):
-            own = [CHECK_NAMES.get(name, name) for name in members]
+            own = [_name_check(checks[name]) for name in members]
         else:
             own = [_rules(len(members), family)]
         size = _size([checks[name] for name in members]) if with_sizes else ""
@@ -188,6 +189,34 @@ def what_holds(
             own[-1] += f" ({size})"
         phrases += own
     return ", ".join(phrases)
+
+
+class CheckedPart(NamedTuple):
+    """What stands in for the name and the summary of a check that the log supports only in part."""
+
+    name: str
+    rule: str
+
+
+def checked_part(check: CheckResult) -> CheckedPart | None:
+    """Returns what was checked about snapshots, if that leaves out their cuts or their totals."""
+    if check.check == "snapshot.chandy-lamport" and check.remark.endswith(CUT_UNCHECKED):
+        rule = "Markers follow the Chandy-Lamport rules. The log has no other messages."
+        return CheckedPart(CHECK_NAMES[check.check], rule)
+    if check.check != "snapshot.consistent" or not check.examined.get("snapshots"):
+        return None
+    if not check.examined.get("cuts"):
+        rule = "The recorded states and channels of each snapshot add up to the total."
+        return CheckedPart("snapshot totals", rule)
+    if not check.examined.get("totals"):
+        rule = "The recorded states of each snapshot form a consistent cut."
+        return CheckedPart(CHECK_NAMES[check.check], rule)
+    return None
+
+
+def _name_check(check: CheckResult) -> str:
+    part = checked_part(check)
+    return part.name if part else CHECK_NAMES.get(check.check, check.check)
 
 
 def _name_model(check: CheckResult) -> str:

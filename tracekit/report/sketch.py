@@ -12,7 +12,7 @@ import numpy as np
 
 from tracekit.base.words import clean
 from tracekit.execution import Execution
-from tracekit.results import Step, Violation
+from tracekit.results import PARTS_OF_SUM, Step, Violation
 
 # Sizes in pixels.
 WIDTH = 720
@@ -27,10 +27,10 @@ RED = "#c9372c"
 def sketch(violation: Violation, execution: Execution | None) -> str:
     """Time runs left to right, not to scale, and operations are bars.
 
-    Returns "" for no steps or too many.
+    Returns "" for no steps, too many, or the parts of a sum.
     """
     steps = violation.steps
-    if not 0 < len(steps) <= MAX_STEPS:
+    if not 0 < len(steps) <= MAX_STEPS or PARTS_OF_SUM in violation.facts:
         return ""
     intervals = _intervals(steps, execution) if execution else []
     spans = intervals or [(k, k) for k in range(len(steps))]

@@ -15,7 +15,7 @@ from tracekit.base.arrays import Bool, union
 from tracekit.base.threads import parallel_map, slices
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import kernels
-from tracekit.trace.columns import AnyColumn, Column, ListColumn
+from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
 from tracekit.trace.steps import parse_steps
@@ -284,6 +284,13 @@ def _is_text(column: AnyColumn) -> bool:
     return isinstance(column, Column) and column.texts is not None
 
 
+def _is_decimal(column: AnyColumn) -> bool:
+    """Whether a column holds numbers as strings, which is how Parquet's decimals are read."""
+    if not isinstance(column, Column) or column.texts is None:
+        return False
+    return bool(matching(column.texts, r"^-?\d+(?:\.\d+)?(?:[eE][-+]?\d\d?)?$").all())
+
+
 def _list_of(member: Callable[[AnyColumn], bool]) -> Callable[[AnyColumn], bool]:
     return lambda c: (
         isinstance(c, ListColumn)
@@ -298,6 +305,7 @@ _FITS: dict[Type, Callable[[AnyColumn], bool]] = {
     Type.FLOAT: lambda c: (
         (isinstance(c, Column) and c.dtype == np.float64) or _is_int(c) or _empty(c)
     ),
+    Type.NUMBER: lambda c: fits(c, Type.FLOAT) or _is_decimal(c),
     Type.BOOL: lambda c: (isinstance(c, Column) and c.dtype == np.bool_) or _empty(c),
     Type.TEXT_OR_INT: lambda c: _is_text(c) or _is_int(c) or _empty(c),
     Type.VECTOR: lambda c: _list_of(_is_int)(c) or _empty(c),

@@ -23,6 +23,7 @@ ARROW_TYPES: dict[Type, pa.DataType | None] = {
     Type.TEXT: pa.string(),
     Type.INT: pa.int64(),
     Type.FLOAT: pa.float64(),
+    Type.NUMBER: None,
     Type.BOOL: pa.bool_(),
     Type.TEXT_OR_INT: None,
     Type.VECTOR: pa.list_(pa.int64()),

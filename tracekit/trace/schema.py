@@ -47,11 +47,15 @@ class Type(StrEnum):
     TEXT = "string"
     INT = "int64"
     FLOAT = "float64"
+    NUMBER = "int64 or float64"
     BOOL = "bool"
     TEXT_OR_INT = "string or int64"
     VECTOR = "list<int64>"
     TEXTS = "list<string>"
     TRANSACTION = "list<struct<f, key, value>>"
+
+
+NUMERIC = (Type.INT, Type.FLOAT, Type.NUMBER)
 
 
 @dataclass(frozen=True, slots=True)

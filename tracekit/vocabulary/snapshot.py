@@ -27,19 +27,19 @@ FIELDS = (
     ),
     Field(
         "snapshot.value",
-        Type.INT,
+        Type.NUMBER,
         "The amount of a conserved quantity (money, tokens) in a recorded state, "
         "a recorded channel state or an application message.",
     ),
     Field(
         "snapshot.total",
-        Type.INT,
+        Type.NUMBER,
         "The declared total of the conserved quantity. "
         "Record it at any event, always with the same value.",
     ),
     Field(
         "snapshot.balance",
-        Type.INT,
+        Type.NUMBER,
         "The amount of the conserved quantity that the process holds after the event. "
         "Without snapshot.total, the total comes from the balances at snapshot.init, "
         "or else from those at other events and the amounts in messages.",
@@ -126,8 +126,14 @@ def _sent(fields: Mapping[str, Any], what: str) -> str:
     return f"{verb} {what} {way} {fields.get('peer', '?')}"
 
 
-def _record(fields: Mapping[str, Any]) -> str:
+def _amount(fields: Mapping[str, Any]) -> str | None:
+    """A whole amount has no fraction, even in a column of floats."""
     value = fields.get("snapshot.value")
+    return None if value is None else str(value).removesuffix(".0")
+
+
+def _record(fields: Mapping[str, Any]) -> str:
+    value = _amount(fields)
     early = " as it was before its last receive" if fields.get("snapshot.before_receive") else ""
     owner = fields.get("snapshot.process")
     action = f"records its state{early}" if owner is None else f"reports the state of {owner}"
@@ -140,7 +146,7 @@ def _channel(fields: Mapping[str, Any]) -> str:
     channel = "the incoming channels" if sender is None else f"the channel from {sender}"
     action = f"records {channel}" if owner is None else f"reports {channel} to {owner}"
     messages = fields.get("snapshot.messages")
-    value = fields.get("snapshot.value")
+    value = _amount(fields)
     if messages is None:
         return action if value is None else f"{action}, value {value}"
     return f"{action}: {count(len(messages), 'message') if messages else 'empty'}"

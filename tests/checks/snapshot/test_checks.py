@@ -133,13 +133,13 @@ def test_a_marker_is_lost_where_a_later_message_arrives() -> None:
     assert "marker-lost" in codes(judge(later))
 
 
-def test_the_inconsistent_cut_is_reported_first_and_then_its_cause() -> None:
+def test_the_cause_is_reported_first_and_then_the_inconsistent_cut() -> None:
     rows = [
         record("a"), send("a", "b", 9), *marker("a", "b", 1)[:1], take("b", "a", 9), marker("a", "b", 1)[1],
         record("b"), state("b", "a", []), *marker("b", "a", 2), state("a", "b", []),
     ]  # fmt: skip
     result = judge(rows)
-    assert codes(result) == ["inconsistent-cut", "message-before-marker"]
+    assert codes(result) == ["message-before-marker", "inconsistent-cut"]
     assert [e.event for e in result.violations[0].events] == ["a:0", "a:1", "b:0", "b:2"]
     assert "message 9" in [edge.reason for edge in result.violations[0].edges]
 
@@ -251,7 +251,7 @@ def test_lai_yang_snapshots_are_checked_by_color() -> None:
         record("a", before_receive=False) if r == record("a", before_receive=True) else r
         for r in rows
     ]
-    assert codes(judge(late, NAMES[1])) == ["inconsistent-cut", "red-message-taken-white"]
+    assert codes(judge(late, NAMES[1])) == ["red-message-taken-white", "inconsistent-cut"]
     silent = [record("a") if r == record("a", before_receive=True) else r for r in rows]
     assert "snapshot.before_receive" in judge(silent, NAMES[1]).reasons[0]
     rows[6] = state("a", "b", [8])

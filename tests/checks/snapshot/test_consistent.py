@@ -325,7 +325,7 @@ def test_markers_without_channel_states_are_still_judged(quiescent: bool) -> Non
     go = marker("a", "b", 1)
     back = marker("b", "a", 2)
     late = [record("a"), send("a", "b", 9), go[0], take("b", "a", 9), go[1], record("b"), *back]
-    assert verdict(late) == ["inconsistent-cut", "message-before-marker"]
+    assert verdict(late) == ["message-before-marker", "inconsistent-cut"]
 
 
 @pytest.mark.slow

@@ -7,8 +7,8 @@ import re
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from operator import itemgetter
 
+from tracekit.analysis.blame import SYMPTOMS
 from tracekit.analysis.excuses import is_excusable, make_inexcusable
 from tracekit.analysis.parts.scratch import StoredChunk
 from tracekit.base.statements import Assumed, Statement, Why, code_of, facts_of
@@ -24,6 +24,11 @@ MAX_STATEMENTS = 8
 def identity(violation: Violation) -> tuple[str, str]:
     """What identifies a violation across parts: its anomaly and the event that breaks the rule."""
     return violation.anomaly, violation.events[-1].event if violation.events else violation.summary
+
+
+def _rank(found: tuple[int, Violation]) -> tuple[bool, int]:
+    moment, violation = found
+    return violation.anomaly in SYMPTOMS, moment
 
 
 @dataclass
@@ -86,7 +91,7 @@ class Merged:
 
         # Each part lists root causes first, and merging keeps that order.
         earlier = zip(self.moments, old.violations, strict=True)
-        by_time = list(heapq.merge(earlier, fresh, key=itemgetter(0)))
+        by_time = list(heapq.merge(earlier, fresh, key=_rank))
         if fresh and by_time[0] is fresh[0]:
             self.shown = other.shown
         del by_time[listed_at_most:]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 import numpy as np
 import pyarrow as pa
@@ -10,8 +11,9 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin
 from tracekit.base.statements import Statement, Why
+from tracekit.checks.rules.answers import MAYBE, NO
 from tracekit.checks.rules.rule import Finding
-from tracekit.checks.snapshot.amounts import Amounts
+from tracekit.checks.snapshot.amounts import MAY_BE_ROUNDED, Amounts
 from tracekit.checks.snapshot.reading import Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Pairs
 from tracekit.checks.snapshot.violations import forbid
@@ -35,9 +37,22 @@ def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
     arrived = np.zeros(len(c), np.int64)
     recorded = value[c.channel_recorded]
     np.add.at(arrived, channel, amounts.carried[message])
+    is_equal = amounts.is_zero(recorded - arrived, np.bincount(channel, minlength=len(c)) + 1)
+    is_wrong = is_equal == NO
+    is_close = is_equal == MAYBE
+    why = Statement(Why.AMBIGUOUS, f"its amount is not quite what arrived, but {MAY_BE_ROUNDED}")
+    yield Finding(int((~is_close).sum()), undecided=c.channel_recorded[is_close], why=why)
+
+    # Show the receipt of a message that was evidently left out.
+    shortfall = (arrived - recorded)[channel]
+    is_left_out = (amounts.carried[message] == shortfall) | (recorded[channel] == 0)
+    left_out = np.full(len(c), UNRECORDED)
+    np.minimum.at(left_out, channel[is_left_out], s.computation.received[message[is_left_out]])
+    c = replace(c, went_on=left_out)
+
     for anomaly, broken, doubt in (
-        ("message-missing-in-channel", recorded < arrived, False),
-        ("phantom-message-in-channel", recorded > arrived, ~s.whole(c)),
+        ("message-missing-in-channel", is_wrong & (recorded < arrived), False),
+        ("phantom-message-in-channel", is_wrong & (recorded > arrived), ~s.whole(c)),
     ):
         yield forbid(
             s,
@@ -45,12 +60,12 @@ def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
             anomaly,
             "{q} recorded {recorded} in the channel from {p} for snapshot {s}, "
             "but {arrived} arrived between the recording of its state and the marker.",
-            "receiver_recorded marker_received channel_recorded",
+            "receiver_recorded went_on marker_received channel_recorded",
             broken,
             doubt=doubt,
             why=Statement(Why.EVENTS_MISSING, "a message that was not recorded may explain it"),
             certain=False,
-            numbers={"recorded": recorded, "arrived": arrived},
+            amounts={"recorded": recorded, "arrived": arrived},
         )
 
 

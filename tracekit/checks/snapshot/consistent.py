@@ -9,6 +9,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, isin
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
+from tracekit.checks.rules.answers import NO
 from tracekit.checks.rules.rule import Finding, never, rule, together
 from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.chandy_lamport import has_markers
@@ -20,7 +21,7 @@ from tracekit.checks.snapshot.recorded import Recorded
 from tracekit.checks.snapshot.totals import judge_totals
 from tracekit.checks.snapshot.traffic import UNRECORDED
 from tracekit.checks.snapshot.violations import describe_violation, snapshot_name
-from tracekit.results import Violation
+from tracekit.results import CUT_UNCHECKED, Violation
 from tracekit.trace.schema import Kind
 
 NO_EVIDENCE = (
@@ -69,6 +70,8 @@ def judge_results(r: Recorded) -> Finding:
         by_unit = {"snapshots": examined, "cuts": cut_count, "totals": total_count}
     if examined and judged:
         remark = f"{count(examined, 'snapshot')}, {listed(judged)}"
+    if remark and not cuts:
+        remark += f", {CUT_UNCHECKED}"
     facts = {"unfinished": len(r.id) - complete}
     if totals:
         facts.update(totals.facts)
@@ -97,12 +100,15 @@ def _has_evidence(r: Recorded) -> bool:
 def _recorded_once(r: Recorded) -> Finding:
     """A process gives only one amount per snapshot, unless it has started again in between."""
     s = r.s
-    value, stated = r.execution.derive(Amounts).recorded
+    amounts = r.execution.derive(Amounts)
+    value, stated = amounts.recorded
     states = r.states[isin(r.states.snapshot, r.ambiguous)]
     repeats = np.flatnonzero(states.nth > 0)
     earlier = states.at[repeats - 1]
     later = states.at[repeats]
-    differs = stated[earlier] & stated[later] & (value[earlier] != value[later])
+    differs = (
+        stated[earlier] & stated[later] & (amounts.is_zero(value[earlier] - value[later], 2) == NO)
+    )
 
     # Ids that start over are those of another run.
     fresh_starts = np.cumsum(s.named(RECORD, INIT) | s.kind(Kind.RESTART))

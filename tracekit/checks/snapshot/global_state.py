@@ -14,11 +14,11 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
-from tracekit.checks.rules.answers import answer, unless
+from tracekit.checks.rules.answers import MAYBE, YES, unless
 from tracekit.checks.rules.facts import expand_ranges
 from tracekit.checks.rules.rule import Finding, every, together
-from tracekit.checks.snapshot.amounts import Amounts
-from tracekit.checks.snapshot.reading import Snapshots
+from tracekit.checks.snapshot.amounts import MAY_BE_ROUNDED, Amounts
+from tracekit.checks.snapshot.reading import RECORD, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes, Pairs
 from tracekit.checks.snapshot.violations import (
     Describer,
@@ -27,8 +27,9 @@ from tracekit.checks.snapshot.violations import (
     forbid,
     snapshot_name,
 )
+from tracekit.checks.snapshot.wrong_sums import describe_sum
 from tracekit.order.cuts import Cut
-from tracekit.results import Violation
+from tracekit.results import CUT_UNCHECKED, Violation
 from tracekit.trace.schema import Kind
 
 MAX_CERTIFICATE_EVENTS = 3_000
@@ -128,28 +129,25 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
     cases = whole[is_judged].first("snapshot")
 
     at = at[isin(id[at], cases.snapshot) & stated[at]]
-    held = np.zeros(len(cases), np.int64)
-    np.add.at(held, np.searchsorted(cases.snapshot, id[at]), value[at])
-    strangers = bool(((s.computation.sender < 0) | (s.computation.receiver < 0)).any())
+    at = at[order_by(~s.named(RECORD)[at])]
+    case_of = np.searchsorted(cases.snapshot, id[at])
+    surplus = np.full(len(cases), -totals[:1].sum())
+    np.add.at(surplus, case_of, value[at])
+    terms = np.bincount(case_of, amounts.terms(at), len(cases))
+    adds_up = amounts.is_zero(surplus, terms)
+    right_parts = at[isin(case_of, np.flatnonzero(adds_up == YES)[:1])]
 
     def describe(i: int) -> Violation:
-        shown = at[id[at] == cases.snapshot[i]][:4]
-        return describe_violation(
-            s, "total-not-conserved", cases[[i]], "snapshot", wrong_total(held[i], totals[0]), shown
-        )
+        return describe_sum(amounts, at[case_of == i], totals[0], right_parts)
 
-    adds_up = isin(held, totals)
     if not s.logs_each_channel:
-        adds_up |= (held < totals.max(initial=0)) | (not amounts.never_negative)
+        adds_up[(surplus < 0) | (not amounts.never_negative)] = YES
+    strangers = bool(((s.computation.sender < 0) | (s.computation.receiver < 0)).any())
     why = Statement(Why.EVENTS_MISSING, "another process may have taken part")
-    return every(
-        cases, unless(strangers, answer(adds_up)), Describer(describe, cases.snapshot.take), why
-    )
-
-
-def wrong_total(held: int, total: int) -> str:
-    """The summary for a snapshot ``{s}`` that does not add up to the system's total."""
-    return f"Snapshot {{s}} adds up to {held:,}, but the system always holds {total:,} in total."
+    if not strangers and (adds_up == MAYBE).any():
+        difference = amounts.show(abs(surplus[adds_up == MAYBE][0]))
+        why = Statement(Why.AMBIGUOUS, f"the sum is off by {difference}, but {MAY_BE_ROUNDED}")
+    return every(cases, unless(strangers, adds_up), Describer(describe, cases.snapshot.take), why)
 
 
 def _parts(c: Channels) -> Int64:
@@ -161,36 +159,36 @@ def _parts(c: Channels) -> Int64:
 def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statement] = ()) -> Finding:
     """Combines the findings of an algorithm's rules with those about the global state.
 
-    One inconsistent cut is always described, because it shows the harm. After that, causes precede
+    Only the first violations are described, so one of each broken rule comes first. Causes precede
     their effects.
     """
     if s.cyclic:
         return Finding(0)
-    totals = s.execution.derive(Amounts).totals
+    amounts = s.execution.derive(Amounts)
+    totals = amounts.totals
     whole = c[~isin(c.snapshot, s.unfinished(c))]
     complete = len(unique(whole.snapshot))
     in_flight = _count_in_flight(s, whole)
-    facts = {
+    facts: dict[str, float | None] = {
         "unfinished": len(unique(c.snapshot)) - complete,
         "messages recorded in channels": in_flight,
     }
     if len(totals) == 1:
-        facts["conserved total"] = int(totals[0])
+        facts["conserved total"] = amounts.scale.as_json(totals[0])
     remarks = [count(complete, "complete snapshot")]
     if s.logs_each_channel and complete and in_flight is not None:
         remarks.append(f"{count(in_flight, 'message')} recorded in channels")
     if s.logs_each_channel and complete and len(totals) == 1:
-        remarks.append(f"expected total {totals[0]:,}")
+        remarks.append(f"expected total {amounts.show(totals[0])}")
+    if not len(s.computation) and s.trace.outline is None:
+        remarks.append(CUT_UNCHECKED)
 
     cuts = consistent(s, c)
-    first_cut = Finding(0, cuts.broken[:1], cuts.describe, lambda: cuts.certain()[:1])
-    other_cuts = replace(cuts, broken=cuts.broken[1:], certain=lambda: cuts.certain()[1:])
     finding = together(
         s,
         "channel",
-        first_cut,
-        *rules,
-        other_cuts,
+        *map(_first_case, [*rules, cuts]),
+        *map(_other_cases, [*rules, cuts]),
         total_conserved(s, whole),
         examined=complete,
         by_unit={
@@ -206,6 +204,16 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
     )
     holds = not (len(finding.broken) or finding.reasons or s.unreadable())
     return replace(finding, certificate=certificate(s, whole)) if holds else finding
+
+
+def _first_case(rule: Finding) -> Finding:
+    return Finding(
+        0, rule.broken[:1], rule.describe, lambda: rule.certain()[:1], locate=rule.locate
+    )
+
+
+def _other_cases(rule: Finding) -> Finding:
+    return replace(rule, broken=rule.broken[1:], certain=lambda: rule.certain()[1:])
 
 
 def _count_in_flight(s: Snapshots, whole: Channels) -> int | None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from decimal import Decimal
 from functools import cached_property
 
 import numpy as np
@@ -44,7 +45,7 @@ class Entry:
     """
 
     name: str
-    amount: int | None
+    amount: int | Decimal | None
     flaw: str = ""
 
 
@@ -64,7 +65,7 @@ class Channel:
     sender: str | None
     receiver: str
     is_logged: bool
-    amount: int | None
+    amount: int | Decimal | None
     is_listed: bool
     messages: tuple[Entry, ...]
     flawed: tuple[Entry, ...] = ()
@@ -85,9 +86,9 @@ class Ledger:
     states: tuple[Entry, ...]
     channels: tuple[Channel, ...]
     logged_states: int
-    in_flight: int | None
-    held: int | None
-    total: int | None
+    in_flight: int | Decimal | None
+    held: int | Decimal | None
+    total: int | Decimal | None
 
 
 class Ledgers:
@@ -98,6 +99,7 @@ class Ledgers:
         self.r = catalog.r
         self.s = s = catalog.s
         self.sums = Sums(self.r)
+        self.scale = self.sums.amounts.scale
         self.has_algorithm = any(check.check != RESULTS for check in checks)
         by_clocks = (
             any(check.method == "vector clocks" for check in checks) and len(s.computation) > 0
@@ -134,13 +136,17 @@ class Ledgers:
         if self.s.logs_channels and None not in amounts and row >= 0:
             in_flight = sum(filter(None, amounts))
             if self.sums.is_summed[row]:
-                held = int(self.sums.held[row])
+                held = self.scale.amount(self.sums.held[row])
         totals = self.sums.amounts.totals
-        total = int(totals[0]) if len(totals) == 1 else None
+        total = self.scale.amount(totals[0]) if len(totals) == 1 else None
         return Ledger(tuple(entries), channels, len(states), in_flight, held, total)
 
-    def _amount_at(self, at: int) -> int | None:
-        return int(self.sums.value[at]) if at < UNRECORDED and self.sums.stated[at] else None
+    def _amount_at(self, at: int) -> int | Decimal | None:
+        return (
+            self.scale.amount(self.sums.value[at])
+            if at < UNRECORDED and self.sums.stated[at]
+            else None
+        )
 
     def _list_channels(self, logged: Parts, cut: Int64, is_violated: bool) -> Iterator[Channel]:
         has_all_sends = not self.s.computation.stray.any()
@@ -241,7 +247,9 @@ class Ledgers:
             or f"sent at {self.s.event(self.s.computation.at[message])}"
         )
         return Entry(
-            name, int(amounts.carried[message]) if amounts.is_carried[message] else None, flaw
+            name,
+            self.scale.amount(amounts.carried[message]) if amounts.is_carried[message] else None,
+            flaw,
         )
 
     @cached_property

@@ -9,17 +9,15 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.checks.rules.answers import MAYBE, NO, YES
 from tracekit.checks.rules.rule import Finding
-from tracekit.checks.snapshot.amounts import Amounts
-from tracekit.checks.snapshot.global_state import CHANNELS_UNCHECKED, SHARES_MISSING, wrong_total
+from tracekit.checks.snapshot.amounts import MAY_BE_ROUNDED, Amounts
+from tracekit.checks.snapshot.global_state import CHANNELS_UNCHECKED, SHARES_MISSING
 from tracekit.checks.snapshot.recorded import EVERY_SENDER, Recorded
-from tracekit.checks.snapshot.traffic import UNRECORDED, Notes
-from tracekit.checks.snapshot.violations import describe_violation
-from tracekit.results import Violation
+from tracekit.checks.snapshot.traffic import UNRECORDED
+from tracekit.checks.snapshot.wrong_sums import describe_sum
 from tracekit.trace.schema import Kind
 
-MAX_SHOWN = 8
-"""The most parts of a snapshot that a violation shows."""
 UNLOGGED_ARE_EMPTY = Statement(
     Assumed.COVERAGE, "channels without a logged state are empty (assumed)"
 )
@@ -32,6 +30,7 @@ class Sums:
     Attributes
     ----------
     held: the sum of the amounts that are logged.
+    terms: how many printed amounts that may stand for.
     lacks_amount: whether a part is logged without its amount.
     is_summed: whether every state, and every channel state that is logged, gives its amount.
     lists_channels: whether the states of all known channels are logged.
@@ -46,6 +45,7 @@ class Sums:
         is_logged = at < UNRECORDED
         at = np.where(is_logged, at, 0)
         self.held = np.where(is_logged & self.stated[at], self.value[at], 0).sum(axis=1)
+        self.terms = (self.amounts.terms(at) * is_logged).sum(axis=1)
         self.lacks_amount = (is_logged & ~self.stated[at]).any(axis=1)
         self.is_summed = r.has_all_states & ~self.lacks_amount
         self.lists_channels = (
@@ -124,9 +124,11 @@ def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
     is_comparable = sums.is_summed & (not sums.why_open)
     if model is not None:  # Snapshots under a reused id may be from runs with different totals.
         is_comparable &= sums.is_complete[model] & ~r.is_reused & ~r.is_reused[model]
-    exceeds = (sums.held > total) & sums.amounts.never_negative
-    is_wrong = is_comparable & (sums.held != total) & (sums.is_complete | exceeds)
-    is_right = sums.seems_complete & (sums.held == total)
+    terms = sums.terms if model is None else sums.terms + sums.terms[model]
+    adds_up = sums.amounts.is_zero(sums.held - total, terms)
+    exceeds = (sums.held > total) & (adds_up != YES) & sums.amounts.never_negative
+    is_wrong = is_comparable & (adds_up == NO) & (sums.is_complete | exceeds)
+    is_right = sums.seems_complete & (adds_up == YES)
     is_open = sums.is_summed & ~is_right & ~is_wrong
     if has_cuts and not s.logs_channels:
         is_open &= exceeds
@@ -134,7 +136,10 @@ def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
     if model is not None and examined < 2 and not is_wrong.any():
         examined = 0
 
-    reasons = tuple(_why_open(sums, number, total, model) for number in np.flatnonzero(is_open)[:1])
+    reasons = tuple(
+        _why_open(sums, number, total, model, adds_up[number])
+        for number in np.flatnonzero(is_open)[:1]
+    )
     reasons += (SHARES_MISSING,) if sums.lacks_amount.any() else ()
     wrong = np.flatnonzero(is_wrong).tolist()
     # Lines that are skipped or still to come may name another process or channel, unless all are
@@ -142,15 +147,19 @@ def judge_totals(r: Recorded, has_cuts: bool) -> Finding | None:
     all_declared = s.shows(s.present("snapshot.outgoing"))[r.members].all()
     survives_gaps = (exceeds & (model is None)) | all_declared
     is_established = examined and (model is None or not wrong)
+    right_parts = r.parts_of(int(is_right.argmax())) if is_right.any() else np.empty(0, np.int64)
+    model_name = None if model is None else r.name(model)
     return Finding(
         examined,
         wrong,
-        lambda number: _describe(sums, number, total, model),
+        lambda number: describe_sum(
+            sums.amounts, r.parts_of(number), total, right_parts, model_name
+        ),
         reasons=reasons,
         certain=np.flatnonzero(is_wrong & survives_gaps).tolist,
         locate=lambda numbers: r.state_at[list(numbers)].min(axis=1),
         rests_on=tuple(_assumptions(sums, is_right, is_wrong)),
-        facts={"conserved total": total} if is_established else {},
+        facts={"conserved total": sums.amounts.scale.as_json(total)} if is_established else {},
     )
 
 
@@ -163,39 +172,19 @@ def _most_typical(sums: Sums) -> int:
     return int(numbers[is_common][0])
 
 
-def _describe(sums: Sums, number: int, total: int, model: int | None) -> Violation:
-    r = sums.r
-    held = int(sums.held[number])
-    sentence = wrong_total(held, total)
-    if model is not None:
-        sentence = (
-            f"Snapshot {{s}} adds up to {held:,}, but snapshot {{model}} adds up to {total:,}. "
-            "Every snapshot must have the same total."
-        )
-
-    parts = sums.amounts.source[r.parts_of(number)]
-    if len(parts) > MAX_SHOWN:
-        parts = parts[sums.value[parts] != 0] if sums.value[parts].any() else parts
-    parts = parts[:MAX_SHOWN]
-    owner = r.s.owner(parts[:1])
-    snapshot = Notes(parts[:1], r.id[[number]], owner, owner)
-    model_name = "" if model is None else r.name(model)
-    return describe_violation(
-        r.s, "total-not-conserved", snapshot, "snapshot", sentence, np.sort(parts), model=model_name
-    )
-
-
-def _why_open(sums: Sums, number: int, total: int, model: int | None) -> Statement:
+def _why_open(sums: Sums, number: int, total: int, model: int | None, adds_up: int) -> Statement:
     """Why the sum of a snapshot is neither right nor wrong."""
     r = sums.r
     held = sums.held[number]
-    finding = f"snapshot {r.name(number)} adds up to {held:,}"
-    if held != total:
+    finding = f"snapshot {r.name(number)} adds up to {sums.amounts.show(held)}"
+    if adds_up != YES:
         finding += (
-            f" instead of {total:,}"
+            f" instead of {sums.amounts.show(total)}"
             if model is None
-            else f" and snapshot {r.name(model)} to {total:,}"
+            else f" and snapshot {r.name(model)} to {sums.amounts.show(total)}"
         )
+    if adds_up == MAYBE:
+        return Statement(Why.AMBIGUOUS, f"{finding}, but {MAY_BE_ROUNDED}")
     lacking = number if model is None or not sums.lists_channels[number] else model
     subject = "it" if model is None else f"snapshot {r.name(lacking)}"
     return Statement(

@@ -13,6 +13,7 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.rules.answers import answer, unless
 from tracekit.checks.rules.rule import Finding, every
+from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.reading import EVENTS, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Messages, Notes, Pairs
 from tracekit.results import Violation
@@ -52,7 +53,7 @@ def forbid(
     names: Callable[[int], Sequence[str]] | None = None,
     subject: Subject = "channel",
     by_loss: bool = False,
-    numbers: Mapping[str, Int64] | None = None,
+    amounts: Mapping[str, Int64] | None = None,
 ) -> Finding:
     """A rule that no channel from p to q may break.
 
@@ -70,7 +71,7 @@ def forbid(
     names: the names of the messages by channel number, if `broken` does not give them.
     subject: what the violation's facts name.
     by_loss: a message breaks the rule by never arriving, so its receipt may only be unrecorded.
-    numbers: further placeholders, each with a value for every channel.
+    amounts: further placeholders, each with an amount for every channel.
     """
     channel, message = broken if isinstance(broken, tuple) else (np.flatnonzero(broken), None)
 
@@ -106,7 +107,10 @@ def forbid(
             line = EVENTS[absent].line
         elif by_loss and len(chosen) == 1 and chosen.received[0] == UNRECORDED:
             line = "{q} receives {messages} from {p}"
-        words = {name: f"{values[i]:,}" for name, values in (numbers or {}).items()}
+        words = {
+            name: s.execution.derive(Amounts).show(values[i])
+            for name, values in (amounts or {}).items()
+        }
         return describe_violation(
             s, anomaly, c[[i]], subject, sentence, events, messages, line, **words
         )

@@ -31,6 +31,7 @@ from tracekit.history.models.jepsen import workload_named
 from tracekit.order.expressions import fields_of, parse
 from tracekit.results import Cause, Violation
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
+from tracekit.trace.fixed_point import AMOUNTS, FixedPoint
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, NEMESIS, Type
 from tracekit.trace.trace import Trace
@@ -48,7 +49,6 @@ replaced."""
 KEYS = frozenset({"key", "watch.key", "dht.key", "lock.name", "partition.name", "zab.path"})
 VALUES = frozenset({"value", "watch.value", "watch.previous_value"})
 WORD_LISTS = frozenset({"fault.groups", "raft.entry_configurations", "span.links"})
-AMOUNTS = frozenset({"snapshot.value", "snapshot.total", "snapshot.balance"})
 IDS = frozenset({"zab.session"})
 DROPPED = frozenset({"source", "line"})
 BROKEN = "The original run broke an assumption of its protocol."
@@ -236,6 +236,8 @@ class _Rewriter:
         return f"user.{self.aliases.label('field', name)}"
 
     def _column(self, name: str, column: AnyColumn) -> AnyColumn:
+        if name in AMOUNTS and name not in self.compared:
+            column = Column(*FixedPoint(self.trace).units(name))
         if isinstance(column, Column):
             return self._cells(name, column)
         if isinstance(column.items, Column):

@@ -39,7 +39,7 @@ SPELLINGS = (
 def has_fixed_type(name: str) -> bool:
     """Whether a column has the same type whatever its values are."""
     field = find_field(name)
-    return field is not None and field.type not in (Type.TEXT_OR_INT, Type.TRANSACTION)
+    return field is not None and field.type not in (Type.TEXT_OR_INT, Type.NUMBER, Type.TRANSACTION)
 
 
 def examples(trace: Trace, processes: int) -> Int64:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 import re
+from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from typing import Any, NamedTuple
 
@@ -186,6 +187,27 @@ def parse_float(value: Any) -> float | None:
         return float(value)
     number = parse_decimal(value)
     return float(number) if number is not None and math.isfinite(float(number)) else None
+
+
+def parse_number(value: Any) -> int | float | None:
+    """Returns what `parse_integer` does, or a float if the number has a fraction."""
+    number = parse_decimal(value)
+    if number is None or number == number.to_integral_value():
+        return parse_integer(value)
+    return float(number) if abs(number) < EXACT else None
+
+
+def add_exactly(numbers: Iterable[float]) -> int | float:
+    """Adds numbers as they are written, so that 0.1 and 0.2 make 0.3."""
+    total = sum(Decimal(str(number)) for number in numbers)
+    return int(total) if total == int(total) else float(total)
+
+
+def number_array(numbers: Sequence[float | None]) -> pa.Array:
+    """Returns integers if all the numbers are, and floats otherwise."""
+    if float not in set(map(type, numbers)):
+        return pa.array(numbers, pa.int64())
+    return pa.array([None if number is None else float(number) for number in numbers], pa.float64())
 
 
 def parse_integers(texts: pa.Array) -> pa.Array | None:

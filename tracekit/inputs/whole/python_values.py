@@ -253,6 +253,9 @@ def _as_field(name: str, values: Values) -> pa.Array:
             values = pa.array(values)
         if wanted in (Type.INT, Type.TEXT_OR_INT) and pa.types.is_floating(values.type):
             return values.cast(pa.int64())
+        if wanted is Type.NUMBER and pa.types.is_floating(values.type):
+            with suppress(pa.ArrowInvalid):
+                return values.cast(pa.int64())
         if wanted is Type.TEXT and pa.types.is_integer(values.type):
             return values.cast(pa.string())
         return values

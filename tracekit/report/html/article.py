@@ -5,8 +5,8 @@ from __future__ import annotations
 from tracekit.base.immutable import immutable_value
 from tracekit.checks.rules.check import Check
 from tracekit.report.finding import sentences
-from tracekit.report.headline import PROGRESS_RULE
-from tracekit.results import CheckResult, Step, Verdict, Violation
+from tracekit.report.headline import PROGRESS_RULE, checked_part
+from tracekit.results import PARTS_OF_SUM, CheckResult, Step, Verdict, Violation
 from tracekit.trace.run import PROGRESS
 
 
@@ -52,20 +52,32 @@ class Article:
         return self.violation or next(iter(self.check.suspected), None)
 
     @property
+    def rule(self) -> str:
+        """What the check verifies, as far as this run let it."""
+        if part := checked_part(self.check):
+            return part.rule
+        return self.about.summary if self.about else ""
+
+    @property
     def sentences(self) -> tuple[str, str]:
         """The sentence that says what happened, and the rest, which is usually the rule."""
         if self.story:
             return sentences(self.story.summary)
         if self.check.check == PROGRESS:
             return sentences(PROGRESS_RULE)
-        return sentences(self.about.summary if self.about else "")
+        return sentences(self.rule)
 
     @property
     def steps(self) -> list[tuple[Step, str]]:
-        """The steps of the story, each with its role: ``culprit``, ``rival``, ``cause`` or none."""
+        """The steps of the story, each with its role: ``culprit``, ``rival``, ``cause`` or none.
+
+        In a wrong sum, each is a ``part``.
+        """
         if self.story is None:
             return []
         steps = self.story.story
+        if PARTS_OF_SUM in self.story.facts:
+            return [(step, "part") for step in steps]
         witness = {event.event for event in self.story.events}
         roles = []
         for step in steps:

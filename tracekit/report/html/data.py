@@ -593,6 +593,8 @@ def _drawn(
                 "message": message if message and None not in message else None,
             }
         )
+        if role == "part":
+            shown[-1]["sign"] = "+"
     picture = _picture(moment) if moment else None
     return {
         "verdict": verdict,

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from decimal import Decimal
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -198,7 +199,7 @@ def _is_input_doubted(result: RunResult, execution: Execution) -> bool:
     )
 
 
-def _format_amount(amount: int | None) -> str:
+def _format_amount(amount: int | Decimal | None) -> str:
     return "?" if amount is None else f"{amount:,}"
 
 

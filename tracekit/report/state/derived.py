@@ -11,6 +11,7 @@ from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.execution import Execution
 from tracekit.report.times import Times
 from tracekit.trace.columns import AnyColumn, Column, from_arrow
+from tracekit.trace.fixed_point import FixedPoint
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, having
 from tracekit.vocabulary.lock import LEASE_END
@@ -74,7 +75,8 @@ def _derive_balances(execution: Execution) -> Column | None:
     This requires that the transfers explain all recorded balances and states.
     """
     trace = execution.trace
-    change = _find_transfers(execution)
+    scale = FixedPoint(trace)
+    change = _find_transfers(execution, scale)
     if change is None:
         return None
     program = execution.program_order
@@ -82,9 +84,9 @@ def _derive_balances(execution: Execution) -> Column | None:
     first = program.starts[trace.process]
     gained = running[first + program.index + 1] - running[first]
 
-    stated, is_stated = _read_numbers(trace, BALANCE)
+    stated, is_stated = scale.units(BALANCE)
     if not is_stated.any():
-        stated, is_stated = _read_recorded_states(execution, change)
+        stated, is_stated = _read_recorded_states(execution, scale, change)
     initial = np.zeros(len(trace.processes), np.int64)
     initial[trace.process[is_stated]] = (stated - gained)[is_stated]
     balance = initial[trace.process] + gained
@@ -92,10 +94,10 @@ def _derive_balances(execution: Execution) -> Column | None:
         return None
 
     is_known = np.bincount(trace.process[is_stated], minlength=len(initial)) > 0
-    totals, has_total = _read_numbers(trace, "snapshot.total")
+    totals, has_total = scale.units("snapshot.total")
     if (unique(totals[has_total]) != initial.sum()).any():
         return None
-    return Column(balance, is_known[trace.process])
+    return Column(balance / 10**scale.places if scale.places else balance, is_known[trace.process])
 
 
 def _is_transfer(trace: Trace) -> Bool:
@@ -111,10 +113,10 @@ def _count_transfers(execution: Execution) -> Column:
     return Column(counts)
 
 
-def _find_transfers(execution: Execution) -> Int64 | None:
+def _find_transfers(execution: Execution, scale: FixedPoint) -> Int64 | None:
     """What each event adds to its process's balance, or None if the run does not show that."""
     trace = execution.trace
-    amount, has_amount = _read_numbers(trace, AMOUNT)
+    amount, has_amount = scale.units(AMOUNT)
     send = execution.messages.send_of
     source = np.where(~has_amount & (send >= 0), send, np.arange(len(trace)))
     is_transfer = _is_transfer(trace)
@@ -125,10 +127,12 @@ def _find_transfers(execution: Execution) -> Int64 | None:
     return np.select([receives, sends], [amount[source], -amount], 0)
 
 
-def _read_recorded_states(execution: Execution, change: Int64) -> tuple[Int64, Bool]:
+def _read_recorded_states(
+    execution: Execution, scale: FixedPoint, change: Int64
+) -> tuple[Int64, Bool]:
     """The balances that snapshots recorded, and at which events."""
     trace = execution.trace
-    amount, has_amount = _read_numbers(trace, AMOUNT)
+    amount, has_amount = scale.units(AMOUNT)
     is_own_state = trace.named("snapshot.record") & has_amount & ~having(trace, "snapshot.process")
     _, receives, last = execution.program_order.last_of(trace.process, trace.is_kind(Kind.RECEIVE))
     last_received = np.append(change[receives], 0)[last]

@@ -28,6 +28,7 @@ from tracekit.analysis.parts.splitters.messages import (
     without_send,
 )
 from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.checks.snapshot.amounts import Amounts
 from tracekit.checks.snapshot.reading import CHANNEL_STATE, INIT, MARKER, RECORD, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED
 from tracekit.execution import Execution
@@ -80,9 +81,8 @@ def _carry(window: Window) -> Carry:
 
     declares = having(trace, "snapshot.outgoing") | trace.named(INIT)
     keep = waits | declares | _while_taken(window, kept, unfinished) | mask(window, s.rows[s.first])
-    keep |= first_of_each(
-        having(trace, "snapshot.total") & (number < 0), s.numbers("snapshot.total")[s.positions]
-    )
+    total, has_total = window.execution.derive(Amounts).scale.units("snapshot.total")
+    keep |= first_of_each(has_total & (number < 0), total)
     keep |= last_of_each(
         ~s.own[s.positions], trace.process, trace.kind, s.texts("name")[s.positions]
     )

@@ -15,7 +15,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.base.outcomes import Meaning
 from tracekit.base.words import shorten
-from tracekit.inputs.parse.numbers import parse_integer
+from tracekit.inputs.parse.numbers import add_exactly, parse_number
 from tracekit.inputs.parse.outcomes import has_meaning, with_meaning
 from tracekit.inputs.parse.times.columns import Times, parse_times
 from tracekit.inputs.parse.values import Values, with_strings
@@ -320,7 +320,7 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
     wanted = type_of(column)
     if wanted in (Type.TEXTS, Type.VECTOR):
         values = values.map(channel_contents)
-    elif wanted is Type.INT:
+    elif wanted in (Type.INT, Type.NUMBER):
         values = _without_brackets(values)
         if matching(values.distinct, r"^0\d").any():
             values = with_strings(
@@ -328,6 +328,8 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
             )
     reader = ColumnReader(LogTable(np.arange(len(values)), pa.nulls(len(values)), {}), Rejects(""))
     expected = "a whole number" if wanted is Type.INT else f"of type {wanted}"
+    if wanted is Type.NUMBER:
+        expected = "a number"
     return reader.convert_type(Source(column, 0, ""), values), expected
 
 
@@ -339,7 +341,7 @@ def _without_brackets(values: Values) -> Values:
     )
 
 
-def _sum_of(text: str) -> int | None:
-    amounts = [parse_integer(amount) for amount in channel_contents(text)]
-    total = sum(filter(None, amounts))
+def _sum_of(text: str) -> float | None:
+    amounts = [parse_number(amount) for amount in channel_contents(text)]
+    total = add_exactly(filter(None, amounts))
     return None if None in amounts or abs(total) >= 2**62 else total

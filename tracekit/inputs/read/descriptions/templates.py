@@ -22,6 +22,7 @@ from tracekit.inputs.read.language.message_templates import (
     WORD,
 )
 from tracekit.inputs.read.language.verbs import HEADER
+from tracekit.trace.schema import Type
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import find_field
 
@@ -53,6 +54,8 @@ STATE = (
 )
 """Matches a replica's state, whose brackets may follow a name, as in ``map[k:v]`` or ``set()``."""
 NUMBER = r"""-?\d+(?:\.\d+)?|["'\[(<]-?\d+["'\])>]"""
+_DECIMAL = r"-?(?:\d{1,3}(?:,\d{3})+\.\d+|\d+(?:\.\d+)?(?:[eE][-+]?\d+)?)"
+AMOUNT = rf"""{_DECIMAL}|["'\[(<]{_DECIMAL}["'\])>]"""
 MEASURE = r"-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?(?: ?(?:ns|us|µs|μs|ms|s)\b)?"
 VECTOR = (
     rf"[A-Za-z]*(?:{BRACKETED})|{QUOTED}|\w+[:=] ?\d+(?:[,; ] ?\w+[:=] ?\d+)+|\d+(?:[,;| \t] *\d+)*"
@@ -98,7 +101,8 @@ def compile_line(
     if fills_quotes:
         forms |= dict.fromkeys(find_quoted(line, description), UP_TO_QUOTE)
     untyped = {
-        name: VALUE if form in (NUMBER, MEASURE, VECTOR) else form for name, form in forms.items()
+        name: VALUE if form in (NUMBER, AMOUNT, MEASURE, VECTOR) else form
+        for name, form in forms.items()
     }
     body = re.sub(r"\(\?P<_\d+>", "(?:", _translate(parts, forms)) + _end(parts, forms)
     return Expressions(
@@ -163,7 +167,7 @@ def _form_of(name: str, line: Line, description: Description) -> str:
         if field and field.unit == "ns":
             return MEASURE
         if description.is_numeric(other, clause, name):
-            return NUMBER
+            return AMOUNT if field and field.type is Type.NUMBER else NUMBER
     for clause in line.clauses:
         if f"{{{name}}}" in " ".join(description.calculations_of(line, clause).values()):
             return NUMBER
@@ -238,7 +242,7 @@ def _placeholder(part: Part, forms: Mapping[str, str], *, is_first: bool, is_las
 def _end(parts: list[Part], forms: Mapping[str, str]) -> str:
     if parts and _is_word(parts[-1]):
         return r"\b"
-    is_number = parts and forms.get(parts[-1]["slot"]) in (NUMBER, MEASURE, VECTOR)
+    is_number = parts and forms.get(parts[-1]["slot"]) in (NUMBER, AMOUNT, MEASURE, VECTOR)
     return r"(?:\b|\W|$)" if is_number else ""
 
 

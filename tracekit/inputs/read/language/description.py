@@ -195,12 +195,13 @@ class Description:
         return column
 
     def is_numeric(self, line: Line, clause: Clause, field: str) -> bool:
-        """Whether a verb reads a field as a whole number, other than a time or an id."""
+        """Whether a verb reads a field as a number, other than a time or an id."""
         column = self.column_of(line, clause, field)
         if column is None or column == "op" or clause.name == "in-flight":
             return False
         known = find_field(column)
-        return column == ENTRY_TERM or bool(known and known.type is Type.INT and known.unit != "ns")
+        is_number = known and known.type in (Type.INT, Type.NUMBER) and known.unit != "ns"
+        return column == ENTRY_TERM or bool(is_number)
 
     def has_range(self, line: Line, clause: Clause) -> bool:
         """Whether each line of a clause is about a range of indexes."""

@@ -19,14 +19,14 @@ function describe({ wrong, cause, number }) {
 /** Returns nothing if the event is not a step. @param {Story} story @param {string} event */
 export function badge({ stepsAt }, event) {
   const step = stepsAt(event).at(-1);
-  return step && el("span", describe(step), step.number);
+  return step && el("span", describe(step), step.sign ?? step.number);
 }
 
 /** Draws a step's number in SVG. @param {Step} step @param {number} x @param {number} y */
 export function drawBadge(step, x, y) {
   return svg("g", { ...describe(step), transform: `translate(${x} ${y})` },
     svg("circle", { r: 9 }),
-    svg("text", { y: 4, "text-anchor": "middle" }, step.number));
+    svg("text", { y: 4, "text-anchor": "middle" }, step.sign ?? step.number));
 }
 
 /** Draws the numbers of an event's steps in a row. @param {Story} story @param {string} event @param {number} x @param {number} y */

@@ -5,6 +5,7 @@ import { el, number, plural, shortened } from "./dom.js";
 
 /** @param {any} run @param {import("./viewport.js").Viewport} viewport @param {string} served how to load more events; empty without a server */
 export function note({ events, partial, faults, show }, viewport, served) {
+  if (viewport.cut && !events.sent.length) return ["This report has no linked messages, so it cannot show whether this cut is consistent."];
   if (viewport.cut) return [cutNote(viewport.crossing, Boolean(events.part || partial.length))];
   const [first, last] = viewport.seen();
   const total = events.place(events.count);

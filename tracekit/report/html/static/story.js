@@ -54,7 +54,7 @@ export function drawSteps(s, current) {
     pen.fillStyle = colours.panel;
     pen.font = `700 11.5px ${colours.sans}`;
     pen.textAlign = "center";
-    pen.fillText(String(s.story[k].number), x, y + 4);
+    pen.fillText(s.story[k].sign ?? String(s.story[k].number), x, y + 4);
     pen.textAlign = "left";
   });
 }

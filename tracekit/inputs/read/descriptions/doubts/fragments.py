@@ -13,6 +13,7 @@ from tracekit.base.arrays import Bool
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import hold_any
 from tracekit.inputs.read.descriptions.templates import (
+    AMOUNT,
     NUMBER,
     Part,
     fixed_words,
@@ -103,7 +104,7 @@ class Fragments:
         if _is_any_text(part):
             return ".*"
         if part["slot"] is not None:
-            return ANY_NUMBER if self.forms.get(part["slot"]) == NUMBER else ANY_VALUE
+            return ANY_NUMBER if self.forms.get(part["slot"]) in (NUMBER, AMOUNT) else ANY_VALUE
         return r"\s+" if part["blank"] else rf"\x{{{ord(part[0]):x}}}"
 
     def _are_known(self, texts: pa.Array) -> Bool:

@@ -11,11 +11,13 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from typing import Any
 
 import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import order_by
+from tracekit.inputs.parse.numbers import add_exactly, number_array
 from tracekit.inputs.read.mappings.events.channels import (
     CHANNEL_STATE,
     EVERYONE,
@@ -26,7 +28,7 @@ from tracekit.inputs.read.mappings.events.channels import (
     SENDER,
 )
 from tracekit.trace.assemble import file_order
-from tracekit.trace.columns import from_values
+from tracekit.trace.columns import from_arrow, from_values
 from tracekit.trace.join import concatenate
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
@@ -42,10 +44,10 @@ COLUMNS = {
     "message": ("message", pa.string()),
     "sender": (SENDER, pa.string()),
     "reported": (OWNER, pa.string()),
-    "value": ("snapshot.value", pa.int64()),
+    "value": ("snapshot.value", None),
     "messages": (LISTED, pa.list_(pa.string())),
 }
-"""The column and the type of each attribute of a `Step`."""
+"""The column and the type of each attribute of a `Step`. Amounts keep the type they have."""
 Channel = tuple[str | None, str | None, str]
 """A snapshot, a sender and a receiver."""
 
@@ -66,7 +68,7 @@ class Step:
     message: str | None = None
     sender: str | None = None
     reported: str | None = None
-    value: int | None = None
+    value: float | None = None
     messages: list[str] | None = None
 
     @property
@@ -98,13 +100,17 @@ def _read_steps(trace: Trace) -> Iterator[Step]:
     codes = [names.code(name) for name in (RECORD, MARKER, IN_CHANNEL)]
     rows = np.flatnonzero(names.filled & np.isin(names.array, codes))
     cells = {
-        attribute: trace.columns[column].take(rows).to_arrow().cast(kind).to_pylist()
+        attribute: _as_list(trace.columns[column].take(rows).to_arrow(), kind)
         for attribute, (column, kind) in COLUMNS.items()
         if column in trace
     }
     for position, row in enumerate(rows.tolist()):
         own = {attribute: values[position] for attribute, values in cells.items()}
         yield Step(row, trace.processes[trace.process[row]], int(trace.kind[row]), **own)
+
+
+def _as_list(cells: pa.Array, kind: pa.DataType | None) -> list[Any]:
+    return list((cells if kind is None else cells.cast(kind)).to_pylist())
 
 
 def _number_snapshots(steps: Sequence[Step]) -> None:
@@ -185,7 +191,7 @@ def _channel_states(steps: Sequence[Step], in_flight: str) -> list[Step]:
         state = Step(last.row, last.process, Kind.INTERNAL, CHANNEL_STATE, snapshot, sender=sender)
         state.reported = owner if last.reported else None
         if has_amounts and all(step.value is not None for step in own):
-            state.value = sum(step.value or 0 for step in own)
+            state.value = add_exactly(step.value or 0 for step in own)
         if all(step.messages is not None for step in own):
             state.messages = [message for step in own for message in step.messages or ()]
         states.append(state)
@@ -235,7 +241,8 @@ def _replace_rows(trace: Trace, removed: Sequence[int], steps: Sequence[Step]) -
     joined = trace.select(rows)
     columns = dict(joined.columns)
     for attribute, (column, kind) in COLUMNS.items():
-        own = from_values([getattr(step, attribute) for step in steps], kind)
+        cells = [getattr(step, attribute) for step in steps]
+        own = from_arrow(number_array(cells)) if kind is None else from_values(cells, kind)
         others = trace.columns[column].take(kept) if column in trace else None
         if others is not None or own.filled.any():
             columns[column] = concatenate([others, own], [len(kept), len(steps)])

@@ -5,6 +5,7 @@ It covers markers, recorded states, channels and amounts.
 
 from __future__ import annotations
 
+import math
 import re
 from collections import Counter, defaultdict
 from collections.abc import Sequence
@@ -12,6 +13,10 @@ from contextlib import suppress
 from functools import cached_property
 from typing import Any
 
+import pyarrow as pa
+
+from tracekit.base.exact_json import whole
+from tracekit.inputs.parse.numbers import without_separators
 from tracekit.inputs.read.drafts.guesses import any_of, has_word, is_named
 from tracekit.inputs.read.drafts.log_columns import (
     SAMPLE,
@@ -30,7 +35,10 @@ from tracekit.trace.run import DEFAULTS
 Condition = dict[str, list[str]]
 """By column, the values that select rows, as in the option `when`."""
 
-AMOUNT = re.compile(r"\$?(-?\d{1,15})(?:\.0*)?\$?")
+DECIMAL = r"-?\d{1,15}(?:\.\d+)?(?:[eE][-+]?\d\d?)?"
+AMOUNT = re.compile(rf"\$?({DECIMAL})\.?\$?")
+WHOLE_AMOUNT = re.compile(r"^\$?(-?\d{1,15})(?:\.0*)?\$?$")
+FRACTION = re.compile(r"\$?-?\d+(?:\.0*[1-9]|,\d|[.\d]*[eE][-+]?\d)")
 IDLE = ("record", "channel", "marker", "initiate", "init", "done", "summary", "note")
 """The meanings of lines that may print a clock without advancing it."""
 
@@ -122,21 +130,37 @@ class _Snapshots:
         }
 
     def number_in(self, rows: Sequence[int], *roles: str) -> str | None:
-        """Finds a column with one of some roles in which most of these rows have a whole number."""
+        """Finds a column with one of some roles in which most of these rows have a number."""
         for path in (path for role in roles for path in self.log.paths if is_named(path, role)):
-            cells = [cell for k in rows if (cell := self.log.cells(path)[k])]
+            cells = list(filter(None, self.plain(path, rows)))
             if len(cells) * 2 > len(rows) and all(map(AMOUNT.fullmatch, cells)):
                 return path
         return None
 
     def plain(self, path: str | None, rows: Sequence[int]) -> list[str]:
         """Returns cells without the signs around an amount."""
-        return [AMOUNT.sub(r"\1", self.log.cells(path)[k] or "") for k in rows]
+        cells = [self.log.cells(path)[k] or "" for k in rows]
+        notation = self.log.table.notation
+        if notation and notation.has_decimal_comma:
+            cells = without_separators(pa.array(cells, pa.string()), notation).to_pylist()
+        amount = AMOUNT if path in self.with_fractions else WHOLE_AMOUNT
+        return [amount.sub(r"\1", cell) for cell in cells]
+
+    @cached_property
+    def with_fractions(self) -> set[str]:
+        """The columns in which some number has more than its first digits and zeros after them."""
+        return {
+            path
+            for path in self.log.paths
+            if any(map(FRACTION.match, self.log.table.column(path).labels))
+        }
 
     def number(self, path: str, **options: Any) -> Source:
-        is_plain = all(text.lstrip("-").isdecimal() for text in self.log.table.column(path).labels)
+        """Returns the source for a column of amounts, without the signs around them."""
+        pattern = r"-?\d(?:[\d.,eE+-]*\d)?" if path in self.with_fractions else r"-?\d+"
+        is_plain = all(map(re.compile(pattern).fullmatch, self.log.table.column(path).labels))
         return self.log.source(
-            self.log.take(path), pattern=None if is_plain else r"-?\d+", **options
+            self.log.take(path), pattern=None if is_plain else pattern, **options
         )
 
     def id_in(self, rows: Sequence[int]) -> str | None:
@@ -259,10 +283,10 @@ class _Snapshots:
         matching_counts = 0
         for row, stated in zip(rows, self.plain(path, rows), strict=True):
             messages = self.in_flight[row]
-            amounts = [int(text) for text in self.plain(self.amount, messages) if text]
-            if stated == str(sum(amounts)):
+            amounts = [float(text) for text in self.plain(self.amount, messages) if text]
+            if stated and math.isclose(float(stated), sum(amounts)):
                 matching_sums += 1
-            if stated == str(len(messages)):
+            if stated and float(stated) == len(messages):
                 matching_counts += 1
 
         is_count = not self.amount or matching_counts > matching_sums
@@ -470,22 +494,24 @@ class _Snapshots:
         if balance and balance != self.amount:
             balances.append(self.number(balance, **messages))
         held = {
-            self.exchange.who[k]: int(text or 0)
+            self.exchange.who[k]: float(text or 0)
             for k, text in zip(self.records, self.plain(state, self.records), strict=True)
         }
         for spec in ("@expected_total", "@total")[: 1 if balances else 2]:
             stated = re.findall(
-                rf"(?i)(?:{any_of(spec).pattern})[^\d\n]{{0,30}}(\d{{1,15}})", log.text
+                rf"(?i)(?:{any_of(spec).pattern})[^\d\n]{{0,30}}(\d{{1,15}}(?:\.\d+)?)", log.text
             )
             stated += [
                 text
                 for path in log.paths
                 if has_word(path, spec)
                 for text in log.words(path)
-                if text.isdecimal()
+                if re.fullmatch(DECIMAL, text)
             ]
             totals = {
-                total for total in map(int, stated) if 0.8 < total / (sum(held.values()) or -1) < 2
+                total
+                for total in map(whole, map(float, stated))
+                if 0.8 < total / (sum(held.values()) or -1) < 2
             }
             if len(totals) == 1:
                 return {
@@ -541,7 +567,7 @@ class _Snapshots:
         known = set(self.plain(self.item, self.transfers))
         listed = [name for k in self.lists for name in self.listed(k)]
         needed = MOST * len(listed)
-        if all(map(str.isdecimal, listed)):
+        if all(map(AMOUNT.fullmatch, listed)):
             needed -= 1
         return sum(name in known for name in listed) < needed
 

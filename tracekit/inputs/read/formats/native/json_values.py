@@ -23,9 +23,11 @@ from tracekit.history.canonical import json_text
 from tracekit.inputs.parse.json.cells import Cells
 from tracekit.inputs.parse.json.columns import narrow
 from tracekit.inputs.parse.numbers import (
+    number_array,
     parse_float,
     parse_integer,
     parse_integers,
+    parse_number,
     without_separators,
 )
 from tracekit.kernels.json_values import BIG, BOOL, FLOAT, INTEGER, LIST, OBJECT, STRING
@@ -146,6 +148,11 @@ class Values:
         if isinstance(want, str) and want in ARROW:
             array = _in_bulk(cells, want)
             return None if array is None else Batch(array)
+        if want == Type.NUMBER:
+            array = _in_bulk(cells, "int64")
+            if array is None and kinds <= {INTEGER, FLOAT}:
+                array = _in_bulk(cells, "float64")
+            return None if array is None else Batch(array)
         if kinds <= {INTEGER}:
             is_typed = kinds or want == Type.TEXT_OR_INT
             return Batch(
@@ -176,6 +183,10 @@ class Values:
             return pa.array(
                 self._convert_each(values, lambda v: _convert(v, want, self.is_time)), ARROW[want]
             ), False
+        if want == Type.NUMBER:
+            if kinds == {str}:
+                values = without_separators(pa.array(values, pa.string())).to_pylist()
+            return number_array(self._convert_each(values, parse_number)), False
         if want == Type.TEXT_OR_INT:
             if not kinds <= {int, str}:
                 values = self._convert_each(
@@ -211,6 +222,8 @@ class Values:
         kinds = {b.type for b in self.batches} - {pa.null(), EMPTY}
         if isinstance(want, str) and want in ARROW:
             target = ARROW[want]
+        elif want == Type.NUMBER:
+            target = pa.float64() if pa.float64() in kinds else pa.int64()
         elif want == Type.TEXT_OR_INT or want == JSON:
             target = pa.int64() if kinds == {pa.int64()} else pa.string()
         elif kinds == {pa.int64(), pa.float64()} and want is None:

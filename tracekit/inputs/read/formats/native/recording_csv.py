@@ -63,7 +63,7 @@ from tracekit.trace.arrow_types import schema_spelling
 from tracekit.trace.assemble import assemble, validate_columns
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, matching, numbers_of
 from tracekit.trace.row_order import in_written_order
-from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
+from tracekit.trace.schema import FIELD, KINDS, NUMERIC, REQUIRED, Type
 from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, VALUE_SPELLING, Trace
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields, find_field
@@ -229,7 +229,7 @@ def _read_rows(text: Text, header: Header, fields: dict[str, Field], rejects: Le
         numbers.append(narrow(lines))
         others.append(odd)
         for field, (cells, batch) in zip(fields.values(), columns, strict=True):
-            if batch is None and isinstance(field, Values) and field.want in (Type.INT, Type.FLOAT):
+            if batch is None and isinstance(field, Values) and field.want in NUMERIC:
                 _add_numbers(field, cells, header.notation)
             else:
                 _add(field, cells, batch)
@@ -291,9 +291,10 @@ def _convert(field: Field, cells: pa.Array, size: int) -> Any:
     size: that of the file.
     """
     want = field.want if isinstance(field, Values) else None
-    if want in (Type.INT, Type.TEXT_OR_INT) and (numbers := plain_integers(cells)) is not None:
+    may_be_integers = want in (Type.INT, Type.NUMBER, Type.TEXT_OR_INT)
+    if may_be_integers and (numbers := plain_integers(cells)) is not None:
         return Batch(_narrowed(numbers))
-    if want == Type.INT:
+    if want in (Type.INT, Type.NUMBER):
         return None
     if want in (Type.TEXT, Type.TEXT_OR_INT):
         encoded = cells.dictionary_encode()

@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 from tracekit.base import exact_json
 from tracekit.history.canonical import json_text, value_columns
 from tracekit.inputs.parse.columns import coded, constant
+from tracekit.inputs.parse.numbers import number_array
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.parse.vector_clocks import Clocks, order_by_clocks
 from tracekit.inputs.read.language.mapping import LIBRARY
@@ -121,6 +122,11 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
     The strings are JSON for `value`, and for keys of mixed types.
     """
     wanted = Type.TEXT if target == OUTCOME_WORD else type_of(target)
+    if wanted is Type.NUMBER:
+        numbers = values.distinct
+        if not isinstance(numbers, pa.Int64Array):
+            numbers = number_array(values.items)
+        return _expand(values, numbers, numbers.type)
     if wanted is not None:
         return _expand(values, values.distinct, _ARROW[wanted])
     if not typed and target == "value" and are_decimals(values):

@@ -18,6 +18,7 @@ from tracekit.inputs.parse.numbers import (
     parse_float,
     parse_integer,
     parse_integers,
+    parse_number,
     without_separators,
 )
 from tracekit.inputs.parse.times.dates import UNITS, as_typed, nanoseconds, resolution, zones_of
@@ -40,7 +41,7 @@ from tracekit.inputs.read.mappings.events.timing import (
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.schema import FIELD, KINDS, Type
+from tracekit.trace.schema import FIELD, KINDS, NUMERIC, Type
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields
 
@@ -232,10 +233,10 @@ class ColumnReader:
             return values.map(lambda item: whole(item) if isinstance(item, Numeral) else item)
         if wanted is None or _fits(wanted, values):
             return values
-        if wanted in (Type.INT, Type.FLOAT) and values.is_text:
+        if wanted in NUMERIC and values.is_text:
             values = Values(values.codes, without_separators(values.distinct, self.table.notation))
         if (
-            wanted is Type.INT
+            wanted in (Type.INT, Type.NUMBER)
             and values.is_text
             and (numbers := parse_integers(values.distinct)) is not None
         ):
@@ -350,7 +351,7 @@ def _fits(wanted: Type, values: Values) -> bool:
     is_int = pa.types.is_integer(values.distinct.type)
     return (
         (wanted is Type.TEXT and values.is_text)
-        or (wanted is Type.INT and is_int)
+        or (wanted in (Type.INT, Type.NUMBER) and is_int)
         or not len(values.distinct)
     )
 
@@ -394,6 +395,7 @@ _CONVERT: dict[Type, Callable[[Any], Any]] = {
     Type.TEXT: label,
     Type.INT: _integer,
     Type.FLOAT: parse_float,
+    Type.NUMBER: parse_number,
     Type.BOOL: _boolean,
     Type.VECTOR: _list_of(_integer),
     Type.TEXTS: _list_of(label),

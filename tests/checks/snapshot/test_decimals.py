@@ -1,0 +1,108 @@
+"""Amounts with fractions, and what is said about a sum."""
+
+import json
+from pathlib import Path
+
+import pandas as pd
+import pyarrow as pa
+import pyarrow.parquet as pq
+import pytest
+
+import tracekit
+from tests.inputs.read.descriptions.support import (
+    HOLDS,
+    UNKNOWN,
+    VIOLATED,
+    analyze,
+    command,
+    write,
+)
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def audit(a, b, moving, total, options=""):
+    return analyze(
+        f"A saves {a} / B saves {b} / A notes {moving} from B",
+        f"{{process}} saves {{value}} => record total={total}",
+        "{process} notes {value} from {peer} => in-flight",
+        options=options,
+    )
+
+
+@pytest.mark.parametrize(
+    ("amounts", "expected"),
+    [
+        ("100 94.75 5.25 200", HOLDS),
+        ("100 94.75000000000001 5.25 200.00", HOLDS),
+        ("0.1 0.2 [0.1,0.2] 0.6", HOLDS),
+        ("100 95 [2.5,2.5] 200", HOLDS),
+        ("-1.4210854715202004e-14 194.75 5.25 200", HOLDS),
+        ("1.0E7 1,094.75 5.25 10001100", HOLDS),
+        ("-0.5 200 1 200.5", HOLDS),
+        ("33.333333333333336 33.333333333333336 33.333333333333336 100", HOLDS),
+        ("999999999999.99 0 0.01 1000000000000", HOLDS),
+        ("999999999999.99 0 0.02 1000000000000", UNKNOWN),
+        ("33.33 33.33 33.33 100", UNKNOWN),
+        ("33.33 33.33 33.333333333333336 100", UNKNOWN),
+        ("100 94.75001 5.25 200", UNKNOWN),
+        ("100 94.75 5.05 200", VIOLATED),
+        ("100.0 94.0 5.0 200", VIOLATED),
+        ("9007199254740993 0 0 9007199254740992", VIOLATED),
+    ],
+)
+def test_amounts_add_up_exactly_and_rounding_is_not_accused(amounts, expected):
+    code, output = audit(*amounts.split())
+    assert code == expected
+    assert ("rounding may explain" in output) == (expected == UNKNOWN)
+
+
+def test_a_wrong_sum_blames_none_of_its_parts():
+    _, output = audit(100, 94.75, 5.05, 200, "--report run.html")
+    assert "adds up to 199.80, but the system always holds 200 in total" in output
+    assert "+ A:0 records its state, value 100, snapshot 1" in output
+    assert "rule broken here" not in output
+    page = Path("run.html").read_text("utf-8")
+    assert "100 + 94.75 + 5.05 in flight = 199.80, not 200" in page
+    assert '<b class="blame">' not in page
+
+
+def test_a_total_alone_is_not_called_a_consistent_cut():
+    _, output = audit(100, 95, 5, 200, "--report run.html")
+    assert "HOLDS snapshot totals" in output
+    assert "cut not checked" in output
+    assert "form a consistent cut" not in Path("run.html").read_text("utf-8")
+
+
+def events(*amounts):
+    names = ["snapshot.record"] * 2 + ["snapshot.channel_state"] * 2
+    shared = {"kind": "internal", "snapshot.id": 1, "snapshot.total": 200}
+    return [
+        {"process": process, "name": name, "snapshot.value": amount, **shared}
+        for process, name, amount in zip("ABAB", names, amounts, strict=True)
+    ]
+
+
+@pytest.mark.parametrize("suffix", ["parquet", "jsonl", "csv"])
+@pytest.mark.parametrize("amounts", [(100, 94.75, 5.25, 0), (100, 95, 5, 0), (100.0, 95.0, 5, 0)])
+def test_amounts_survive_conversion_and_whole_ones_stay_integers(suffix, amounts):
+    write({"run.jsonl": " / ".join(map(json.dumps, events(*amounts)))})
+    assert command("convert", "run.jsonl", "-o", f"copy.{suffix}")[0] == 0
+    column = tracekit.read_trace(f"copy.{suffix}").columns["snapshot.value"]
+    assert tuple(column.array) == amounts
+    assert column.dtype.kind == ("f" if 5.25 in amounts else "i")
+    assert tracekit.analyze(f"copy.{suffix}").exit_code == HOLDS
+
+
+@pytest.mark.parametrize(("moving", "expected"), [(5.3, HOLDS), (2.3, VIOLATED)])
+def test_tables_may_hold_floats_or_decimals(moving, expected):
+    rows = events(100, 94.7, moving, 0)
+    assert tracekit.analyze(pd.DataFrame(rows)).exit_code == expected
+    table = pa.Table.from_pylist(rows)
+    for kind in (pa.float64(), pa.decimal128(10, 2)):
+        typed = table.set_column(2, "snapshot.value", table["snapshot.value"].cast(kind))
+        pq.write_table(typed, "run.parquet")
+        assert tracekit.analyze("run.parquet").exit_code == expected

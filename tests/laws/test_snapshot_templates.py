@@ -1,0 +1,58 @@
+"""On a correct run of Chandy-Lamport, no subset of the true templates gives a violation."""
+
+import random
+from itertools import combinations, count
+
+import pytest
+
+import tracekit
+from tests.laws.printed_bank import BUGS, LINES, MONEY, NAMES, Bank
+from tracekit.report.finding import finding
+
+SUBSETS = [names for size in range(1, 7) for names in combinations(LINES, size)]
+
+
+def analyze(folder, lines, templates, *, by_process=False, **options):
+    logs = {"run": lines}
+    if by_process:
+        logs = {name: [line for line in lines if line.startswith(name)] for name in NAMES}
+    for name, own in logs.items():
+        (folder / f"{name}.log").write_text("\n".join(own) + "\n")
+    paths = [folder / f"{name}.log" for name in logs]
+    return tracekit.analyze(paths, lines=list(templates), **options)
+
+
+@pytest.mark.sweep(quick=6, slow=120)
+@pytest.mark.parametrize("seed", range(10 * len(SUBSETS)))
+def test_no_subset_accuses_a_correct_run(seed, tmp_path):
+    draw = random.Random(seed)
+    templates = [LINES[name] for name in SUBSETS[-seed % len(SUBSETS) - 1]]
+    for optional in (" for {snapshot}", " as {message}", " total=300"):
+        if draw.random() < 0.4:
+            templates = [template.replace(optional, "") for template in templates]
+    lines = Bank(seed, draw.choice(list(MONEY))).lines
+    if draw.random() < 0.4:
+        lines = lines[: -draw.randrange(1, 30)]
+    result = analyze(tmp_path, lines, templates, by_process=draw.random() < 0.3)
+    assert not [violation.summary for check in result.checks for violation in check.violations]
+
+
+@pytest.mark.sweep(quick=6, slow=30)
+@pytest.mark.parametrize("seed", range(120))
+def test_a_correct_run_passes_unless_it_rounds(seed, tmp_path):
+    money = list(MONEY)[seed % len(MONEY)]
+    result = analyze(tmp_path, Bank(seed, money).lines, LINES.values(), complete=seed % 5 < 2)
+    assert result.exit_code in ((0, 3) if money in ("rounded", "six digits") else (0,))
+
+
+@pytest.mark.sweep(quick=8, slow=40)
+@pytest.mark.parametrize("seed", range(160))
+def test_the_first_finding_is_the_step_that_broke_the_algorithm(seed, tmp_path):
+    bug = BUGS[seed % len(BUGS)]
+    money = random.Random(seed).choice(list(MONEY))
+    banks = (Bank(number, money, bug) for number in count(100 * seed))
+    bank = next(bank for bank in banks if bank.culprit)
+    first = analyze(tmp_path, bank.lines, LINES.values(), by_process=seed % 3 == 0).violations[0]
+    assert first.anomaly == bug
+    assert first.culprit.startswith(bank.culprit)
+    assert "rule broken here" in "".join(finding(first))
