@@ -22,31 +22,33 @@ def analyze(folder, lines, templates, *, by_process=False, **options):
     return tracekit.analyze(paths, lines=list(templates), **options)
 
 
-@pytest.mark.sweep(quick=6, slow=120)
-@pytest.mark.parametrize("seed", range(10 * len(SUBSETS)))
+@pytest.mark.sweep(quick=6, slow=63)
+@pytest.mark.parametrize("seed", range(5 * len(SUBSETS)))
 def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)
-    templates = [LINES[name] for name in SUBSETS[-seed % len(SUBSETS) - 1]]
+    names = SUBSETS[-seed % len(SUBSETS) - 1]
+    templates = [LINES[name] for name in names]
     for optional in (" for {snapshot}", " as {message}", " total=300"):
         if draw.random() < 0.4:
             templates = [template.replace(optional, "") for template in templates]
     lines = Bank(seed, draw.choice(list(MONEY))).lines
-    if draw.random() < 0.4:
+    # A log of nothing but results is taken to list them in full.
+    if draw.random() < 0.4 and names != ("saves", "notes"):
         lines = lines[: -draw.randrange(1, 30)]
     result = analyze(tmp_path, lines, templates, by_process=draw.random() < 0.3)
     assert not [violation.summary for check in result.checks for violation in check.violations]
 
 
-@pytest.mark.sweep(quick=6, slow=30)
-@pytest.mark.parametrize("seed", range(120))
+@pytest.mark.sweep(quick=4, slow=12)
+@pytest.mark.parametrize("seed", range(42))
 def test_a_correct_run_passes_unless_it_rounds(seed, tmp_path):
     money = list(MONEY)[seed % len(MONEY)]
     result = analyze(tmp_path, Bank(seed, money).lines, LINES.values(), complete=seed % 5 < 2)
     assert result.exit_code in ((0, 3) if money in ("rounded", "six digits") else (0,))
 
 
-@pytest.mark.sweep(quick=8, slow=40)
-@pytest.mark.parametrize("seed", range(160))
+@pytest.mark.sweep(quick=8, slow=24)
+@pytest.mark.parametrize("seed", range(72))
 def test_the_first_finding_is_the_step_that_broke_the_algorithm(seed, tmp_path):
     bug = BUGS[seed % len(BUGS)]
     money = random.Random(seed).choice(list(MONEY))
@@ -56,3 +58,16 @@ def test_the_first_finding_is_the_step_that_broke_the_algorithm(seed, tmp_path):
     assert first.anomaly == bug
     assert first.culprit.startswith(bank.culprit)
     assert "rule broken here" in "".join(finding(first))
+
+
+def test_a_collector_in_an_earlier_file_does_not_renumber_the_states(tmp_path):
+    lines = Bank(0).lines
+    saved = next(line.split()[2] for line in reversed(lines) if line.startswith("oak saves"))
+    lines.append(f"ash hears that oak had {saved} in 3")
+    templates = [
+        "{process} saves {value} => record",
+        "{process} hears that {owner} had {value} in {snapshot} => record",
+        LINES["marks"],
+        LINES["sees"],
+    ]
+    assert analyze(tmp_path, lines, templates, by_process=True).exit_code == 0

@@ -140,8 +140,9 @@ def test_the_cause_is_reported_first_and_then_the_inconsistent_cut() -> None:
     ]  # fmt: skip
     result = judge(rows)
     assert codes(result) == ["message-before-marker", "inconsistent-cut"]
-    assert [e.event for e in result.violations[0].events] == ["a:0", "a:1", "b:0", "b:2"]
-    assert "message 9" in [edge.reason for edge in result.violations[0].edges]
+    assert result.violations[0].culprit == "a:1"
+    assert [e.event for e in result.violations[1].events] == ["a:0", "a:1", "b:0", "b:2"]
+    assert "message 9" in [edge.reason for edge in result.violations[1].edges]
 
 
 def test_several_initiators_are_allowed() -> None:
@@ -260,7 +261,8 @@ def test_lai_yang_snapshots_are_checked_by_color() -> None:
         "phantom-message-in-channel",
     ]
     rows[2]["snapshot.color"] = 0
-    assert codes(judge(rows, NAMES[1]))[:2] == ["inconsistent-cut", "white-after-recording"]
+    cause, *_, harm = codes(judge(rows, NAMES[1]))
+    assert (cause, harm) == ("white-after-recording", "inconsistent-cut")
 
 
 def test_lai_yang_cannot_judge_without_colors_or_numbers() -> None:

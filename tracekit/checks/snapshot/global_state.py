@@ -37,6 +37,9 @@ MAX_CERTIFICATE_EVENTS = 3_000
 CHANNELS_UNCHECKED = Statement(
     Assumed.COVERAGE, "channel states are not logged, so they were not checked"
 )
+STILL_RECORDING = (
+    "the log may end before its channels are recorded; describe `receive-marker`, or add --complete"
+)
 SHARES_MISSING = Statement(
     Why.FIELD_MISSING, "some recorded states do not give their share of the total (snapshot.value)"
 )
@@ -147,7 +150,12 @@ def total_conserved(s: Snapshots, whole: Channels) -> Finding:
     if not strangers and (adds_up == MAYBE).any():
         difference = amounts.show(abs(surplus[adds_up == MAYBE][0]))
         why = Statement(Why.AMBIGUOUS, f"the sum is off by {difference}, but {MAY_BE_ROUNDED}")
-    return every(cases, unless(strangers, adds_up), Describer(describe, cases.snapshot.take), why)
+    may_grow = isin(cases.snapshot, s.still_recording) & (surplus < 0) & (adds_up != YES)
+    if may_grow.any():
+        why = Statement(Why.EVENTS_MISSING, f"the sum is too low, but {STILL_RECORDING}")
+    return every(
+        cases, unless(may_grow | strangers, adds_up), Describer(describe, cases.snapshot.take), why
+    )
 
 
 def _parts(c: Channels) -> Int64:

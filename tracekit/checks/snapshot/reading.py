@@ -482,6 +482,29 @@ class Snapshots(Timeline):
         moves = bool((member[self.process[under_way]] & member[self.peer[under_way]]).any())
         return bool(self.trace.run.quiescent) and self.gaps.marked_complete and not moves
 
+    @cached_property
+    def still_recording(self) -> Int64:
+        """The last snapshot, if the log may end before all of its `in-flight` lines.
+
+        Only a marker's receipt closes a channel. A log without any messages is taken for the
+        results of finished snapshots.
+        """
+        none = np.empty(0, np.int64)
+        channels = self.notes["channel_recorded"]
+        if not self.trace.run.is_described or self.gaps.declared_complete:
+            return none
+        if len(self.notes["marker_received"]) or self.is_reported(channels.at).all():
+            return none
+        if not self.kind(Kind.SEND, Kind.RECEIVE).any():
+            return none
+
+        states = self.notes["sender_recorded"]
+        last = unique(states.snapshot[np.diff(states.sender, append=-1) != 0])
+        if not len(self.computation) or self.computation.stray.any():
+            return last
+        c = self.channels(last)
+        return unique(c.snapshot[self.unreceived_before(c, c.sender_recorded)[0]])
+
     def has_stalled(self, snapshots: Int64) -> Bool:
         """Which snapshots wait for no marker, in a log that is declared to lack nothing."""
         if not self.gaps.declared_complete:

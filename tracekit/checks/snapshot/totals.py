@@ -12,7 +12,11 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.checks.rules.answers import MAYBE, NO, YES
 from tracekit.checks.rules.rule import Finding
 from tracekit.checks.snapshot.amounts import MAY_BE_ROUNDED, Amounts
-from tracekit.checks.snapshot.global_state import CHANNELS_UNCHECKED, SHARES_MISSING
+from tracekit.checks.snapshot.global_state import (
+    CHANNELS_UNCHECKED,
+    SHARES_MISSING,
+    STILL_RECORDING,
+)
 from tracekit.checks.snapshot.recorded import EVERY_SENDER, Recorded
 from tracekit.checks.snapshot.traffic import UNRECORDED
 from tracekit.checks.snapshot.wrong_sums import describe_sum
@@ -68,7 +72,7 @@ class Sums:
     def is_complete(self) -> Bool:
         """The snapshots of which no amount can be missing."""
         is_complete: Bool = self.is_summed & self.lists_channels & (not len(self.unknown_channels))
-        return is_complete
+        return is_complete & ~isin(self.r.id, self.s.still_recording)
 
     @cached_property
     def unknown_channels(self) -> Int64:
@@ -202,6 +206,8 @@ def _what_is_missing(sums: Sums, number: int, subject: str) -> str:
         sender = r.sender[channel]
         which = "channels" if sender == EVERY_SENDER else f"channel from {names[sender]}"
         return f"{subject} has no state for the {which} to {names[r.receiver[channel]]}"
+    if r.id[number] in sums.s.still_recording:
+        return STILL_RECORDING
     if len(sums.unknown_channels):
         return (
             f"{names[sums.unknown_channels[0]]} may have channels that are not logged (declare "

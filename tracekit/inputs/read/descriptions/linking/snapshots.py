@@ -119,7 +119,8 @@ def _number_snapshots(steps: Sequence[Step]) -> None:
     Other lines may name that snapshot.
     """
     named: dict[str | None, dict[str, None]] = defaultdict(dict)
-    for step in steps:
+    # A process's own states and markers show best in which order it took the snapshots.
+    for step in sorted(steps, key=lambda step: (step.name == IN_CHANNEL, bool(step.reported))):
         if step.snapshot is not None:
             named[step.owner][step.snapshot] = named[None][step.snapshot] = None
     ids = {owner: list(snapshots) for owner, snapshots in named.items()}
