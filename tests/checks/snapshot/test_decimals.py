@@ -106,3 +106,34 @@ def test_tables_may_hold_floats_or_decimals(moving, expected):
         typed = table.set_column(2, "snapshot.value", table["snapshot.value"].cast(kind))
         pq.write_table(typed, "run.parquet")
         assert tracekit.analyze("run.parquet").exit_code == expected
+
+
+TABLE = """node,event,src,dst,msg_id,amount,balance,snapshot_id
+b,send,b,a,1,5.25,94.75,
+a,send,a,b,2,1.50,98.5,
+b,receive,a,b,2,1.50,96.25,
+a,snapshot,,,,,98.5,1
+a,send_marker,a,b,3,,98.5,1
+b,receive_marker,a,b,3,,96.25,1
+b,snapshot,,,,,96.25,1
+b,send_marker,b,a,4,,96.25,1
+b,channel_state,a,b,,0,96.25,1
+a,receive,b,a,1,5.25,103.75,
+a,receive_marker,b,a,4,,103.75,1
+a,channel_state,b,a,,5.25,103.75,1"""
+
+
+@pytest.mark.parametrize(
+    ("table", "expected"),
+    [
+        (TABLE.replace("96.25", "96.25000000000001", 3), HOLDS),
+        (TABLE.replace(",", ";").replace(".", ","), HOLDS),
+        (TABLE.replace(",,5.25", ",,[5.25]").replace(",,0,", ",,[],"), HOLDS),
+        (TABLE.replace("1.50", "N/A", 1), UNKNOWN),
+        (TABLE.replace(",,5.25", ",,5.24"), VIOLATED),
+    ],
+    ids=["noise", "decimal comma", "lists", "unreadable cell", "one cent short"],
+)
+def test_a_table_with_decimals_needs_no_mapping(table, expected):
+    code, output = analyze({"bank.csv": table})
+    assert code == expected, output

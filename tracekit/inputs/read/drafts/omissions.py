@@ -16,6 +16,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
 from tracekit.base.words import clean, shorten
+from tracekit.inputs.parse.numbers import without_separators
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.leftovers import mask, signs_in
 from tracekit.inputs.read.accounts.naming import CLOCKS, labels_of, naming
@@ -238,7 +239,11 @@ class Omissions:
             is_part |= path in log.slots and path.startswith(("number", "subject"))
             if is_part and (path in amounts or path not in used):
                 texts = log.table.column(path).texts().fill_null("")
-                numbers += numbers_of(pc.count_substring_regex(texts, r"\b\d+(?:\.\d+)?\b"))
+                if log.table.notation and log.table.notation.has_decimal_comma:
+                    texts = without_separators(texts, log.table.notation)
+                numbers += numbers_of(
+                    pc.count_substring_regex(texts, r"\b\d+(?:\.\d+)?(?:[eE][-+]?\d+)?\b")
+                )
         rows = np.zeros_like(part.drafted)
         rows[part.drafted] = records & (numbers > 1)
         yield "snapshot.value", self._padded(rows), "a part of a recorded state"

@@ -290,6 +290,11 @@ class _Snapshots:
                 matching_counts += 1
 
         is_count = not self.amount or matching_counts > matching_sums
+        if not self.amount and matching_counts < len(rows):
+            # One unreadable cell does not turn the amounts into counts.
+            named = [other for other in self.log.paths if is_named(other, "amount")]
+            cells = [cell for other in named for cell in self.plain(other, self.transfers)]
+            is_count = not any(map(AMOUNT.fullmatch, cells))
         return path, bool(path) and is_count
 
     # The lines of the mapping
