@@ -129,7 +129,7 @@ a,channel_state,b,a,,5.25,103.75,1"""
         (TABLE.replace("96.25", "96.25000000000001", 3), HOLDS),
         (TABLE.replace(",", ";").replace(".", ","), HOLDS),
         (TABLE.replace(",,5.25", ",,[5.25]").replace(",,0,", ",,[],"), HOLDS),
-        (TABLE.replace("1.50", "N/A", 1), UNKNOWN),
+        (TABLE.replace("1.50", "#REF!", 1), UNKNOWN),
         (TABLE.replace(",,5.25", ",,5.24"), VIOLATED),
     ],
     ids=["noise", "decimal comma", "lists", "unreadable cell", "one cent short"],
