@@ -1,6 +1,7 @@
 """Amounts with fractions, and what is said about a sum."""
 
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import pandas as pd
@@ -9,6 +10,7 @@ import pyarrow.parquet as pq
 import pytest
 
 import tracekit
+from tests.analysis.parts.compare import in_parts
 from tests.inputs.read.descriptions.support import (
     HOLDS,
     UNKNOWN,
@@ -17,6 +19,8 @@ from tests.inputs.read.descriptions.support import (
     command,
     write,
 )
+from tracekit.trace.columns import Column
+from tracekit.trace.fixed_point import AMOUNTS
 
 
 @pytest.fixture(autouse=True)
@@ -137,3 +141,23 @@ a,channel_state,b,a,,5.25,103.75,1"""
 def test_a_table_with_decimals_needs_no_mapping(table, expected):
     code, output = analyze({"bank.csv": table})
     assert code == expected, output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "sample", ["chandy-lamport", "snapshot-message-before-marker", "snapshot-total-not-conserved"]
+)
+def test_integers_and_decimals_give_the_same_first_finding_whole_and_in_parts(sample):
+    cents = tracekit.read_trace(Path(__file__).parents[3] / f"sample_traces/{sample}.parquet")
+    columns = dict(cents.columns)
+    for name in columns.keys() & AMOUNTS:
+        columns[name] = Column(columns[name].array * 1.01, columns[name].mask)
+    decimals = replace(cents, columns=columns)
+
+    def outcome(result):
+        check = next(check for check in result.checks if check.check == "snapshot.chandy-lamport")
+        return check.verdict, check.violations_total, [one.anomaly for one in check.violations[:1]]
+
+    expected = outcome(tracekit.analyze(cents))
+    assert outcome(tracekit.analyze(decimals)) == expected
+    assert outcome(in_parts(decimals, len(decimals) // 3)) == expected
