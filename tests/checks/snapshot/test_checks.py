@@ -133,15 +133,16 @@ def test_a_marker_is_lost_where_a_later_message_arrives() -> None:
     assert "marker-lost" in codes(judge(later))
 
 
-def test_the_inconsistent_cut_is_reported_first_and_then_its_cause() -> None:
+def test_the_cause_is_reported_first_and_then_the_inconsistent_cut() -> None:
     rows = [
         record("a"), send("a", "b", 9), *marker("a", "b", 1)[:1], take("b", "a", 9), marker("a", "b", 1)[1],
         record("b"), state("b", "a", []), *marker("b", "a", 2), state("a", "b", []),
     ]  # fmt: skip
     result = judge(rows)
-    assert codes(result) == ["inconsistent-cut", "message-before-marker"]
-    assert [e.event for e in result.violations[0].events] == ["a:0", "a:1", "b:0", "b:2"]
-    assert "message 9" in [edge.reason for edge in result.violations[0].edges]
+    assert codes(result) == ["message-before-marker", "inconsistent-cut"]
+    assert result.violations[0].culprit == "a:1"
+    assert [e.event for e in result.violations[1].events] == ["a:0", "a:1", "b:0", "b:2"]
+    assert "message 9" in [edge.reason for edge in result.violations[1].edges]
 
 
 def test_several_initiators_are_allowed() -> None:
@@ -251,7 +252,7 @@ def test_lai_yang_snapshots_are_checked_by_color() -> None:
         record("a", before_receive=False) if r == record("a", before_receive=True) else r
         for r in rows
     ]
-    assert codes(judge(late, NAMES[1])) == ["inconsistent-cut", "red-message-taken-white"]
+    assert codes(judge(late, NAMES[1])) == ["red-message-taken-white", "inconsistent-cut"]
     silent = [record("a") if r == record("a", before_receive=True) else r for r in rows]
     assert "snapshot.before_receive" in judge(silent, NAMES[1]).reasons[0]
     rows[6] = state("a", "b", [8])
@@ -260,7 +261,8 @@ def test_lai_yang_snapshots_are_checked_by_color() -> None:
         "phantom-message-in-channel",
     ]
     rows[2]["snapshot.color"] = 0
-    assert codes(judge(rows, NAMES[1]))[:2] == ["inconsistent-cut", "white-after-recording"]
+    cause, *_, harm = codes(judge(rows, NAMES[1]))
+    assert (cause, harm) == ("white-after-recording", "inconsistent-cut")
 
 
 def test_lai_yang_cannot_judge_without_colors_or_numbers() -> None:
