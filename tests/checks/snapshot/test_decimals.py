@@ -161,3 +161,20 @@ def test_integers_and_decimals_give_the_same_first_finding_whole_and_in_parts(sa
     expected = outcome(tracekit.analyze(cents))
     assert outcome(tracekit.analyze(decimals)) == expected
     assert outcome(in_parts(decimals, len(decimals) // 3)) == expected
+
+
+@pytest.mark.parametrize(
+    ("amounts", "setting"), [("94,75 105,25 200", "."), ("1,100 900 2000", "")]
+)
+def test_an_amount_that_a_comma_cuts_short_accuses_nobody(amounts, setting):
+    a, b, total = amounts.split()
+    log = f"A saves {a} / B saves {b} / A notes 0 from B"
+    lines = (
+        f"{{process}} saves {{a}},{{b}} => record value={{a}}{setting}{{b}} total={total}",
+        f"{{process}} saves {{value}} => record? total={total}",
+        "{process} notes {value} from {peer} => in-flight",
+    )
+    code, output = analyze(log, *lines[1:])
+    assert code == UNKNOWN
+    assert "put a template with {a},{b} first" in output
+    assert analyze(log, *lines)[0] == HOLDS
