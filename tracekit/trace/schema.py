@@ -63,6 +63,13 @@ class Field:
     meaning: str
     unit: str = ""
     required: bool = False
+    is_ballot: bool = False
+    """Whether it holds whole numbers, or else strings for pairs such as ``1.8``."""
+
+    @property
+    def is_numeric(self) -> bool:
+        """Whether its integers are quantities, and not names."""
+        return self.type is Type.INT or self.is_ballot
 
 
 FIELDS: tuple[Field, ...] = (

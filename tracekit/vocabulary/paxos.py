@@ -8,14 +8,45 @@ acceptance that it sends stands for its step.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from tracekit.base.nobody import NIL_WORDS
 from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import SORT, Expected, name_with
 from tracekit.vocabulary.state import NOTHING, State, Variable, latest
-from tracekit.vocabulary.verbs import Evidence
+from tracekit.vocabulary.verbs import MORE, Evidence, Verb
+
+BALLOT = (
+    r"""[A-Za-z]*[\[(<{] ?-?\d+[,;:. ] ?["']?[\w.:-]*["']? ?[\])>}]"""
+    r"""|["'\[(<]-?\d+(?:[.,:_-] ?[\w-]+)?["'\])>]"""
+    r"|-?\d+(?:[.:_-][A-Za-z]*[_-]?\d+(?:\.\d+)*|\.[A-Za-z]+)?"
+    r"|<nil>|(?i:none|null|nil|undefined)"
+)
+"""Matches a ballot in a line, or what programs print if there is none."""
+_BRACKETS = re.compile(r"""^[A-Za-z]*[\[(<{]|[\])>}]$|["']""")
+_PARTS = re.compile(r"(\d{1,19})(?:\s*[\s.,;:_-]\s*(?!\d+\.\d+$)([\w.:-]*))?")
+
+
+def is_no_ballot(text: str) -> bool:
+    """Whether a string stands for the lack of a ballot, as ``-1.-1`` and ``None`` do."""
+    bare = _BRACKETS.sub("", text).strip().lower()
+    return bare in NIL_WORDS or re.match(r"-\d", bare) is not None
+
+
+def split_ballot(text: str) -> tuple[int, str] | None:
+    """Returns a ballot's round and its proposer, which a whole number lacks, or else None."""
+    parts = _PARTS.fullmatch(_BRACKETS.sub("", text).strip())
+    if parts is None or int(parts[1]) >= 2**63:
+        return None
+    return int(parts[1]), parts[2] or ""
+
+
+def _ballot_field(name: str, meaning: str) -> Field:
+    return Field(name, Type.TEXT_OR_INT, meaning, is_ballot=True)
+
 
 FIELDS = (
     Field(
@@ -25,33 +56,29 @@ FIELDS = (
         "If absent, the event is about all instances, like a promise for a whole sequence of "
         "slots, or there is only one.",
     ),
-    Field(
+    _ballot_field(
         "paxos.ballot",
-        Type.INT,
         "The proposal number (ballot) that is started or that the message is about. "
-        "Record a pair of round and proposer as one number that sorts the same way: "
-        "round * proposers + position.",
+        "Every ballot is a whole number, or a pair of round and proposer such as `1.8` or "
+        "`(1, 8)`, compared in that order.",
     ),
     Field(
         "paxos.value",
         Type.TEXT_OR_INT,
         "The value that is submitted, proposed, accepted or learned, or its digest.",
     ),
-    Field(
+    _ballot_field(
         "paxos.promised",
-        Type.INT,
         "The highest ballot that an acceptor has promised, after the event.",
     ),
-    Field(
+    _ballot_field(
         "paxos.accepted_ballot",
-        Type.INT,
         "The ballot of the last proposal that an acceptor has accepted, after the event. Omit it, "
         "rather than recording 0 or -1, if there is none or it is not known.",
     ),
     Field("paxos.accepted_value", Type.TEXT_OR_INT, "The value of that proposal."),
-    Field(
+    _ballot_field(
         "paxos.last_ballot",
-        Type.INT,
         "In a promise, the highest ballot that the acceptor reports having accepted. If absent, "
         "there is none.",
     ),
@@ -61,9 +88,8 @@ FIELDS = (
         Type.INT,
         "In a promise for many instances, the number of instances for which it reports a proposal.",
     ),
-    Field(
+    _ballot_field(
         "paxos.message_promised",
-        Type.INT,
         "In a refusal, the ballot that the acceptor has promised instead.",
     ),
     Field(
@@ -74,6 +100,7 @@ FIELDS = (
         "accept.",
     ),
 )
+BALLOTS = tuple(field.name for field in FIELDS if field.is_ballot)
 
 EVENTS = {
     "paxos.init": "A process starts. The event lists the acceptors.",
@@ -126,6 +153,8 @@ def describe(name: str, fields: Mapping[str, Any]) -> str:
 
 def _sent(fields: Mapping[str, Any], what: str) -> str:
     verb, way = ("sends", "to") if fields.get("kind") == "send" else ("receives", "from")
+    if fields.get("kind") == "internal":
+        return what
     return f"{verb} {what} {way} {fields.get('peer', '?')}"
 
 
@@ -149,11 +178,13 @@ def _prepare(fields: Mapping[str, Any]) -> str:
 def _promise(fields: Mapping[str, Any]) -> str:
     last = fields.get("paxos.last_ballot")
     count = fields.get("paxos.reports")
-    if last is None:
+    if last is None or is_no_ballot(str(last)):
         report = ""
     else:
         report = f", accepted ballot {last}{_value(fields, 'paxos.last_value')} before"
     report = f", reports {count} proposals" if count else report
+    if fields.get("kind") == "internal":
+        return f"promises ballot {fields.get('paxos.ballot', '?')}{report}"
     return _sent(fields, f"promise for ballot {fields.get('paxos.ballot', '?')}") + report
 
 
@@ -207,9 +238,35 @@ EXPECTED = (
     name_with("paxos.ballot", "paxos.value"),
 )
 
+
+def _verb(event: str, kind: str, needed: str, *optional: str) -> Verb:
+    fields = {name: f"paxos.{name}" for name in (needed, *optional, "instance", "acceptors")}
+    constants = {"name": f"paxos.{event}", "kind": kind}
+    compares = event in ("accepted", "learn")
+    return Verb(constants, fields | {"peer": "peer"}, (needed,), compares=compares)
+
+
+VERBS = {
+    # It is not `start_ballot`, because a proposer may print a line for each acceptor.
+    "prepare": _verb("prepare", "send", "ballot"),
+    "promise": _verb("promise", "internal", "ballot", "last_ballot", "last_value"),
+    "send-accept": _verb("accept", "send", "ballot", "value"),
+    "accept": _verb("accepted", "internal", "ballot", "value"),
+    "learn": _verb("learn", "internal", "value", "ballot"),
+}
+
+_ACCEPTS = "accept|paxos.accepted"
+_PROMISES = "promise|paxos.promise|paxos.promised"
 EVIDENCE: Evidence = {
-    "paxos.agreement": ("paxos.learn|paxos.accepted",),
-    "paxos.promise-monotonic": ("paxos.promise|paxos.promised",),
+    "paxos.agreement": (f"learn|paxos.learn|{_ACCEPTS}", "learn|paxos.learn|paxos.accepted?"),
+    "paxos.promise-monotonic": (_PROMISES,),
+    "paxos.value-choice": (_ACCEPTS, MORE),
+    "paxos.quorum": (
+        f"{_ACCEPTS}|send-accept|paxos.accept",
+        f"learn|paxos.learn|{_PROMISES}",
+        MORE,
+    ),
+    "paxos.unique-ballot": ("prepare|send-accept|accept", MORE),
 }
 
 _PROMISED = latest("paxos.promised") + latest("paxos.ballot", "paxos.promise")
@@ -233,6 +290,7 @@ VOCABULARY = Vocabulary(
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    verbs=VERBS,
     evidence=EVIDENCE,
     expected=EXPECTED,
     state=STATE,

@@ -87,7 +87,7 @@ def _by_quorum(
     heard_from = np.zeros((len(cases), len(paxos.names)), np.bool_)
     own_steps = paxos.own(steps).first("process", *on)
     for start in range(0, len(cases), CASES_PER_BLOCK):
-        case, step = _pairs(cases[start : start + CASES_PER_BLOCK], own_steps, *on)
+        case, step = pair_up(cases[start : start + CASES_PER_BLOCK], own_steps, *on)
         known = paxos.known.precedes(own_steps.at[step], cases.at[start + case])
         heard_from[start + case[known], own_steps.process[step[known]]] = True
 
@@ -118,7 +118,7 @@ def _votes(
     # A proposer's step for its own ballot need not be recorded. But a process that records every
     # response would know of another proposer's.
     proposers = paxos.begun + paxos.requests[paxos.requests.process >= 0]
-    case, row = _pairs(cases, proposers, "instance", "ballot")
+    case, row = pair_up(cases, proposers, "instance", "ballot")
     proposer = proposers.process[row]
     may_be_unrecorded = ~records_responses[case] | (proposer == cases.process[case])
     case = case[may_be_unrecorded]
@@ -145,7 +145,7 @@ def _recorded_votes(
     records_responses: Bool,
 ) -> Answers:
     """Shape (cases, names): what the recorded steps say about who had taken the step."""
-    case, step = _pairs(cases, steps, *on)
+    case, step = pair_up(cases, steps, *on)
     acceptor = steps.process[step]
     step_at = steps.at[step]
 
@@ -166,7 +166,7 @@ def _recorded_votes(
     return votes
 
 
-def _pairs(cases: PaxosSteps, steps: PaxosSteps, *on: str) -> tuple[Int64, Int64]:
+def pair_up(cases: PaxosSteps, steps: PaxosSteps, *on: str) -> tuple[Int64, Int64]:
     """Like `Facts.join`, but a step for all instances matches every instance."""
     case, step = cases.join(steps, *on)
     for_all = np.flatnonzero(steps.instance == ALL)

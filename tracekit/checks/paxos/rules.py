@@ -15,7 +15,8 @@ from tracekit.base.statements import Statement, Why
 from tracekit.checks.paxos.choice import judge_proposals
 from tracekit.checks.paxos.promises import acceptor_steps, highest_promise
 from tracekit.checks.paxos.quorums import majority_accepted, majority_promised
-from tracekit.checks.paxos.steps import ALL, Paxos, PaxosSteps
+from tracekit.checks.paxos.shortfalls import doubt_quorums
+from tracekit.checks.paxos.steps import ALL, NAME_ACCEPTORS, Paxos, PaxosSteps
 from tracekit.checks.paxos.violations import (
     describe_broken_promise,
     describe_early_learning,
@@ -130,6 +131,10 @@ def agreement(paxos: Paxos) -> Finding:
     method = "values learned"
     if knows_majority:
         method += " and values accepted by a majority, by instance"
+    reasons = paxos.incomplete("paxos.learn", "paxos.accepted")
+    # If no printed acceptance has a value, the learned values decide.
+    if not paxos.trace.run.is_described or (paxos.accepted_messages.value >= 0).any():
+        reasons += paxos.missing_values
     decisions = learned + chosen
     return one(
         "value",
@@ -138,7 +143,7 @@ def agreement(paxos: Paxos) -> Finding:
         describe=partial(describe_two_values_chosen, paxos, learned, chosen),
         certain=np.full(len(decisions), True),
         examined=len(instances),
-        reasons=paxos.incomplete("paxos.learn", "paxos.accepted") + paxos.missing_values,
+        reasons=reasons,
         method=method,
     )
 
@@ -170,7 +175,11 @@ def promise_monotonic(paxos: Paxos) -> Finding:
 
     # Report the first step below a promise for each acceptor and instance.
     promised = highest_promise(promises, steps, steps.after)
-    too_low = steps[steps.ballot < promised].by("at")
+    is_lower = steps.ballot < promised
+    is_unordered = paxos.ballots.are_unordered(steps.ballot, promised)
+    if paxos.ballots.doubt and (is_lower & is_unordered).any():
+        reasons += (paxos.ballots.doubt,)
+    too_low = steps[is_lower & ~is_unordered].by("at")
     broken = too_low.first("process", "instance").by("at")
 
     # A step that only a later state shows may have come before or after a promise in between.
@@ -229,7 +238,7 @@ def value_choice(paxos: Paxos) -> Finding:
     choices = judge_proposals(proposals[disputed], votes, acceptors, absent)
 
     answers = np.full(len(proposals), YES)
-    if acceptors.declared and not acceptors.reason:
+    if acceptors.declared and not acceptors.reason and not paxos.ballots.doubt:
         answers[disputed] = choices.answers
     else:
         answers[disputed] = np.maximum(choices.answers, MAYBE)
@@ -247,6 +256,10 @@ def value_choice(paxos: Paxos) -> Finding:
         why = Statement(
             Why.UNDECLARED, "the number of acceptors is not recorded (paxos.acceptors, or n)"
         )
+    suspects = disputed[(choices.answers != YES) & (answers[disputed] == MAYBE)]
+    if paxos.trace.run.is_described and not paxos.missing_values:
+        reasons += tuple(_doubt_choice(paxos, proposals[[case]]) for case in suspects[:1])
+    why = paxos.ballots.doubt or why
     return every(
         proposals,
         answers,
@@ -256,6 +269,20 @@ def value_choice(paxos: Paxos) -> Finding:
         reasons=reasons,
         rests_on=acceptors.rests_on,
     )
+
+
+def _doubt_choice(paxos: Paxos, proposal: PaxosSteps) -> Statement:
+    """The reason that keeps a run from passing if no quorum in its logs allows a proposal."""
+    ballot = paxos.ballots.show(proposal.ballot[0])
+    value = paxos.value_name(proposal.value[0])
+    place = paxos.trace.place(int(paxos.rows[proposal.at[0]]))
+    sentence = (
+        f"ballot {ballot}{paxos.where(proposal)} has the value {value} ({place}), "
+        "though a lower ballot may have chosen another"
+    )
+    if not paxos.acceptors.declared:
+        sentence += f". To decide that, {NAME_ACCEPTORS}"
+    return Statement(Why.EVENTS_MISSING, sentence, excusable=False)
 
 
 @paxos_rule("paxos.quorum", "quorum", method="promises and acceptances before each event")
@@ -281,6 +308,8 @@ def quorums(paxos: Paxos) -> Finding:
         Why.EVENTS_MISSING, "the promises or acceptances up to that point are not recorded"
     )
     reasons = paxos.incomplete("paxos.accept", "paxos.learn")
+    if paxos.trace.run.is_described:
+        reasons += doubt_quorums(paxos, learned)
     return every(cases, answers, describe, why, reasons=reasons, rests_on=acceptors.rests_on)
 
 
@@ -312,7 +341,17 @@ def unique_ballot(paxos: Paxos) -> Finding:
 
 def _ballot_proposers(paxos: Paxos) -> PaxosSteps:
     """The processes that use each ballot in each instance."""
-    steps = paxos.begun + paxos.requests
+    begun = paxos.begun
+    if paxos.trace.run.is_described:
+        # Simple programs let proposers race for a number. That is safe if it is promised only once.
+        promises = paxos.own(paxos.promises)
+        is_made = paxos.named("paxos.promise") & ~paxos.kind(Kind.RECEIVE)
+        alike = promises[is_made[promises.at]].per("process", "instance", "ballot")
+        repeated = alike.where(np.diff(alike.bounds) > 1).facts
+        is_contested = begun.among(repeated, "instance", "ballot")
+        is_request = paxos.named("paxos.prepare")[begun.at]
+        begun = begun[~is_request | is_contested]
+    steps = begun + paxos.requests
     # Prefer the proposer's own event to a receiver's.
     proposers = (paxos.own(steps) + steps).first("instance", "ballot", "process")
     proposers = proposers[proposers.process >= 0]

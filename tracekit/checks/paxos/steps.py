@@ -11,8 +11,10 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.nobody import NIL_WORDS
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
+from tracekit.checks.paxos.ballots import Ballots
 from tracekit.checks.rules.facts import NOT_KNOWN, Facts
 from tracekit.checks.rules.fields import missing_fields
 from tracekit.checks.rules.past import Past
@@ -28,6 +30,7 @@ MISSING = ALL - 1
 
 FIELDS = ("instance", "ballot", "value", "promised", "accepted_ballot", "accepted_value", "last_ballot", "last_value",
           "acceptors")  # fmt: skip
+NAME_ACCEPTORS = "name the acceptors with --line '* => acceptors=A,B,C'"
 MAX_PICTURED = 500
 """The most steps of one sort that a picture shows."""
 OF_ONE_INSTANCE = ("paxos.accept", "paxos.accepted", "paxos.learn", "paxos.chosen")
@@ -42,7 +45,7 @@ class PaxosSteps(Facts):
     ----------
     process: who took the step. At the receipt of a message, that is the sender.
     instance: a code, or `ALL`.
-    ballot: the proposal number.
+    ballot: a code that sorts like the proposal number.
     value: a code.
     """
 
@@ -107,7 +110,8 @@ class Paxos(Timeline):
         super().__init__(execution)
         self._codes: dict[str, int] = {}
         self.proposed = self._values("value")
-        self.ballot = self.numbers("paxos.ballot")
+        self.ballots = Ballots(self.trace)
+        self.ballot = self.ballots.read("paxos.ballot", self.rows)
 
     def _values(self, name: str) -> Int64:
         """A column of values, in codes that all such columns share."""
@@ -122,12 +126,12 @@ class Paxos(Timeline):
     @property
     def promised(self) -> Int64:
         """By position, the ballot that the acceptor has promised."""
-        return self.numbers("paxos.promised")
+        return self.ballots.read("paxos.promised", self.rows)
 
     @property
     def accepted_ballot(self) -> Int64:
         """By position, the ballot that the acceptor accepted last."""
-        return self.numbers("paxos.accepted_ballot")
+        return self.ballots.read("paxos.accepted_ballot", self.rows)
 
     def picture(
         self, positions: Sequence[int], facts: Mapping[str, Any]
@@ -151,15 +155,14 @@ class Paxos(Timeline):
             ):
                 what = "" if value < 0 or verb == "promises" else f" {self.value_name(value)}"
                 text = what.strip() if row else verb + what
-                table.add(
-                    at, row or self.names[process], f"ballot {ballot}", text, value=what or None
-                )
+                column = f"ballot {self.ballots.show(ballot)}"
+                table.add(at, row or self.names[process], column, text, value=what or None)
 
         note = (
             "A value is chosen once a majority accepts it in one ballot. "
             "Later ballots must propose that value."
         )
-        columns = [f"ballot {b}" for b in sorted(ballots)]
+        columns = [f"ballot {self.ballots.show(b)}" for b in sorted(ballots)]
         return table.picture(
             "What was proposed, promised and accepted in each ballot", columns, note
         )
@@ -209,7 +212,7 @@ class Paxos(Timeline):
     @cached_property
     def _unreadable(self) -> tuple[Statement, ...]:
         columns = (f"paxos.{name}" for name in FIELDS)
-        return missing_fields(
+        return self.ballots.unreadable + missing_fields(
             self.execution, *(column for column in columns if self.present(column).any())
         )
 
@@ -255,9 +258,11 @@ class Paxos(Timeline):
 
         One without a value gets the value of its ballot, if that is known.
         """
-        last = self.numbers("paxos.last_ballot")
+        last = self.ballots.read("paxos.last_ballot", self.rows)
         reports = self.named("paxos.promise") & (last >= 0) & (self.actor >= 0)
         reported = self._steps(reports, self.actor, last, self._values("last_value"))
+        if self.trace.run.is_described:
+            reported = reported[~self._may_be_initial(reported)]
         steps = self.accepted_states + self.accepted_messages + reported[reported.instance >= 0]
         lacking = np.flatnonzero(steps.value < 0)
         if not len(lacking):
@@ -268,6 +273,12 @@ class Paxos(Timeline):
         value = steps.value.copy()
         value[lacking[which]] = known.value[known_row]
         return replace(steps, value=value)
+
+    def _may_be_initial(self, reports: PaxosSteps) -> Bool:
+        """Which reports may only print the variables of an acceptor that has accepted nothing."""
+        nils = [code for text, code in self._codes.items() if text.strip("<>").lower() in NIL_WORDS]
+        is_initial: Bool = self.ballots.round_of(reports.ballot) == 0
+        return is_initial | isin(reports.value, [NOT_KNOWN, *nils])
 
     @cached_property
     def requests(self) -> PaxosSteps:
@@ -474,6 +485,8 @@ class Paxos(Timeline):
         which, of = steps.join(asked, "instance", "ballot")
         for_others = np.zeros(len(steps), np.bool_)
         for_others[which[steps.process[which] != asked.process[of]]] = True
+        if self.trace.run.is_described:  # A printed line need not say who asked.
+            for_others |= self.among(self.gaps.declared_all)[steps.process]
         received = self.kind(Kind.RECEIVE)[steps.at]
         sent = self.kind(Kind.SEND)[steps.at]
         shown = (self.named(request)[steps.at] & received) | (

@@ -61,8 +61,9 @@ def describe_two_values_chosen(
         votes = chosen[in_ballot & (chosen.value == code)]
         requests = paxos.own(paxos.requests)
         proposal = requests[requests.among(votes, "instance", "ballot", "value")].at[:1]
-        events += [(event, f"proposes {value}, ballot {ballot}") for event in proposal]
-        events += [(event, f"accepts {value}, ballot {ballot}") for event in votes.at[:majority]]
+        shown = paxos.ballots.show(ballot)
+        events += [(event, f"proposes {value}, ballot {shown}") for event in proposal]
+        events += [(event, f"accepts {value}, ballot {shown}") for event in votes.at[:majority]]
         voters = _names(paxos, votes.process[:majority])
         clauses.append(f"{_abbreviate(value)} was accepted by {listed(voters)}, a majority")
         # The acceptors only follow the proposal, so it is the proposal that conflicts with the
@@ -80,11 +81,12 @@ def describe_two_values_chosen(
 
 
 def describe_broken_promise(
-    paxos: Paxos, promises: PaxosSteps, step: AcceptorSteps, promised: int
+    paxos: Paxos, promises: PaxosSteps, step: AcceptorSteps, highest: int
 ) -> Violation:
-    """Describes a step for a ballot below `promised`, which one of `promises` rules out."""
+    """Describes a step for a ballot below `highest`, which one of `promises` rules out."""
     at = step.at[0]
-    ballot = step.ballot[0]
+    ballot = paxos.ballots.show(step.ballot[0])
+    promised = paxos.ballots.show(highest)
     acceptor = paxos.name(at)
     where = paxos.where(step)
 
@@ -92,7 +94,7 @@ def describe_broken_promise(
     applies = (
         (earlier.instance == step.instance) | (earlier.instance == ALL) | (step.instance == ALL)
     )
-    promised_at = earlier.at[applies & (earlier.ballot == promised)][0]
+    promised_at = earlier.at[applies & (earlier.ballot == highest)][0]
     restarts = _first_restart(paxos, promised_at + 1, at + 1)
 
     if step.accepts[0]:
@@ -124,7 +126,7 @@ def describe_broken_promise(
 def describe_wrong_value(paxos: Paxos, proposal: PaxosSteps, votes: PaxosSteps) -> Violation:
     """Describes a proposal that ignores `votes`, at least one of which is in every majority."""
     at = proposal.at[0]
-    ballot = proposal.ballot[0]
+    ballot = paxos.ballots.show(proposal.ballot[0])
     value = paxos.value_name(proposal.value[0])
     proposer = paxos.name(at) if proposal.process[0] < 0 else paxos.names[proposal.process[0]]
 
@@ -132,7 +134,7 @@ def describe_wrong_value(paxos: Paxos, proposal: PaxosSteps, votes: PaxosSteps) 
     events = []
     for row in range(len(votes)):
         acceptor = paxos.names[votes.process[row]]
-        lower_ballot = int(votes.ballot[row])
+        lower_ballot = paxos.ballots.show(votes.ballot[row])
         other_value = paxos.value_name(votes.value[row])
         accepted.append({"acceptor": acceptor, "ballot": lower_ballot, "value": other_value})
         events.append((votes.at[row], f"accepts {other_value}, ballot {lower_ballot}"))
@@ -145,7 +147,8 @@ def describe_wrong_value(paxos: Paxos, proposal: PaxosSteps, votes: PaxosSteps) 
     for alike in votes.per("ballot", "value"):
         voters = listed(_names(paxos, alike.process))
         other_value = _abbreviate(paxos.value_name(alike.value[0]))
-        clauses.append(f"{voters} {verb} {other_value} (ballot {alike.ballot[0]})")
+        lower_ballot = paxos.ballots.show(alike.ballot[0])
+        clauses.append(f"{voters} {verb} {other_value} (ballot {lower_ballot})")
     one_of_them = "it" if len(votes) == 1 else "one of these"
 
     return paxos.violation(
@@ -162,11 +165,11 @@ def describe_early_request(paxos: Paxos, request: PaxosSteps) -> Violation:
     """Describes an accept request that was sent before a majority had promised."""
     acceptors = paxos.acceptors
     at = request.at[0]
-    ballot = request.ballot[0]
+    ballot = paxos.ballots.show(request.ballot[0])
 
     promises = paxos.promises
     for_instance = isin(promises.instance, [request.instance[0], ALL])
-    promises = promises[for_instance & (promises.ballot == ballot)]
+    promises = promises[for_instance & (promises.ballot == request.ballot[0])]
     counted = isin(promises.process, acceptors.members) & paxos.known.includes(promises.at, at)
     promises = promises[counted].first("process")
     promisers = _names(paxos, promises.process)
@@ -201,7 +204,7 @@ def describe_early_learning(paxos: Paxos, learned: PaxosSteps) -> Violation:
     under_ballot = ""
     if len(ballots):  # Show the ballot that came closest to a majority.
         votes = ballots[int(np.argmax(np.diff(ballots.bounds)))]
-        under_ballot = f" under ballot {votes.ballot[0]}"
+        under_ballot = f" under ballot {paxos.ballots.show(votes.ballot[0])}"
     voters = _names(paxos, votes.process)
 
     events = [(event, f"accepts {value}") for event in votes.at]
@@ -225,7 +228,7 @@ def describe_reused_ballot(
     paxos: Paxos, repeated_starts: PaxosSteps, uses: PaxosSteps
 ) -> Violation:
     """Describes the `uses` of a ballot that has two values, two proposers or two starts."""
-    ballot = uses.ballot[0]
+    ballot = paxos.ballots.show(uses.ballot[0])
     where = paxos.where(uses)
     facts = {**paxos.about(uses), "ballot": ballot}
     restarts = np.empty(0, np.int64)

@@ -24,7 +24,7 @@ from tracekit.checks.rules.gaps import whole_run
 from tracekit.execution import Execution
 from tracekit.results import CheckResult
 from tracekit.trace.columns import Column, ListColumn
-from tracekit.trace.schema import FIELD, Kind, Type
+from tracekit.trace.schema import FIELD, Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields, find_field, find_vocabulary
 from tracekit.vocabulary.expected import OF_EVERY_DOMAIN, Expected
@@ -169,7 +169,7 @@ def _has(trace: Trace, field: str) -> Bool:
     if column is None:
         return np.zeros(len(trace), np.bool_)
     declared = None if field in FIELD else find_field(field)
-    is_integer = declared is not None and declared.type is Type.INT
+    is_integer = declared is not None and declared.is_numeric
     if is_integer and isinstance(column, Column) and column.texts is None:
         return column.filled & (column.array >= 0)
     return column.filled

@@ -19,6 +19,7 @@ import pyarrow as pa
 from tracekit.analysis.causes.stored import to_stored
 from tracekit.analysis.config_file import BOUNDS, CHANNELS
 from tracekit.base.words import listed
+from tracekit.checks.paxos.ballots import Ballots
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.explain.shrinking.aliases import Aliases, Strings, parsed
@@ -147,6 +148,7 @@ class _Rewriter:
         self.trace = trace
         self.target = target
         self.fields = {**FIELD, **domain_fields()}
+        self.ballots = Ballots(trace).codes
         servers = [target.violation.cause.server] if target.violation.cause else []
         others = [*_strings(trace.get("replica.server")), *_strings(trace.get("peer")), *servers]
         names = {*trace.processes, *others} - {NEMESIS, ""}
@@ -267,6 +269,8 @@ class _Rewriter:
         field = self.fields.get(name)
         if name in self.compared:
             return lambda number: number
+        if field and field.is_ballot and self.ballots:
+            return lambda number: self.ballots.get(str(number), -1)
         if name in self.readings:
             return self.readings[name].__getitem__
         if name in VALUES:
@@ -282,6 +286,8 @@ class _Rewriter:
     def _string(self, name: str, text: str) -> str:
         aliases = self.aliases
         field = self.fields.get(name)
+        if field and field.is_ballot:  # A pair may hold a name.
+            return str(self.ballots.get(text, -1))
         if name == "f":
             return self._call(text)
         if name == "name":

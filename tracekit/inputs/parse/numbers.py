@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base import exact_json
 from tracekit.base.exact_json import EXACT, Numeral
 from tracekit.trace.columns import matching
 
@@ -176,6 +177,14 @@ def parse_integer(value: Any, *, may_be_rounded: bool = False) -> int | None:
         isinstance(number, Decimal) and abs(number) >= EXACT and int(number.as_tuple().exponent) > 0
     )
     return None if lacks_digits and not may_be_rounded else int(number)
+
+
+def as_ballot(value: Any) -> int | str:
+    """Returns a JSON value as an integer, or else as written, like ``1.10`` or ``[1,8]``."""
+    number = parse_integer(value)
+    if number is not None:
+        return number
+    return value if isinstance(value, str) else exact_json.dumps(value)
 
 
 def parse_float(value: Any) -> float | None:

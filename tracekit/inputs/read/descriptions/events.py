@@ -43,6 +43,7 @@ from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import KINDS, Type
 from tracekit.trace.trace import OUTCOME_WORD
+from tracekit.vocabulary.paxos import BALLOTS, is_no_ballot, split_ballot
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
 from tracekit.vocabulary.smr import OF_TERM, UNNAMED
 
@@ -302,6 +303,8 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
         return values.only(is_vector), "a vector clock"
     if column == "raft.vote":
         return _without_brackets(values), "a name"
+    if column in BALLOTS:
+        return values.map(_as_ballot), "a whole number, or a round and a proposer such as 1.8"
     if column == ENTRY_TERM:
         return _convert("raft.term", values, verb)
     if column in ("process", *NAMES):
@@ -329,6 +332,16 @@ def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
     reader = ColumnReader(LogTable(np.arange(len(values)), pa.nulls(len(values)), {}), Rejects(""))
     expected = "a whole number" if wanted is Type.INT else f"of type {wanted}"
     return reader.convert_type(Source(column, 0, ""), values), expected
+
+
+def _as_ballot(text: str) -> str | None:
+    if is_no_ballot(text):
+        return str(parse_integer(text) or -1)
+    parts = split_ballot(text)
+    if parts is None:
+        return None
+    number, proposer = parts
+    return text if proposer else str(number)
 
 
 def _without_brackets(values: Values) -> Values:

@@ -24,6 +24,7 @@ from tracekit.inputs.read.language.message_templates import (
 from tracekit.inputs.read.language.verbs import HEADER
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import find_field
+from tracekit.vocabulary.paxos import BALLOT
 
 Part = re.Match[str]
 BEFORE = "before"
@@ -98,7 +99,8 @@ def compile_line(
     if fills_quotes:
         forms |= dict.fromkeys(find_quoted(line, description), UP_TO_QUOTE)
     untyped = {
-        name: VALUE if form in (NUMBER, MEASURE, VECTOR) else form for name, form in forms.items()
+        name: VALUE if form in (NUMBER, MEASURE, VECTOR, BALLOT) else form
+        for name, form in forms.items()
     }
     body = re.sub(r"\(\?P<_\d+>", "(?:", _translate(parts, forms)) + _end(parts, forms)
     return Expressions(
@@ -162,6 +164,8 @@ def _form_of(name: str, line: Line, description: Description) -> str:
             return VECTOR
         if field and field.unit == "ns":
             return MEASURE
+        if field and field.is_ballot:
+            return BALLOT
         if description.is_numeric(other, clause, name):
             return NUMBER
     for clause in line.clauses:

@@ -15,6 +15,7 @@ from tracekit.inputs.parse.times.columns import Times
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.columns import as_strings
+from tracekit.inputs.read.descriptions.doubts.paxos_instances import doubt_instances
 from tracekit.inputs.read.descriptions.events import HAS_ENTRY, ORIGIN, WHOLE, Translator
 from tracekit.inputs.read.descriptions.linking.names import resolve_names
 from tracekit.inputs.read.descriptions.linking.single_process import FILE, PLACEHOLDER
@@ -68,6 +69,8 @@ def build_run(
     events = _with_processes(take_process_from_call(events, log), log)
     if "raft.term" in description.evidence and not log.scope.is_chunked:
         events = _as_faults_if_of_tester(events)
+    if not description.evidence.isdisjoint(("paxos.ballot", "paxos.value")):
+        guesses.made += doubt_instances(events, description, is_chunked=log.scope.is_chunked)
     events = _on_one_axis(events, translator, guesses)
     if "f" in events.columns and description.has_transactions:
         events = group_statements(events, log, has_begins=description.has("txn-begin"))

@@ -17,7 +17,7 @@ from tracekit.history.intervals import READS
 from tracekit.inputs.read.language.arithmetic import RANGE_VERBS, is_range, is_sum
 from tracekit.inputs.read.language.line import REFERENCE, Clause, Line, invalid_line
 from tracekit.inputs.read.language.verbs import HEADER
-from tracekit.trace.schema import FIELD, Type
+from tracekit.trace.schema import FIELD
 from tracekit.vocabulary import find_field, find_vocabulary
 from tracekit.vocabulary.raft_verbs import ENTRY_TERM
 from tracekit.vocabulary.verbs import TRANSACTION_VERBS
@@ -200,7 +200,7 @@ class Description:
         if column is None or column == "op" or clause.name == "in-flight":
             return False
         known = find_field(column)
-        return column == ENTRY_TERM or bool(known and known.type is Type.INT and known.unit != "ns")
+        return column == ENTRY_TERM or bool(known and known.is_numeric and known.unit != "ns")
 
     def has_range(self, line: Line, clause: Clause) -> bool:
         """Whether each line of a clause is about a range of indexes."""

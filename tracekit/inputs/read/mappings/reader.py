@@ -44,6 +44,7 @@ from tracekit.inputs.read.mappings.rows.table import PAIRS, read_table, without_
 from tracekit.inputs.read.tables.table import LogTable, Needs
 from tracekit.trace.schema import KINDS
 from tracekit.trace.trace import SkipKind, Trace, skip_kind
+from tracekit.vocabulary.paxos import BALLOTS
 
 SHOWN = 6
 WANTED = {
@@ -131,6 +132,7 @@ def read_with(
 def _needs(mapping: MappingFile) -> Needs:
     paths = [path for source in mapping.sources for path in source.paths]
     verbatim = {path for source in mapping.sources if _is_data(source) for path in source.paths}
+    verbatim |= {path for one in mapping.sources if one.target in BALLOTS for path in one.paths}
     return Needs(paths, _bulk_columns(mapping), verbatim)
 
 

@@ -23,6 +23,7 @@ from tracekit.history.canonical import json_text
 from tracekit.inputs.parse.json.cells import Cells
 from tracekit.inputs.parse.json.columns import narrow
 from tracekit.inputs.parse.numbers import (
+    as_ballot,
     parse_float,
     parse_integer,
     parse_integers,
@@ -111,11 +112,18 @@ class Values:
     `bad` is called with the overall row number of each value of a wrong type.
 
     is_time: its integers may have been rounded to floats.
+    is_ballot: a list, or a number with a point, is a pair.
     """
 
     def __init__(
-        self, want: Want, bad: Callable[[int, Any], object], *, is_time: bool = False
+        self,
+        want: Want,
+        bad: Callable[[int, Any], object],
+        *,
+        is_time: bool = False,
+        is_ballot: bool = False,
     ) -> None:
+        self.parse_other = as_ballot if is_ballot else parse_integer
         self.is_time = is_time
         self.want = want
         self.bad = bad
@@ -179,7 +187,7 @@ class Values:
         if want == Type.TEXT_OR_INT:
             if not kinds <= {int, str}:
                 values = self._convert_each(
-                    values, lambda v: v if type(v) in (int, str) else parse_integer(v)
+                    values, lambda v: v if type(v) in (int, str) else self.parse_other(v)
                 )
                 kinds = _types_of(values) - {type(None)}
             if kinds <= {int} and _in_range(values):

@@ -440,7 +440,9 @@ def _collector(name: str, want: Want, bad: Callable[[int, Any], object]) -> Fiel
         return Clocks(bad)
     if isinstance(want, dict):
         return Objects(want, bad)
-    return Values(want, bad, is_time=name.endswith("_ns"))
+    field = find_field(name)
+    is_ballot = field is not None and field.is_ballot
+    return Values(want, bad, is_time=name.endswith("_ns"), is_ballot=is_ballot)
 
 
 def _ignore(row: int, value: Any) -> None:

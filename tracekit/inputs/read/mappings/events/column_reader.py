@@ -15,6 +15,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, order_by
 from tracekit.base.exact_json import Numeral, whole
 from tracekit.inputs.parse.numbers import (
+    as_ballot,
     parse_float,
     parse_integer,
     parse_integers,
@@ -43,6 +44,7 @@ from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import FIELD, KINDS, Type
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields
+from tracekit.vocabulary.paxos import BALLOTS
 
 TIMES = ("time_ns", "true_time_ns")
 TIME_TARGETS = (*TIMES, "start", "end", "duration")
@@ -228,6 +230,8 @@ class ColumnReader:
             wanted = Type.TEXT
         if target == "kind" and source.values is None and values.is_text:
             return _fold_kinds(values)
+        if target in BALLOTS and isinstance(values.distinct, list):  # 1.10 is not 1.1.
+            return values.map(as_ballot)
         if wanted is None and target not in VALUE_TARGETS and isinstance(values.distinct, list):
             return values.map(lambda item: whole(item) if isinstance(item, Numeral) else item)
         if wanted is None or _fits(wanted, values):

@@ -1,0 +1,87 @@
+"""Finds the quorums that a described log evidently lacks, although it cannot prove that.
+
+Printed lines seldom say who the acceptors are, or which responses a process had. So most quorums
+stay undecided, which blocks no pass. But if a value is learned when one of five acceptors has
+printed that it accepts it, the run must not pass.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from tracekit.base.arrays import Int64, isin
+from tracekit.base.statements import Statement, Why
+from tracekit.base.words import count
+from tracekit.checks.paxos.quorums import pair_up
+from tracekit.checks.paxos.steps import NAME_ACCEPTORS, Paxos, PaxosSteps
+
+
+def doubt_quorums(paxos: Paxos, learned: PaxosSteps) -> tuple[Statement, ...]:
+    """Reasons for the first proposal and the first learned value that too few lines support."""
+    reasons = []
+    # A ballot without any promise may be one that needs none, such as a fixed leader's first.
+    proposals = (paxos.own(paxos.requests) + paxos.accepted_messages).first(
+        "process", "instance", "ballot"
+    )
+    case, step = pair_up(proposals, paxos.promises, "instance", "ballot")
+    promisers = _count_voters(paxos, proposals, case, paxos.promises[step])
+    is_short = isin(np.arange(len(proposals)), case) & (promisers < _needed(paxos, paxos.promises))
+    for row in np.flatnonzero(is_short)[:1]:
+        did = f"used ballot {paxos.ballots.show(proposals.ballot[row])}"
+        reasons.append(_describe(paxos, proposals[[row]], did, promisers[row], "promised"))
+
+    votes = paxos.accepted_messages + paxos.accepted_states
+    if not len(votes):
+        return tuple(reasons)
+    case, step = learned.join(votes, "instance")
+    may_match = (votes.value[step] < 0) | (votes.value[step] == learned.value[case])
+    voters = _count_voters(paxos, learned, case[may_match], votes[step[may_match]])
+    for row in np.flatnonzero(voters < _needed(paxos, votes))[:1]:
+        did = f"learned {paxos.value_name(learned.value[row])}"
+        reasons.append(_describe(paxos, learned[[row]], did, voters[row], "accepted"))
+    return tuple(reasons)
+
+
+def _count_voters(paxos: Paxos, cases: PaxosSteps, case: Int64, votes: PaxosSteps) -> Int64:
+    """For each case, the most acceptors that may have voted in one ballot before it.
+
+    case: the row in `cases` that each vote is for.
+    """
+    at = cases.at[case]
+    is_late = paxos.happened(at, votes.at)
+    if paxos.present("time_ns").all():
+        time = paxos.numbers("time_ns")
+        is_late = time[votes.at] > time[at] + paxos.execution.options.skew_ns
+    in_time = replace(votes, at=case)[~is_late]
+    ballots = in_time.first("at", "ballot", "process").per("at", "ballot")
+    voters = np.zeros(len(cases), np.int64)
+    np.maximum.at(voters, ballots.facts.at[ballots.bounds[:-1]], np.diff(ballots.bounds))
+    return voters
+
+
+def _needed(paxos: Paxos, votes: PaxosSteps) -> int:
+    """How many votes of a quorum have a line. A proposer may count its own without printing it."""
+    acceptors = paxos.acceptors
+    is_for_own_ballot = votes.among(paxos.begun + paxos.requests, "process", "ballot")
+    if is_for_own_ballot.any() or (paxos.peer == paxos.process)[votes.at].any():
+        return acceptors.majority
+    ballots = votes.first("instance", "ballot", "process").per("instance", "ballot")
+    if np.diff(ballots.bounds).max(initial=0) < acceptors.count:
+        return acceptors.majority - 1
+    # All known acceptors voted in some ballot, so a silent proposer would be one more.
+    return acceptors.majority if acceptors.declared else (acceptors.count + 1) // 2
+
+
+def _describe(paxos: Paxos, case: PaxosSteps, did: str, voters: int, voted: str) -> Statement:
+    at = case.at[0]
+    place = paxos.trace.place(int(paxos.rows[at]))
+    sentence = (
+        f"{paxos.name(at)} {did}{paxos.where(case)} ({place}) when the logs show that "
+        f"{voters} of {count(paxos.acceptors.count, 'acceptor')} had {voted} it. "
+        "Either its quorum was too small, or such lines are missing or late"
+    )
+    if not paxos.acceptors.declared:
+        sentence += f". If they are not, {NAME_ACCEPTORS}"
+    return Statement(Why.EVENTS_MISSING, sentence, excusable=False)

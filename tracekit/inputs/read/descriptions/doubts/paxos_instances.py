@@ -1,0 +1,72 @@
+"""Keeps a missing `instance` from causing a violation of Paxos.
+
+Without it, the slots of a replicated log look like one decision that keeps changing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import numpy as np
+
+from tracekit.base.arrays import combine_codes
+from tracekit.base.statements import Assumed
+from tracekit.inputs.read.language.description import Description
+from tracekit.inputs.read.mappings.events.from_rows import Events
+from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.vocabulary.paxos import VERBS
+
+INSTANCE = "paxos.instance"
+
+
+def doubt_instances(
+    events: Events, description: Description, *, is_chunked: bool
+) -> Iterator[Guess]:
+    """Yields a guess if lines without an instance may be about different ones."""
+    lacking = {
+        clause.name
+        for line, clause in description.events
+        if clause.name in VERBS and INSTANCE not in description.evidence_of(line, clause)
+    }
+    if INSTANCE in description.evidence:
+        for verb in sorted(lacking & {"prepare", "promise"}):
+            full_name = "paxos.promise" if verb == "promise" else "paxos.prepare kind=send"
+            chosen = f"each `{verb}` is for all instances"
+            declare = f"write `{full_name}` in place of `{verb}`"
+            yield _guess(chosen, declare, "each is for one", "other lines have an `instance`")
+        return
+
+    evidence = _find_sign_of_several(events)
+    if is_chunked and lacking:  # The sign may be spread over several chunks.
+        evidence = "no line gives an `instance`"
+    if evidence:
+        declare = "add --line '* => instance=1'"
+        yield _guess("the run decides a single value", declare, "it has several slots", evidence)
+
+
+def _guess(chosen: str, declare: str, reading: str, evidence: str) -> Guess:
+    advice = "mark the slot as {instance}"
+    other = Alternative(reading, evidence, advice, reverses=(VIOLATION,), fields=(INSTANCE,))
+    return Guess(Assumed.READER, chosen, "assumed", declare, [other])
+
+
+def _find_sign_of_several(events: Events) -> str:
+    """Says what suggests several instances, or returns an empty string."""
+    learned = _count_values(events, "paxos.learn")
+    if learned:
+        return "a process learns several values" if learned > 1 else ""
+    # Rival proposers explain a second value, but not under the same ballot.
+    for name in ("paxos.accept", "paxos.accepted"):
+        if _count_values(events, name) > 2 or _count_values(events, name, "paxos.ballot") > 1:
+            return "a process proposes or accepts several values"
+    return ""
+
+
+def _count_values(events: Events, name: str, *per: str) -> int:
+    """The most values that one process has in events with this name that agree in `per`."""
+    values = events.column("paxos.value")
+    rows = np.flatnonzero(events.column("name").among((name,)) & values.present)
+    group = combine_codes(*(events.column(one).codes[rows] + 1 for one in ("process", *per)))
+    _, firsts = np.unique(combine_codes(group, values.codes[rows]), return_index=True)
+    _, counts = np.unique(group[firsts], return_counts=True)
+    return int(counts.max(initial=0))
