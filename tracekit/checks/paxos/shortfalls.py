@@ -11,7 +11,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, isin
+from tracekit.base.arrays import Int64, isin, unique
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.paxos.quorums import pair_up
@@ -64,14 +64,21 @@ def _count_voters(paxos: Paxos, cases: PaxosSteps, case: Int64, votes: PaxosStep
 def _needed(paxos: Paxos, votes: PaxosSteps) -> int:
     """How many votes of a quorum have a line. A proposer may count its own without printing it."""
     acceptors = paxos.acceptors
-    is_for_own_ballot = votes.among(paxos.begun + paxos.requests, "process", "ballot")
+    proposed = paxos.begun + paxos.requests
+    is_for_own_ballot = votes.among(proposed, "process", "ballot")
     if is_for_own_ballot.any() or (paxos.peer == paxos.process)[votes.at].any():
         return acceptors.majority
     ballots = votes.first("instance", "ballot", "process").per("instance", "ballot")
-    if np.diff(ballots.bounds).max(initial=0) < acceptors.count:
+    have_all_voted = np.diff(ballots.bounds).max(initial=0) >= acceptors.count
+    proposers = unique(proposed.process[proposed.process >= 0])
+    are_outsiders = len(proposers) > 0 and not isin(proposers, acceptors.members).any()
+    if not (have_all_voted or are_outsiders):
         return acceptors.majority - 1
-    # All known acceptors voted in some ballot, so a silent proposer would be one more.
-    return acceptors.majority if acceptors.declared else (acceptors.count + 1) // 2
+
+    # Proposers that are acceptors too would vote for each other's ballots.
+    if acceptors.declared or (are_outsiders and len(proposers) > 1):
+        return acceptors.majority
+    return (acceptors.count + 1) // 2  # The proposer may be one more acceptor.
 
 
 def _describe(paxos: Paxos, case: PaxosSteps, did: str, voters: int, voted: str) -> Statement:
@@ -82,6 +89,9 @@ def _describe(paxos: Paxos, case: PaxosSteps, did: str, voters: int, voted: str)
         f"{voters} of {count(paxos.acceptors.count, 'acceptor')} had {voted} it. "
         "Either its quorum was too small, or such lines are missing or late"
     )
-    if not paxos.acceptors.declared:
-        sentence += f". If they are not, {NAME_ACCEPTORS}"
+    steps = [] if paxos.acceptors.declared else [NAME_ACCEPTORS]
+    if not paxos.gaps.declared_complete:
+        steps.append("add --complete")
+    if steps and len(paxos.time_rank):
+        sentence += f". If they are not, {' and '.join(steps)}"
     return Statement(Why.EVENTS_MISSING, sentence, excusable=False)

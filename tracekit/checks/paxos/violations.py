@@ -170,7 +170,10 @@ def describe_early_request(paxos: Paxos, request: PaxosSteps) -> Violation:
     promises = paxos.promises
     for_instance = isin(promises.instance, [request.instance[0], ALL])
     promises = promises[for_instance & (promises.ballot == request.ballot[0])]
-    counted = isin(promises.process, acceptors.members) & paxos.known.includes(promises.at, at)
+    in_time = paxos.known.includes(promises.at, at)
+    if not paxos.kind(Kind.RECEIVE).any():
+        in_time = paxos.happened(promises.at, np.full(len(promises), at))
+    counted = isin(promises.process, acceptors.members) & in_time
     promises = promises[counted].first("process")
     promisers = _names(paxos, promises.process)
 

@@ -122,6 +122,13 @@ def test_proposers_may_race_for_a_ballot_that_is_promised_once():
     assert verdict(log + " / b vows 1", prepare, PROMISE, LEARN) == VIOLATED
 
 
+def test_only_a_proposer_that_may_be_an_acceptor_has_a_silent_vote():
+    lines = ["{process} opens {ballot} => prepare", PROMISE, ACCEPT, LEARN, ACCEPTORS]
+    rest = " opens 1 / a vows 1 / a takes tea under 1 / a knows tea"
+    assert verdict("b" + rest, *lines) == HOLDS
+    assert verdict("p" + rest, *lines) == UNKNOWN
+
+
 def test_acceptances_need_no_values():
     log = vow_and_take(1, 1) + " / b takes tea under 1 / a knows tea / b knows tea"
     assert verdict(log, PROMISE, ACCEPT.replace("{value}", "{}"), LEARN) == HOLDS
