@@ -20,7 +20,7 @@ from tracekit.analysis.result import TraceSummary
 from tracekit.api.result import Result
 from tracekit.execution import Execution
 from tracekit.report.headline import tally, what_holds
-from tracekit.report.html.axis import in_order
+from tracekit.report.html.axis import Numbering, in_order
 from tracekit.report.html.bands import faults, phase_changes
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.data import Report
@@ -203,3 +203,11 @@ def test_a_fault_whose_end_is_left_out_does_not_last_forever(
         script.event("n1", kind)
     found = faults(Columns(Execution(script.builder.build())))
     assert ([span["end"] for span in found["spans"]], found["omitted"]) == ([1, 2], 1)
+
+
+def test_a_delivery_follows_its_broadcast_despite_the_clocks(tmp_path):
+    log = tmp_path / "run.log"
+    log.write_text("12:00:01 a gets m\n12:00:05 b casts m\n")
+    lines = ["{process} gets {message} => deliver", "{process} casts {message} => broadcast"]
+    numbering = Numbering(Execution(tracekit.read_trace(log, lines=lines)))
+    assert numbering.positions(["b:0", "a:0"]).tolist() == [0, 1]

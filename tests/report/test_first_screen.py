@@ -17,6 +17,7 @@ from tests.report.stalls import LINES, write_stuck_log
 from tests.samples import FOLDER, result_of
 from tracekit.cli.main import main
 from tracekit.report import html
+from tracekit.report.html.axis import Numbering
 from tracekit.report.html.data import Report
 from tracekit.trace.run import Run
 
@@ -217,6 +218,43 @@ def test_a_wrong_vector_is_written_at_its_step(tab, show):
     assert places["[2,0]"] == pytest.approx(places["1"], abs=30)
     assert places["[1,1]"] == pytest.approx(places["2"], abs=30)
     assert "vector clocks [a, b]" in tab.text(".note")
+
+
+@pytest.mark.slow
+def test_the_wrong_component_is_in_sight_among_ten_processes(tab, show):
+    names = tuple(f"worker{k}" for k in range(10))
+    script = Script(names)
+    for k, name in enumerate(names):
+        script.event(name, "internal", vclock=[0] * k + [1])
+    script.event(names[9], "send", message=1, vclock=[0] * 9 + [2])
+    script.event(names[0], "receive", message=1, vclock=[2])
+    show(tracekit.analyze(script.builder.build(), checks=["clock.vector"]))
+    cell = tab.page.locator(".cell.asked").bounding_box()
+    pane = tab.page.locator(".moment:visible").bounding_box()
+    assert cell["x"] + cell["width"] <= pane["x"] + pane["width"]
+    assert "6 of 10 components" in tab.text(".moment figcaption")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("time", ["", "12:00:00 "])
+def test_a_read_is_to_the_right_of_its_write(tab, show, tmp_path, time):
+    logs = {
+        "a": ["sees y 3", "sees x 1"],
+        "b": ["sees x 2", "sets y 3"],
+        "c": ["sets x 1", "sets x 2"],
+    }
+    for name, lines in logs.items():
+        (tmp_path / f"{name}.log").write_text("".join(f"{time}{line}\n" for line in lines))
+    templates = ["sets {key} {value} => write took=0", "sees {key} {value} => read took=0"]
+    paths = sorted(tmp_path.glob("*.log"))
+    result = tracekit.analyze(paths, lines=templates, checks=["consistency.causal"])
+    show(result)
+    boxes = tab.page.locator(".ties .operation").all()
+    boxes.sort(key=lambda box: box.bounding_box()["x"])
+    steps = [" ".join(box.text_content().split()[:2]) for box in boxes]
+    assert steps == ["writes 1", "writes 2", "reads 2", "writes 3", "reads 3", "reads 1"]
+    positions = result.execution.derive(Numbering).positions(["c:2", "b:1", "b:2", "a:1"])
+    assert positions.tolist() == sorted(positions)
 
 
 @pytest.mark.slow

@@ -9,14 +9,17 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from tracekit.base.arrays import Rows, inverse_permutation, order_by
+from tracekit.base.arrays import Rows, combine_codes, factorize, inverse_permutation, order_by
 from tracekit.execution import Execution
+from tracekit.history.intervals import READS
 from tracekit.report.times import Times
 from tracekit.trace.schema import Kind
 
 MAX_ROUNDS = 40
 """Maximum rounds of correcting times by messages. After that, Lamport timestamps alone decide the
 order."""
+MAX_STEPS = 2_000_000
+"""A small run gets more rounds for its reads, up to this many events in all rounds together."""
 
 
 class Numbering:
@@ -29,7 +32,8 @@ class Numbering:
     """
 
     def __init__(self, execution: Execution) -> None:
-        self.rows = in_order(execution, execution.derive(Times))
+        times = execution.derive(Times)
+        self.rows = _with_values_after_origins(execution, times, in_order(execution, times))
         self.position = inverse_permutation(self.rows)
         self.row_of = cache(execution.trace.find)
 
@@ -51,14 +55,7 @@ def in_order(execution: Execution, times: Times) -> Rows:
     sources = position[edges.sources]
     targets = position[edges.targets]
     time = np.where(times.present, times.values, times.origin)[program.rows]
-    for _ in range(MAX_ROUNDS):
-        for start, end in pairwise(program.starts.tolist()):
-            np.maximum.accumulate(time[start:end], out=time[start:end])
-        late = time[sources] > time[targets]
-        if not late.any():
-            break
-        np.maximum.at(time, targets[late], time[sources[late]])
-    else:
+    if not _delay_effects(time, program.starts, sources, targets, 0, MAX_ROUNDS):
         time = np.zeros_like(time)
 
     rows: Rows = program.rows[order_by(time)]
@@ -69,6 +66,92 @@ def in_order(execution: Execution, times: Times) -> Rows:
     is_unstamped = (clock == 0) & (execution.trace.kind[program.rows] != Kind.FAULT)
     clock[is_unstamped] = np.iinfo(np.int64).max
     return program.rows[order_by(time, clock, np.arange(len(clock)))]
+
+
+def _with_values_after_origins(execution: Execution, times: Times, rows: Rows) -> Rows:
+    """Moves each read behind the write that it saw, and each delivery behind its broadcast.
+
+    A read with an earlier time than its write may be the very violation, so it stays where it is.
+    """
+    writes, reads = _find_reads_from(execution)
+    if times.name:
+        is_plausible = times.values[writes] <= times.values[reads]
+        writes = writes[is_plausible]
+        reads = reads[is_plausible]
+    broadcasts, deliveries = _find_deliveries(execution)
+    causes = np.append(writes, broadcasts)
+    effects = np.append(reads, deliveries)
+    rank = inverse_permutation(rows)
+    if (rank[causes] < rank[effects]).all():
+        return rows
+
+    program = execution.program_order
+    edges = execution.happens_before.with_guesses().edges()
+    position = inverse_permutation(program.rows)
+    sources = position[np.append(edges.sources, causes)]
+    targets = position[np.append(edges.targets, effects)]
+    # The gaps leave room for the events that move.
+    place = rank[program.rows].astype(np.int64) * len(rows)
+    rounds = min(len(sources) + 1, max(MAX_ROUNDS, MAX_STEPS // len(rows)))
+    if not _delay_effects(place, program.starts, sources, targets, 1, rounds):
+        return rows
+    return program.rows[order_by(place)]
+
+
+def _find_reads_from(execution: Execution) -> tuple[Rows, Rows]:
+    """The rows of writes and of the responses that return them, for values written only once."""
+    nothing = np.empty(0, np.int64)
+    if "f" not in execution.trace:
+        return nothing, nothing
+    calls = execution.operations
+    if calls.f is None or calls.f.texts is None or calls.invoked is None or calls.returned is None:
+        return nothing, nothing
+    is_read = np.isin(calls.f.array, [calls.f.code(name) for name in READS])
+    writes = np.flatnonzero(~is_read & calls.invoked.filled)
+    reads = np.flatnonzero(is_read & calls.returned.filled)
+    values = np.where(is_read, calls.returned.array, calls.invoked.array)
+    _, version = factorize(combine_codes(calls.keys[0], factorize(values)[1]))
+    writes, reads = _pair_with_origin(version, writes, reads)
+    return calls.row[writes], calls.completion[reads]
+
+
+def _find_deliveries(execution: Execution) -> tuple[Rows, Rows]:
+    """The rows of broadcasts and of their deliveries at other processes."""
+    trace = execution.trace
+    ids = trace.get("broadcast.broadcastbroadcast.deliver")
+    if ids is None:
+        return np.empty(0, np.int64), np.empty(0, np.int64)
+    broadcasts = np.flatnonzero(trace.named("broadcast.broadcast") & ids.filled)
+    deliveries = np.flatnonzero(trace.named("broadcast.deliver") & ids.filled)
+    broadcasts, deliveries = _pair_with_origin(factorize(ids.array)[1], broadcasts, deliveries)
+    is_remote = trace.process[broadcasts] != trace.process[deliveries]
+    return broadcasts[is_remote], deliveries[is_remote]
+
+
+def _pair_with_origin(codes: Rows, origins: Rows, uses: Rows) -> tuple[Rows, Rows]:
+    """Pairs each use of a code with its origin, if it has exactly one."""
+    counts = np.bincount(codes[origins], minlength=len(codes))
+    uses = uses[counts[codes[uses]] == 1]
+    origin = np.zeros(len(codes), np.int64)
+    origin[codes[origins]] = origins
+    return origin[codes[uses]], uses
+
+
+def _delay_effects(
+    time: Rows, starts: Rows, sources: Rows, targets: Rows, delay: int, rounds: int
+) -> bool:
+    """Raises times in place, until each target is at least `delay` after its source.
+
+    Returns whether that took at most this many rounds. The times are in program order.
+    """
+    for _ in range(rounds):
+        for start, end in pairwise(starts.tolist()):
+            np.maximum.accumulate(time[start:end], out=time[start:end])
+        late = time[sources] + delay > time[targets]
+        if not late.any():
+            return True
+        np.maximum.at(time, targets[late], time[sources[late]] + delay)
+    return False
 
 
 def last_recorded(execution: Execution, present: NDArray[np.bool_]) -> Rows:

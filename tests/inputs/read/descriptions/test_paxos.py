@@ -93,7 +93,8 @@ def test_tables_can_hold_pairs(high, low, kind, reader):
     if reader == "lines":
         lines = ["promise => promise", "accepted => accept", "* => process={who} ballot={n}"]
     Path("map.toml").write_text(
-        '[event]\nprocess = "who"\nkind = "kind"\nname = "name"\n"paxos.ballot" = "n"\n'
+        ("[csv]\n" if kind == "csv" else "")
+        + '[event]\nprocess = "who"\nkind = "kind"\nname = "name"\n"paxos.ballot" = "n"\n'
     )
     options = "--from map.toml" if reader == "mapping" else ""
     _, output = analyze({f"run.{kind}": " / ".join(rows)}, *lines, options=options)

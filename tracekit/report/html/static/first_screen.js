@@ -63,4 +63,6 @@ export function scrollToElement(element) {
   if (!element || !pane) return;
   const excess = element.getBoundingClientRect().bottom - pane.getBoundingClientRect().bottom;
   pane.scrollTop += Math.max(0, Math.ceil(excess));
+  const overhang = element.getBoundingClientRect().right - pane.getBoundingClientRect().right;
+  pane.scrollLeft += Math.max(0, Math.ceil(overhang));
 }

@@ -12,6 +12,8 @@ const [LINE, ASCENT] = [14, 11];
 const BADGE = 9; // the radius of a step's number
 const GAP = 12; // between labels, so that two do not read as one
 const SHIFTS = [0, -0.1, 0.1, -0.2, 0.2, -0.3, -0.4, -0.5]; // of a label along its arrow, as shares of the arrow's length
+const STAGGER = 0.2; // the least distance from a cause to its effect in another row, in columns
+const CAUSES = new Set(["program-order", "reads-from", "message", "happens-before"]);
 const LABELS = new Map([["program-order", "then"], ["reads-from", "is read by"]]); // by `Link` code
 
 /** @param {{operations: {event: string, text: string}[], ties: Tie[]}} moment @param {import("../badge.js").Story & {width: number, height: number, theme: any, choose: (event: string) => void}} data */
@@ -23,10 +25,11 @@ export function draw({ operations, ties }, data) {
   const texts = operations.map(({ text }) => shortened(text.replace(/ \(later\)$/, ""), 30));
   const half = 14 + Math.max(...texts.map((text) => widthOf(text, `700 12px ${theme.sans}`))) / 2;
   const left = 28 + Math.max(...rows.map(([event]) => widthOf(shortened(client(event), 14), `600 12px ${theme.mono}`)));
-  const columns = Math.max(2, ...rows.map((row) => row.length));
+  const places = placeInColumns(rows, ties);
+  const columns = Math.max(1, ...places.values()) + 1;
   const column = Math.max(2 * half + 44, Math.min(340, (width - left - 2 * half - 4) / (columns - 1)));
   /** @type {Record<string, Box>} */
-  const boxes = Object.fromEntries(rows.flatMap((row, r) => row.map((event, c) => [event, { x: left + half + column * (c + (columns - row.length) / 2), y: TOP + r * ROW, half }])));
+  const boxes = Object.fromEntries(rows.flatMap((row, r) => row.map((event) => [event, { x: left + half + column * (places.get(event) ?? 0), y: TOP + r * ROW, half }])));
   const cyclic = ties.filter((tie) => reaches(ties, tie.to, tie.from));
   const [wide, high] = [left + column * (columns - 1) + 2 * half + 4, 2 * TOP + ROW * (rows.length - 1)];
   const badges = Object.values(boxes).map(({ x, y }) => ({ x: x - half, y: y - HALF + 2, half: BADGE, tall: BADGE }));
@@ -39,7 +42,8 @@ export function draw({ operations, ties }, data) {
       ties.map((tie) => {
         const [from, to] = [boxes[tie.from], boxes[tie.to]];
         const shared = ties.some((other) => other !== tie && [other.from, other.to].every((end) => end === tie.from || end === tie.to));
-        const straight = from.y === to.y ? Math.abs(to.x - from.x - column) < 1 && (!shared || tie.code === "program-order") : !shared && Math.abs(to.y - from.y) === ROW;
+        const isNext = to.x > from.x && sorted.indexOf(tie.to) === sorted.indexOf(tie.from) + 1;
+        const straight = from.y === to.y ? isNext && (!shared || tie.code === "program-order") : !shared && Math.abs(to.y - from.y) === ROW;
         const below = !shared && rows.length > 1 && from.y === TOP + ROW * (rows.length - 1) && to.x > from.x; // no other arrow runs below the last row
         const usual = straight ? 0 : from.y !== to.y ? 30 : below ? -64 : 64;
         const others = Object.values(boxes).filter((box) => box !== from && box !== to);
@@ -52,6 +56,24 @@ export function draw({ operations, ties }, data) {
       operations.map(({ event }) => badgeAt(data, event, boxes[event].x - half, boxes[event].y - HALF + 2))));
 }
 
+/**
+ * Puts each operation to the right of those that must precede it. In a cycle, one arrow has to point back, and that is
+ * one which was inferred, if possible.
+ * @param {string[][]} rows each client's operations, in order @param {Tie[]} ties
+ */
+function placeInColumns(rows, ties) {
+  const forward = rows.flatMap((row) => row.slice(1).map((to, k) => ({ from: row[k], to, step: 1 })));
+  const causesFirst = [...ties.filter(({ code }) => CAUSES.has(code)), ...ties.filter(({ code }) => !CAUSES.has(code))];
+  for (const { from, to } of causesFirst) {
+    if (!reaches(forward, to, from)) forward.push({ from, to, step: STAGGER });
+  }
+  const places = new Map(rows.flat().map((event) => [event, 0]));
+  for (let round = 1; round < places.size; round++) {
+    for (const { from, to, step } of forward) places.set(to, Math.max(places.get(to) ?? 0, (places.get(from) ?? 0) + step));
+  }
+  return places;
+}
+
 /** The factor that makes a drawing fill its room, as long as its text stays readable. @param {number} wide @param {number} high @param {{width: number, height: number}} room */
 export function scaleToFit(wide, high, { width, height }) {
   return Math.max(0.62, Math.min(1.35, width / wide, height / high));
@@ -62,7 +84,7 @@ function labelOf({ reason, code, facts }) {
   return LABELS.get(code) ?? shortened(code === "overwrites" && "reader" in facts ? `as ${facts.reader} saw it` : reason, 36);
 }
 
-/** @param {Tie[]} ties @param {string} from @param {string} to */
+/** @param {{from: string, to: string}[]} ties @param {string} from @param {string} to */
 function reaches(ties, from, to) {
   const reached = new Set([from]);
   for (const event of reached) for (const tie of ties) if (tie.from === event) reached.add(tie.to);

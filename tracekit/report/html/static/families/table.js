@@ -4,12 +4,16 @@
 import { badge } from "../badge.js";
 import { el, traced } from "../dom.js";
 
+const MAX_COMPONENTS = 6;
+
 /**
  * @typedef {{text: string, event: string, wrong: boolean, right?: boolean}} Cell `wrong` cells are highlighted, and `right` ones show what they should be
  * @param {{title: string, note?: string, columns: string[], rows: Record<string, Record<string, Cell>>, colours?: Record<string, number>}} moment
  * @param {import("../badge.js").Story & {choose: (event: string) => void, theme: any}} data
  */
-export function draw({ title, note, columns, rows, colours = {} }, data) {
+export function draw({ title, note, columns: all, rows, colours = {} }, data) {
+  const columns = chooseColumns(all, Object.values(rows));
+  const omission = columns.length < all.length && ` ${columns.length} of ${all.length} components are shown.`;
   const hues = [data.theme.sky, data.theme.olive, data.theme.pink, data.theme.green, data.theme.indigo];
   const part = (/** @type {string} */ text) => el("span", { class: "part", style: Object.hasOwn(colours, text) && `--phase: ${hues[colours[text]] ?? data.theme.phase(colours[text])}` }, traced(text));
   const cells = Object.values(rows).flatMap((row) => columns.map((column) => row[column]).filter(Boolean));
@@ -19,7 +23,15 @@ export function draw({ title, note, columns, rows, colours = {} }, data) {
     ? el("td", { title: entry.event, onclick: () => data.choose(entry.event) },
       el("div", { class: `cell ${markOf(entry)}` }, entry.text.split(" / ").map(part), numbered.get(entry.event) === entry && badge(data, entry.event)))
     : el("td", { class: "muted" }, "–"));
-  return el("figure", { class: "logs table leading" }, el("figcaption", {}, traced(title), note && el("span", {}, traced(note))),
+  return el("figure", { class: "logs table leading" }, el("figcaption", {}, traced(title), note && el("span", {}, traced(note), omission)),
     el("table", {}, el("thead", {}, el("tr", {}, el("td", {}), columns.map((column) => el("th", { scope: "col" }, traced(column))))),
       el("tbody", {}, Object.entries(rows).map(([name, cells]) => el("tr", {}, el("th", { scope: "row" }, traced(name)), columns.map((column) => cell(cells[column])))))));
+}
+
+/** Of a long vector, keeps the wrong components and the first few others. @param {string[]} columns @param {Record<string, Cell>[]} rows */
+function chooseColumns(columns, rows) {
+  const corrected = columns.filter((column) => rows.some((row) => row[column]?.right));
+  if (!corrected.length) return columns;
+  const kept = [...new Set([...corrected, ...columns])].slice(0, Math.max(MAX_COMPONENTS, corrected.length));
+  return columns.filter((column) => kept.includes(column));
 }
