@@ -13,6 +13,7 @@ import numpy as np
 import pytest
 from hypothesis import given
 
+import tracekit
 from tests.report.page_data import SCHEMA, executions
 from tests.report.runs import Script, figure8, hostile, quiet
 from tests.strategies import examples

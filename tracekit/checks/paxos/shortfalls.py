@@ -33,7 +33,7 @@ def doubt_quorums(paxos: Paxos, learned: PaxosSteps) -> tuple[Statement, ...]:
         reasons.append(_describe(paxos, proposals[[row]], did, promisers[row], "promised"))
 
     votes = paxos.accepted_messages + paxos.accepted_states
-    if not len(votes):
+    if not len(votes) and not len(paxos.of_run.accepted_messages):
         return tuple(reasons)
     case, step = learned.join(votes, "instance")
     may_match = (votes.value[step] < 0) | (votes.value[step] == learned.value[case])
