@@ -19,7 +19,7 @@ from tracekit.exports.text import Texts, batches, enclose, json_texts, quote_all
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.output import write_whole
 from tracekit.trace.parquet import to_table
-from tracekit.trace.run import EXCERPT
+from tracekit.trace.run import DESCRIBED, EXCERPT
 from tracekit.trace.schema import Type
 from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, SkipKind, Trace, metadata_of
 from tracekit.trace.vectors import VECTORS
@@ -98,11 +98,10 @@ def _doubts(trace: Trace) -> str:
     if EXCERPT in trace.run.other:
         return json.dumps({name: metadata[name] for name in ("tracekit.run", "tracekit.processes")})
 
-    questions = {
-        name: value
-        for name, value in metadata["tracekit.run"].items()
-        if name in ("unsure", "unread")
-    }
+    needed = ["unsure", "unread"]
+    if trace.run.is_described and "paxos.ballot" in trace:  # Its rules allow for printed lines.
+        needed += [DESCRIBED, "claims", "undecidable"]
+    questions = {name: value for name, value in metadata["tracekit.run"].items() if name in needed}
     if not (
         suspicious
         or questions

@@ -118,7 +118,7 @@ def _find_reads_from(execution: Execution) -> tuple[Rows, Rows]:
 def _find_deliveries(execution: Execution) -> tuple[Rows, Rows]:
     """The rows of broadcasts and of their deliveries at other processes."""
     trace = execution.trace
-    ids = trace.get("broadcast.broadcastbroadcast.deliver")
+    ids = trace.get("broadcast.message")
     if ids is None:
         return np.empty(0, np.int64), np.empty(0, np.int64)
     broadcasts = np.flatnonzero(trace.named("broadcast.broadcast") & ids.filled)

@@ -120,6 +120,10 @@ def test_proposers_may_race_for_a_ballot_that_is_promised_once():
     prepare = "{process} opens {ballot} => prepare"
     log = "p opens 1 / q opens 1 / a vows 1 / b vows 1 / a knows tea / b knows tea"
     assert verdict(log, prepare, PROMISE, LEARN) == HOLDS
+    command(
+        "convert", "run.log", "-o", "out.csv", "--line", prepare, "--line", PROMISE, "--line", LEARN
+    )
+    assert command("analyze", "out.csv")[0] == HOLDS
     assert verdict(log + " / b vows 1", prepare, PROMISE, LEARN) == VIOLATED
 
 
