@@ -233,7 +233,7 @@ def describe_reused_ballot(
     """Describes the `uses` of a ballot that has two values, two proposers or two starts."""
     ballot = paxos.ballots.show(uses.ballot[0])
     where = paxos.where(uses)
-    facts = {**paxos.about(uses), "ballot": ballot}
+    facts: dict[str, object] = {**paxos.about(uses), "ballot": ballot}
     restarts = np.empty(0, np.int64)
 
     as_group = uses.per("ballot")
