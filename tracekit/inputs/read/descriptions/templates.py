@@ -25,6 +25,7 @@ from tracekit.inputs.read.language.verbs import HEADER
 from tracekit.trace.schema import Type
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import find_field
+from tracekit.vocabulary.paxos import BALLOT
 
 Part = re.Match[str]
 BEFORE = "before"
@@ -101,7 +102,7 @@ def compile_line(
     if fills_quotes:
         forms |= dict.fromkeys(find_quoted(line, description), UP_TO_QUOTE)
     untyped = {
-        name: VALUE if form in (NUMBER, AMOUNT, MEASURE, VECTOR) else form
+        name: VALUE if form in (NUMBER, AMOUNT, MEASURE, VECTOR, BALLOT) else form
         for name, form in forms.items()
     }
     body = re.sub(r"\(\?P<_\d+>", "(?:", _translate(parts, forms)) + _end(parts, forms)
@@ -166,6 +167,8 @@ def _form_of(name: str, line: Line, description: Description) -> str:
             return VECTOR
         if field and field.unit == "ns":
             return MEASURE
+        if field and field.is_ballot:
+            return BALLOT
         if description.is_numeric(other, clause, name):
             return AMOUNT if field and field.type is Type.NUMBER else NUMBER
     for clause in line.clauses:

@@ -200,7 +200,7 @@ class Description:
         if column is None or column == "op" or clause.name == "in-flight":
             return False
         known = find_field(column)
-        is_number = known and known.type in (Type.INT, Type.NUMBER) and known.unit != "ns"
+        is_number = known and (known.is_numeric or known.type is Type.NUMBER) and known.unit != "ns"
         return column == ENTRY_TERM or bool(is_number)
 
     def has_range(self, line: Line, clause: Clause) -> bool:
