@@ -65,6 +65,9 @@ VERBS: Mapping[str, tuple[str, str, str]] = {
 }
 """For each call: its verb in the present and past tense, and the preposition before the object."""
 
+LATER = " (later)"
+"""Marks a step that began after the culprit had ended."""
+
 GIVE_SKEW = "--skew DURATION, if you know the maximum clock skew"
 """What to try when nothing bounds the difference between the clients' clocks."""
 
@@ -395,7 +398,7 @@ class History:
         if outcome == Outcome.OK:
             if end <= time:
                 return self.does(operation)
-            return self.does(operation) + (" (still pending)" if start <= time else " (later)")
+            return self.does(operation) + (" (still pending)" if start <= time else LATER)
         return f"{self.does(operation)} ({'failed' if outcome == Outcome.FAIL else 'no response'})"
 
 

@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import field, replace
 from functools import partial
-from typing import Any
+from graphlib import CycleError, TopologicalSorter
+from typing import Any, TypeVar
 
 import numpy as np
 
 from tracekit.base.arrays import Int32, Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
-from tracekit.base.statements import Statement, Why
+from tracekit.base.statements import Link, Statement, Why, code_of
 from tracekit.base.words import count, listed
 from tracekit.checks.consistency.examined import nothing_examined, why_no_response
-from tracekit.checks.consistency.history import History, Tie, history_of, transactional
+from tracekit.checks.consistency.history import LATER, History, Tie, history_of, transactional
 from tracekit.checks.consistency.initial import (
     FirstReads,
     assumed_empty,
@@ -45,6 +46,9 @@ MAX_LISTED = 20
 
 DISTINCT = "write unique values, which makes the check decidable"
 """The advice when it stays unclear which writes the reads saw."""
+
+CAUSES = (Link.PROGRAM_ORDER, Link.READS_FROM, Link.MESSAGE)
+StepT = TypeVar("StepT", int, str)
 
 
 def applies(execution: Execution) -> bool:
@@ -126,18 +130,20 @@ class SessionHistory(History):
     ) -> Violation:
         """Builds a violation from the edges between its operations.
 
-        The default culprit is the last read to end.
+        The default culprit is the last read. Clocks and files may put an effect before its cause, so
+        the edges decide the order where they can.
         """
         plain = [(int(one), int(other), reason) for one, other, reason in ties]
         shown = dict.fromkeys(operation for one, other, _ in plain for operation in (one, other))
         if culprit is None:
-            culprit = max(
-                shown, key=lambda o: (self.call(o) == "read", int(self.operations.completion[o]))
-            )
+            in_order = _put_causes_first(sorted(shown, key=self.operations.completion.item), plain)
+            reads = [operation for operation in in_order if self.call(operation) == "read"]
+            culprit = (reads or in_order)[-1]
 
         violation = self.violation(
             anomaly, summary, culprit, [o for o in shown if o != culprit], plain, facts
         )
+        violation = _tell_in_causal_order(violation)
         picture = {
             "picture": "causality",
             "operations": [
@@ -424,3 +430,35 @@ def guess_reads_from(execution: Execution) -> SessionHistory:
     chosen[earlier] = order[at[earlier]]
     source[reads] = chosen
     return history.with_sources(source)
+
+
+def _tell_in_causal_order(violation: Violation) -> Violation:
+    """Sorts the events before the culprit. Its causes are not later, whatever their clocks say."""
+    ties = [(edge.start, edge.end, edge.reason) for edge in violation.edges]
+    events = {event.event: event for event in violation.events}
+    culprit = violation.events[-1].event
+    for name in _put_causes_first([culprit], ties):
+        events[name] = replace(events[name], text=events[name].text.removesuffix(LATER))
+    others = [name for name in _put_causes_first(list(events), ties) if name != culprit]
+    return replace(violation, events=tuple(events[name] for name in (*others, culprit)))
+
+
+def _put_causes_first(steps: list[StepT], ties: Sequence[tuple[StepT, StepT, str]]) -> list[StepT]:
+    """Returns the steps, each preceded by its causes. A cycle leaves them as they are."""
+    causes: dict[StepT, list[StepT]] = {}
+    for cause, effect, reason in ties:
+        if code_of(reason) in CAUSES:
+            causes.setdefault(effect, []).append(cause)
+    try:
+        TopologicalSorter(causes).prepare()
+    except CycleError:
+        return steps
+
+    ordered: dict[StepT, None] = {}
+    pending = steps[::-1]
+    while pending:
+        if missing := [cause for cause in causes.get(pending[-1], ()) if cause not in ordered]:
+            pending += missing
+        else:
+            ordered[pending.pop()] = None
+    return list(ordered)

@@ -21,6 +21,10 @@ from tracekit.checks.paxos.steps import NAME_ACCEPTORS, Paxos, PaxosSteps
 def doubt_quorums(paxos: Paxos, learned: PaxosSteps) -> tuple[Statement, ...]:
     """Reasons for the first proposal and the first learned value that too few lines support."""
     reasons = []
+    if paxos.acceptors.count == 1 and not paxos.acceptors.declared:
+        sentence = f"the logs show a single acceptor. To confirm or correct that, {NAME_ACCEPTORS}"
+        reasons.append(Statement(Why.UNDECLARED, sentence, excusable=False))
+
     # A ballot without any promise may be one that needs none, such as a fixed leader's first.
     proposals = (paxos.own(paxos.requests) + paxos.accepted_messages).first(
         "process", "instance", "ballot"

@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 from hypothesis import given
 
+import tracekit
 from tests.checks.consistency.causal.judging import (
     CC,
     CCV,
@@ -224,3 +225,19 @@ def test_a_conflict_cycle_gives_the_reason_for_each_edge() -> None:
         ("s1:1", "s0:1", "s1 saw it overwrite the other"),
         ("s0:1", "s1:1", "s0 saw it overwrite the other"),
     } <= ties
+
+
+@pytest.mark.parametrize("seconds", ["123", "321", "231"])
+def test_the_story_follows_causality_whatever_the_clocks_say(seconds, tmp_path):
+    logs = {
+        "c": ["sets x 1", "sets x 2"],
+        "b": ["sees x 2", "sets y 3"],
+        "a": ["sees y 3", "sees x 1"],
+    }
+    for second, (name, lines) in zip(seconds, logs.items(), strict=True):
+        (tmp_path / f"{name}.log").write_text("".join(f"12:00:0{second} {one}\n" for one in lines))
+    lines = ["sets {key} {value} => write took=0", "sees {key} {value} => read took=0"]
+    (violation,) = tracekit.analyze(sorted(tmp_path.iterdir()), lines=lines, checks=[CC]).violations
+    assert [event.event[0] for event in violation.events] == list("ccbbaa")
+    assert violation.events[-1].text == "reads 1 from x"
+    assert not any("later" in event.text for event in violation.events)

@@ -153,3 +153,9 @@ def test_a_value_that_nobody_accepted_never_passes():
     log = "a takes x under 1 / b takes x under 1 / c takes x under 1 / a knows y / b knows y"
     assert verdict(log, ACCEPT, LEARN) == UNKNOWN
     assert verdict(log, ACCEPT, LEARN, ACCEPTORS) == VIOLATED
+
+
+def test_a_lone_acceptor_is_a_majority_only_if_it_is_declared_to_be():
+    log = "a takes x under 1 / b knows x / c knows x"
+    assert verdict(log, ACCEPT, LEARN) == UNKNOWN
+    assert verdict(log, ACCEPT, LEARN, "* => acceptors=a") == HOLDS

@@ -15,7 +15,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
 from tracekit.base.outcomes import Meaning
 from tracekit.base.words import shorten
-from tracekit.inputs.parse.numbers import add_exactly, parse_number
+from tracekit.inputs.parse.numbers import add_exactly, parse_integer, parse_number
 from tracekit.inputs.parse.outcomes import has_meaning, with_meaning
 from tracekit.inputs.parse.times.columns import Times, parse_times
 from tracekit.inputs.parse.values import Values, with_strings
