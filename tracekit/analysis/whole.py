@@ -206,6 +206,7 @@ def run_checks(
     results_by_name: dict[str, CheckResult] = {}
     skipped: list[str] = []
     several = sum(name in ladder.IMPLIES for name in applicable) > 1
+    several |= any(not ladder.implied(name).isdisjoint(applicable) for name in applicable)
     models = ladder.comparable(execution) if several else frozenset()
     interrupted = False
     family = ""
