@@ -35,7 +35,13 @@ GUARANTEES = (
         "paxos.agreement",
         "pbft.agreement",
     ),
-    ("raft.state-machine-safety", "smr.prefix", "smr.slot-agreement", "pbft.validity"),
+    (
+        "raft.state-machine-safety",
+        "smr.prefix",
+        "smr.slot-agreement",
+        "pbft.validity",
+        "pbft.execution-order",
+    ),
     ("smr.state", "pbft.checkpoint", "consistency.strong-eventual"),
 )
 """What protocols achieve by their other rules, from the most direct. At one event, the rule comes

@@ -13,7 +13,7 @@ from tracekit.trace.schema import Field, Type
 from tracekit.vocabulary.domain import Vocabulary
 from tracekit.vocabulary.expected import Expected, name_with
 from tracekit.vocabulary.state import NOTHING, Assignment, State, Variable, latest
-from tracekit.vocabulary.verbs import Evidence
+from tracekit.vocabulary.verbs import MORE, Evidence, Verb
 
 FIELDS = (
     Field(
@@ -109,14 +109,17 @@ def _sent(fields: Mapping[str, Any], what: str) -> str:
     if fields.get("kind") not in ("send", "receive"):
         return f"sends {what}"
     verb, way = ("sends", "to") if fields["kind"] == "send" else ("receives", "from")
-    return f"{verb} {what} {way} {fields.get('peer', '?')}"
+    return f"{verb} {what} {way} {fields['peer']}" if "peer" in fields else f"{verb} {what}"
+
+
+def _request(fields: Mapping[str, Any], *numbers: str) -> str:
+    """Lists the digest and some numbers, as far as an event has them."""
+    labels = {"pbft.digest": ""} | {f"pbft.{name}": f"{name} " for name in numbers}
+    return ", ".join(f"{label}{fields[name]}" for name, label in labels.items() if name in fields)
 
 
 def _phase(what: str) -> Callable[[Mapping[str, Any]], str]:
-    return lambda f: (
-        f"{_sent(f, what)}: {f.get('pbft.digest', '?')}, view {f.get('pbft.view', '?')}, "
-        f"sequence {f.get('pbft.sequence', '?')}"
-    )
+    return lambda f: f"{_sent(f, what)}: {_request(f, 'view', 'sequence')}".removesuffix(": ")
 
 
 def _view(what: str) -> Callable[[Mapping[str, Any]], str]:
@@ -131,9 +134,7 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "pbft.pre_prepare": _phase("pre-prepare"),
     "pbft.prepare": _phase("prepare"),
     "pbft.commit": _phase("commit"),
-    "pbft.execute": lambda f: (
-        f"executes {f.get('pbft.digest', '?')}, sequence {f.get('pbft.sequence', '?')}"
-    ),
+    "pbft.execute": lambda f: f"executes {_request(f, 'sequence') or 'a request'}",
     "pbft.reply": lambda f: _sent(f, "reply"),
     "pbft.checkpoint": lambda f: _sent(
         f, f"checkpoint {f.get('pbft.sequence', '?')}, state {f.get('pbft.state', '?')}"
@@ -145,7 +146,9 @@ _WHAT: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "pbft.enter_view": _view("enters"),
     "pbft.status": lambda f: _sent(f, "status"),
     "pbft.send_state": lambda f: _sent(f, f"the state of checkpoint {f.get('pbft.sequence', '?')}"),
-    "pbft.install_state": lambda f: f"installs the state after sequence {f.get('smr.index', '?')}",
+    "pbft.install_state": lambda f: (
+        f"installs the state after sequence {f.get('smr.index', f.get('pbft.sequence', '?'))}"
+    ),
 }
 
 EXPECTED = (
@@ -154,7 +157,38 @@ EXPECTED = (
     name_with("pbft.sequence", "pbft.digest", "pbft.state"),
 )
 
-EVIDENCE: Evidence = {"pbft.agreement": ("pbft.execute",)}
+_VIEW = {"view": "pbft.view"}
+_REQUEST = {**_VIEW, "sequence": "pbft.sequence", "digest": "pbft.digest"}
+
+
+def _message(name: str, fields: Mapping[str, str], *needs: str) -> dict[str, Verb]:
+    """Returns the verbs for sending and receiving a message."""
+    event = f"pbft.{name.replace('-', '_')}"
+    return {
+        f"{kind}-{name}": Verb({"name": event, "kind": kind}, {"peer": "peer", **fields}, needs)
+        for kind in ("send", "receive")
+    }
+
+
+VERBS = {
+    **_message("pre-prepare", _REQUEST),
+    **_message("prepare", _REQUEST),
+    **_message("commit", _REQUEST),
+    "execute": Verb({"name": "pbft.execute"}, _REQUEST, compares=True),
+    **_message("view-change", _VIEW, "view"),
+    **_message("new-view", _VIEW, "view"),
+    "enter-view": Verb({"name": "pbft.enter_view"}, _VIEW, ("view",)),
+    "install-state": Verb({"name": "pbft.install_state"}, {"sequence": "pbft.sequence"}),
+}
+
+_EXECUTES = "execute|pbft.execute"
+EVIDENCE: Evidence = {
+    "pbft.agreement": (_EXECUTES,),
+    "pbft.execution-order": (_EXECUTES,),
+    "pbft.committed-certificate": (_EXECUTES, "receive-commit"),
+    "pbft.prepared-certificate": ("send-commit", "receive-prepare"),
+    "pbft.view-change": ("send-new-view", "receive-view-change", MORE),
+}
 
 _ORDERING = ("pbft.pre_prepare", "pbft.prepare", "pbft.commit")
 _PHASE = (
@@ -191,6 +225,7 @@ VOCABULARY = Vocabulary(
     fields=FIELDS,
     events=EVENTS,
     describe=describe,
+    verbs=VERBS,
     evidence=EVIDENCE,
     expected=EXPECTED,
     state=STATE,

@@ -1,4 +1,5 @@
 """PBFT.
 
-`messages` reads the recording; `rules` and then `views` have the rules in the order of the paper.
+`messages` reads the recording; `rules`, `order` and `views` have the rules. `tallies` counts the
+votes in described logs.
 """

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
 import numpy as np
 
-from tracekit.base.arrays import Bool, Int64, isin, unique
+from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count
@@ -31,6 +32,8 @@ MAX_PICTURED = 500
 """The most messages of one phase that a picture shows."""
 OF_VIEWS = ("pbft.view_change", "pbft.new_view", "pbft.enter_view")
 VOTES = ("pbft.pre_prepare", "pbft.prepare", "pbft.commit")
+INSTALLS = ("pbft.install_state", "smr.install")
+MATCH = ("view", "sequence", "digest")
 
 
 @immutable
@@ -89,6 +92,7 @@ class Pbft(Timeline):
     def __init__(self, execution: Execution) -> None:
         super().__init__(execution)
         self._codes: dict[str, int] = {}
+        self.is_described = self.trace.run.is_described
         self.view = self.numbers("pbft.view")
         self.sequence = self.numbers("pbft.sequence")
         self.digest = self.values("pbft.digest", self._code)
@@ -142,6 +146,41 @@ class Pbft(Timeline):
             return Messages(at, self.process[at], self.signer[at], view, nothing, nothing)
         digest = self.state if name == "pbft.checkpoint" else self.digest
         return Messages(at, self.process[at], self.signer[at], view, self.sequence[at], digest[at])
+
+    def lines(self, name: str) -> Messages:
+        """All events with this name, in program order, with -1 for the fields that they lack.
+
+        A message about a view has that view as its sequence number.
+        """
+        at = np.flatnonzero(self.named(name))
+        view = self.view[at]
+        if name in OF_VIEWS:
+            return Messages(at, self.process[at], self.signer[at], view, view, view)
+        return Messages(
+            at, self.process[at], self.signer[at], view, self.sequence[at], self.digest[at]
+        )
+
+    def by_turn(self, messages: Messages) -> Messages:
+        """The messages, numbered from 1 in each channel in place of their sequence numbers."""
+        return replace(messages, sequence=self._turn[messages.at])
+
+    @cached_property
+    def _turn(self) -> Int64:
+        is_receipt = self.kind(Kind.RECEIVE).astype(np.int64)
+        channel = combine_codes(self.process, self.texts("name"), self.texts("peer"), is_receipt)
+        order = order_by(channel)
+        turn = np.empty(len(order), np.int64)
+        turn[order] = np.arange(1, len(order) + 1) - np.searchsorted(channel[order], channel[order])
+        return turn
+
+    def receipts(self, *names: str) -> Bool:
+        """Which events receive a message with one of these names."""
+        return self.named(*names) & self.kind(Kind.RECEIVE)
+
+    @cached_property
+    def changes_views(self) -> bool:
+        """Whether the run shows that it may have more than one view."""
+        return bool(self.named(*OF_VIEWS).any()) or len(unique(self.view[self.view >= 0])) > 1
 
     def _has_fields(self, name: str, at: Int64) -> Bool:
         """Which of these events have all the fields that such a message needs."""
@@ -251,7 +290,14 @@ class Pbft(Timeline):
     @cached_property
     def n(self) -> int:
         """The number of replicas: as declared, or else the number that vote (a lower bound)."""
-        return self.trace.run.n or int(self.in_run(Pbft._voters).sum())
+        if self.trace.run.n or not self.is_described:
+            return self.trace.run.n or int(self.in_run(Pbft._voters).sum())
+        # A replica may have one name as a process and another as a sender.
+        loggers = unique(self.process[self.named(*VOTES, "pbft.view_change")])
+        senders = self.signer[self.receipts(*VOTES, "pbft.view_change") & (self.signer >= 0)]
+        if len(loggers) == 1:
+            senders = np.append(senders, loggers)
+        return max(len(loggers), len(unique(senders)))
 
     def _voters(self) -> Bool:
         return isin(np.arange(len(self.names)), self.signer[self.named(*VOTES)])
@@ -319,7 +365,7 @@ class Pbft(Timeline):
         named = self.named(name)
         at = np.flatnonzero(named)
         lacking = self.process[at[~self._has_fields(name, at)]]
-        records_receipts = self.records_in_run(lambda run: run.named(name) & run.kind(Kind.RECEIVE))
+        records_receipts = self.records_in_run(lambda run: run.receipts(name))
         known: Bool = self.starts & records_receipts
         return known & ~isin(np.arange(len(self.names)), lacking)
 
@@ -347,6 +393,12 @@ class Pbft(Timeline):
             "executes": self.messages("pbft.execute"),
             "checkpoint": self.messages("pbft.checkpoint"),
         }
+        if self.is_described:
+            about["pre-prepare"] += self.lines("pbft.pre_prepare")
+            about["prepare"] = self.lines("pbft.prepare")
+            about["commit"] = self.lines("pbft.commit")
+            about["executes"] = self.lines("pbft.execute")
+            about = {phase: lines[lines.signer >= 0] for phase, lines in about.items()}
         about = {phase: messages[messages.sequence == number] for phase, messages in about.items()}
         views = unique(
             np.concatenate(
@@ -359,7 +411,7 @@ class Pbft(Timeline):
                 signer = self.names[self.signer[one]]
                 name = f"{signer}, Byzantine" if signer in self.byzantine else signer
                 code = messages.digest[messages.at == one][0]
-                if len(views) > 1 and phase != "checkpoint":
+                if (views >= 0).sum() > 1 and self.view[one] >= 0 and phase != "checkpoint":
                     when = f" (view {self.view[one]})"
                 else:
                     when = ""
@@ -375,12 +427,18 @@ class Pbft(Timeline):
 
     def request(self, message: Messages) -> str:
         """Describes a request: ``write k1 4 (view 0, sequence number 5)``."""
-        return (
-            f"{self.text_of(message.digest[0])} (view {message.view[0]}, "
-            f"sequence number {message.sequence[0]})"
-        )
+        numbers = {"view": self.view[message.at[0]], "sequence number": message.sequence[0]}
+        known = ", ".join(f"{name} {number}" for name, number in numbers.items() if number >= 0)
+        request = self.text_of(message.digest[0])
+        return f"{request} ({known})" if known else request
+
+    def place(self, at: int | np.integer[Any]) -> str:
+        """The line of an event, or else its name."""
+        return self.trace.place(int(self.rows[at]))
 
     def text_of(self, digest: int) -> str:
         """The digest that a code stands for, shortened if it is long."""
+        if digest < 0:
+            return "a request"
         text = list(self._codes)[int(digest)]
         return text if len(text) <= 60 else f"{text[:60]}..."

@@ -14,15 +14,15 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import both, count, listed
-from tracekit.checks.pbft.messages import VOTES, Contradictions, Messages, Pbft
+from tracekit.checks.pbft import tallies
+from tracekit.checks.pbft.messages import MATCH, VOTES, Contradictions, Messages, Pbft
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer, unless
 from tracekit.checks.rules.facts import NOT_KNOWN, first_difference
-from tracekit.checks.rules.rule import Finding, every, never, one, rule, together
+from tracekit.checks.rules.rule import Finding, compared, every, never, one, rule, together
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
 pbft_rule = partial(rule, Pbft)
-MATCH = ("view", "sequence", "digest")
 CRASHED = "crashed for good"
 UNRECORDED_RECEIPTS = Statement(
     Why.EVENTS_MISSING,
@@ -89,12 +89,24 @@ def _faulty_replicas(p: Pbft) -> dict[str, str]:
 )
 def agreement(p: Pbft) -> Finding:
     """Honest replicas execute the same request at a sequence number."""
-    # Several requests at one replica may be a batch, so their sequence number cannot be compared.
-    slots = p.executed.per("process", "view", "sequence")
-    batched = slots.where(slots.differ("digest")).facts
-    executed = p.in_file_order(p.executed[~p.executed.among(batched, "sequence")])
+    executed = p.executed
+    reasons = p.incomplete("pbft.execute")
+    if p.is_described and reasons:
+        lines = p.lines("pbft.execute")
+        lines = lines[p.honest[lines.process]]
+        if (lines.digest < 0).all():
+            return Finding(0, reasons=_doubt_unnamed_requests(p, lines))
+        if (lines.sequence < 0).all() and (lines.digest >= 0).all():
+            return _agreement_by_turn(p, lines)
+        executed = lines[(lines.sequence >= 0) & (lines.digest >= 0)]
+        if len(executed) == len(lines):
+            reasons = ()
 
-    reasons: tuple[Statement, ...]
+    # Several requests at one replica may be a batch, so their sequence number cannot be compared.
+    slots = executed.per("process", "view", "sequence")
+    batched = slots.where(slots.differ("digest")).facts
+    executed = p.in_file_order(executed[~executed.among(batched, "sequence")])
+
     if len(batched):
         at = batched.at[0]
         sentence = (
@@ -102,8 +114,6 @@ def agreement(p: Pbft) -> Finding:
             f"for a batch, pbft.digest must be its digest ({p.event(at)})"
         )
         reasons = (Statement(Why.AMBIGUOUS, sentence),)
-    else:
-        reasons = p.incomplete("pbft.execute")
     return one(
         "digest",
         per=["sequence"],
@@ -114,6 +124,37 @@ def agreement(p: Pbft) -> Finding:
         examined=len(executed),
         reasons=reasons,
     )
+
+
+def _doubt_unnamed_requests(p: Pbft, executed: Messages) -> tuple[Statement, ...]:
+    """A reason unless quorums of commits can stand in for the digests that executions lack."""
+    votes = p.lines("pbft.prepare") + p.lines("pbft.commit")
+    held = p.lines("pbft.pre_prepare") + votes[votes.signer == votes.process]
+    held = held[held.among(executed, "process", "sequence")]
+    has_rivals = held.per("view", "sequence").differ("digest").any()
+    commits = p.receipts("pbft.commit")
+    can_count = (p.sequence[commits] >= 0).all() and (executed.sequence >= 0).all()
+    if commits.any() and can_count and not has_rivals:
+        return ()
+    sentence = "no line says which request a replica executes (mark it or its hash as {digest})"
+    return (Statement(Why.FIELD_MISSING, sentence),)
+
+
+def _agreement_by_turn(p: Pbft, executed: Messages) -> Finding:
+    """Compares each replica's k-th request. A difference may stem from a gap or a restart."""
+    turns = p.by_turn(executed).per("sequence")
+    differing = turns.where(turns.differ("digest"))
+    if not len(differing):
+        return compared(Finding(len(executed)), turns, executed.process, "request")
+    _, pair = first_difference(differing[0], "digest")
+    first, second = (
+        f"{p.name(at)} executed {p.text_of(p.digest[at])} ({p.place(at)})" for at in pair.at
+    )
+    sentence = (
+        f"{first} where {second}, but the lines have no {{sequence}}. "
+        "If every replica logs each request once, add sequence={#} after the verb."
+    )
+    return Finding(0, reasons=(Statement(Why.AMBIGUOUS, sentence),))
 
 
 def _describe_different_requests(p: Pbft, executed: Messages) -> Violation:
@@ -257,6 +298,8 @@ def prepared_certificate(p: Pbft) -> Finding:
     """An honest replica sends a commit only with a pre-prepare and matching prepares of a
     quorum.
     """
+    if p.is_described:
+        return _judge_described_commits(p)
     is_own = p.commits.process == p.commits.signer
     commits = p.commits[is_own & p.honest[p.commits.signer]].first("process", *MATCH)
     had_pre_prepare, primary = _had_pre_prepare(p, commits)
@@ -265,13 +308,28 @@ def prepared_certificate(p: Pbft) -> Finding:
     def describe(case: int) -> Violation:
         if had_pre_prepare[case] == NO:
             return _describe_unproposed_commit(p, commits[[case]])
-        return _describe_early_commit(p, commits[[case]], int(primary[case]))
+        witness = _witness(p, commits[[case]], p.prepares, excluded=int(primary[case]))
+        return _describe_early_commit(p, commits[[case]], *witness)
 
     answers = np.minimum(had_pre_prepare, had_prepares)
     reasons = p.incomplete("pbft.commit")
     return every(
         commits, answers, describe, UNRECORDED_RECEIPTS, reasons=reasons, rests_on=p.rests_on
     )
+
+
+def _judge_described_commits(p: Pbft) -> Finding:
+    commits = tallies.first_steps(p, "pbft.commit")
+    tally = tallies.tally_prepares(p, commits)
+    had_pre_prepare = tallies.judge_pre_prepares(p, commits)
+
+    def describe(case: int) -> Violation:
+        if had_pre_prepare[case] <= tally.answers[case]:
+            return _describe_unproposed_commit(p, commits[[case]])
+        return _describe_early_commit(p, commits[[case]], *tally.witness(p, case))
+
+    answers = np.minimum(had_pre_prepare, tally.answers)
+    return tallies.judge_tally(p, replace(tally, answers=answers), describe)
 
 
 def _describe_unproposed_commit(p: Pbft, commit: Messages) -> Violation:
@@ -286,12 +344,13 @@ def _describe_unproposed_commit(p: Pbft, commit: Messages) -> Violation:
     )
 
 
-def _describe_early_commit(p: Pbft, commit: Messages, primary: int) -> Violation:
+def _describe_early_commit(
+    p: Pbft, commit: Messages, signers: list[str], prepares: Int64
+) -> Violation:
     at = commit.at[0]
     replica = p.name(at)
     needed = p.quorum - 1
     pre_prepare = p.proposals.at[p.proposals.among(commit, "process", *MATCH)][:1]
-    signers, prepares = _witness(p, commit, p.prepares, excluded=primary)
     return p.violation(
         "commit-without-quorum",
         f"{replica} sent a commit for {p.request(commit)} {_describe_signers(signers, 'prepare')}. "
@@ -421,6 +480,13 @@ def _witness(
 )
 def committed_certificate(p: Pbft) -> Finding:
     """An honest replica executes a request only with matching commits of a quorum."""
+    if p.is_described:
+        tally = tallies.tally_commits(p)
+        return tallies.judge_tally(
+            p,
+            tally,
+            lambda case: _describe_early_execution(p, tally.steps[[case]], *tally.witness(p, case)),
+        )
     executed = p.executed.first("process", *MATCH)
     unsent = _before_last_crash(p, executed, partial(_was_prepared, p))
     had_commits = _quorum_signed(p, executed, p.commits, "pbft.commit", unsent)
@@ -434,17 +500,20 @@ def committed_certificate(p: Pbft) -> Finding:
     return every(
         executed,
         unless(may_have_fetched, had_commits),
-        lambda case: _describe_early_execution(p, executed[[case]]),
+        lambda case: _describe_early_execution(
+            p, executed[[case]], *_witness(p, executed[[case]], p.commits)
+        ),
         why,
         reasons=p.incomplete("pbft.execute"),
         rests_on=p.rests_on,
     )
 
 
-def _describe_early_execution(p: Pbft, executed: Messages) -> Violation:
+def _describe_early_execution(
+    p: Pbft, executed: Messages, signers: list[str], commits: Int64
+) -> Violation:
     at = executed.at[0]
     replica = p.name(at)
-    signers, commits = _witness(p, executed, p.commits)
     return p.violation(
         "executed-without-quorum",
         f"{replica} executed {p.request(executed)} {_describe_signers(signers, 'commit')}. "

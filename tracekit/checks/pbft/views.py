@@ -9,6 +9,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, listed
+from tracekit.checks.pbft import tallies
 from tracekit.checks.pbft.messages import Entries, Messages, Pbft
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.rule import Finding, every, never, rule, together
@@ -40,14 +41,7 @@ def view_change(p: Pbft) -> Finding:
 
     def alone(i: int) -> Violation:
         at = int(views.at[i])
-        signers = p.signers(at)
-        return p.violation(
-            "new-view-without-quorum",
-            f"{_who_began(p, at)} view {p.view[at]} with view changes only from "
-            f"{listed(signers)}. It must have them from {count(p.quorum, 'different replica')}.",
-            [(at, p.text(at))],
-            facts={"view": p.view[at], "signers": signers, "needed": p.quorum},
-        )
+        return _describe_early_view(p, at, p.signers(at))
 
     has_quorum = every(
         views,
@@ -71,11 +65,38 @@ def view_change(p: Pbft) -> Finding:
     return together(
         p,
         "new view",
+        *_count_view_changes(p),
         has_quorum,
         drops_nothing,
         invents_nothing,
         reasons=p.incomplete("pbft.new_view"),
         rests_on=p.rests_on,
+    )
+
+
+def _count_view_changes(p: Pbft) -> list[Finding]:
+    """Judges the described new views that list no signers by the view changes before them."""
+    if not p.is_described or not p.receipts("pbft.view_change").any():
+        return []
+    views = tallies.first_steps(p, "pbft.new_view")
+    views = views[~p.present("pbft.signers")[views.at] & (views.view >= 0)]
+    tally = tallies.tally_votes(p, views, "pbft.view_change", np.full(len(views), YES))
+
+    def describe(case: int) -> Violation:
+        at = int(views.at[case])
+        signers, _ = tally.witness(p, case)
+        return _describe_early_view(p, at, list(dict.fromkeys([p.name(at), *signers])))
+
+    return [replace(tallies.judge_tally(p, tally, describe), examined=0)]
+
+
+def _describe_early_view(p: Pbft, at: int, signers: list[str]) -> Violation:
+    return p.violation(
+        "new-view-without-quorum",
+        f"{_who_began(p, at)} view {p.view[at]} with view changes only from "
+        f"{listed(signers)}. It must have them from {count(p.quorum, 'different replica')}.",
+        [(at, p.text(at))],
+        facts={"view": p.view[at], "signers": signers, "needed": p.quorum},
     )
 
 

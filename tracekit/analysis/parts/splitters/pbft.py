@@ -10,7 +10,7 @@ from functools import partial
 from tracekit.analysis.parts.splitter import Partitioner, Splitter
 from tracekit.analysis.parts.splitters.choosing import by, columns, of_domain, stops
 from tracekit.base.arrays import Bool
-from tracekit.checks.pbft.messages import OF_VIEWS, VOTES, Pbft
+from tracekit.checks.pbft.messages import INSTALLS, OF_VIEWS, VOTES, Pbft
 from tracekit.execution import Execution
 from tracekit.trace.trace import Trace, having
 
@@ -22,6 +22,8 @@ FIELDS = columns("pbft.*")
 def _fits(sample: Execution) -> bool:
     """A message without a field casts doubt on its process's receipts for every sequence number."""
     pbft = sample.derive(Pbft)
+    if pbft.is_described:  # How its lines are matched depends on the whole log.
+        return False
     return not (pbft.unreadable() or pbft.incomplete(*VOTES, *OF_REQUESTS, "pbft.checkpoint"))
 
 
@@ -50,6 +52,12 @@ SPLITTERS = (
         "pbft.sequence",
     ),
     _partitioner("by request", ("pbft.validity", "pbft.view-change"), OF_REQUESTS, "pbft.digest"),
+    Splitter(
+        "in one part, using only the executions",
+        ("pbft.execution-order",),
+        partial(_rows, ("pbft.execute", "pbft.init", *INSTALLS)),
+        FIELDS,
+    ),
     Splitter(
         "in one part, using only PBFT's events",
         ("pbft.*",),
