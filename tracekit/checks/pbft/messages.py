@@ -432,6 +432,16 @@ class Pbft(Timeline):
         request = self.text_of(message.digest[0])
         return f"{request} ({known})" if known else request
 
+    @property
+    def how_to_number(self) -> str:
+        """Advice for executions without a sequence number. It counts as the other lines do."""
+        numbers = self.sequence[self.named(*VOTES) & (self.sequence >= 0)]
+        offset = f"{numbers.min() - 1:+}" if len(numbers) and numbers.min() != 1 else ""
+        return (
+            "If each replica logs one execution for every sequence number, "
+            f"add sequence={{#}}{offset} after that verb"
+        )
+
     def place(self, at: int | np.integer[Any]) -> str:
         """The line of an event, or else its name."""
         return self.trace.place(int(self.rows[at]))

@@ -130,8 +130,11 @@ def _doubt_unnamed_requests(p: Pbft, executed: Messages) -> tuple[Statement, ...
     """A reason unless quorums of commits can stand in for the digests that executions lack."""
     votes = p.lines("pbft.prepare") + p.lines("pbft.commit")
     held = p.lines("pbft.pre_prepare") + votes[votes.signer == votes.process]
+    # Of f + 1 commits, one is from an honest replica.
+    groups = p.lines("pbft.commit").first("process", "signer", *MATCH).per("process", *MATCH)
+    held += groups.where(np.diff(groups.bounds) > p.f).facts
     held = held[held.among(executed, "process", "sequence")]
-    has_rivals = held.per("view", "sequence").differ("digest").any()
+    has_rivals = held.per("sequence").differ("digest").any()
     commits = p.receipts("pbft.commit")
     can_count = (p.sequence[commits] >= 0).all() and (executed.sequence >= 0).all()
     if commits.any() and can_count and not has_rivals:
@@ -150,10 +153,7 @@ def _agreement_by_turn(p: Pbft, executed: Messages) -> Finding:
     first, second = (
         f"{p.name(at)} executed {p.text_of(p.digest[at])} ({p.place(at)})" for at in pair.at
     )
-    sentence = (
-        f"{first} where {second}, but the lines have no {{sequence}}. "
-        "If every replica logs each request once, add sequence={#} after the verb."
-    )
+    sentence = f"{first} where {second}, but the lines have no {{sequence}}. {p.how_to_number}."
     return Finding(0, reasons=(Statement(Why.AMBIGUOUS, sentence),))
 
 

@@ -204,6 +204,12 @@ def _match(p: Pbft, steps: Messages, votes: Messages) -> tuple[Int64, Int64, Boo
         # One line may print the request and the other its hash.
         if not isin(some_steps.digest, some_votes.digest).any():
             shared -= {"digest"}
+        # A request that is made several times does not identify a step.
+        if (
+            "sequence" not in shared
+            and some_steps.per("process", "digest").differ("sequence").any()
+        ):
+            shared -= {"digest"}
         if shared <= {"view"}:
             by_turn[rows] = True
             some_steps = p.by_turn(some_steps)
@@ -242,6 +248,8 @@ def judge_tally(p: Pbft, tally: Tally, describe: Callable[[int], Violation]) -> 
         doubt = "some messages may not be logged"
         if tally.is_guessed[case]:
             doubt = "the lines may not show every message with its {sequence} and {peer}"
+            if phase == "commit" and tally.steps.sequence[case] < 0:
+                doubt += f". {p.how_to_number}"
         elif p.trace.run.f is None and p.quorum > p.n // 2 + 1:
             doubt += f", or f may be less than {p.f} (set assume.f in tracekit.toml)"
         sentence = f"{describe(case).summary} But {doubt}."
@@ -254,7 +262,7 @@ def judge_tally(p: Pbft, tally: Tally, describe: Callable[[int], Violation]) -> 
         tally.answers,
         describe,
         why,
-        examined=len(tally.steps) - unproven,
+        examined=None if len(undecided) else len(tally.steps) - unproven,
         remark=remark,
         rests_on=(*p.rests_on, OWN_VOTE),
     )
