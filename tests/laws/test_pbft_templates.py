@@ -69,6 +69,15 @@ def test_a_bug_is_found_and_never_passes_with_fewer_fields(seed, tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("omitted", ["send-pre-prepare", "send-prepare"])
+def test_other_names_for_senders_accuse_nobody(omitted, tmp_path):
+    path = tmp_path / "run.log"
+    path.write_text("\n".join([*Cluster(0).lines, ""]).replace("from r", "from host:700"))
+    lines = templates(verb for verb in LINES if verb != omitted)
+    assert not accusations(tracekit.analyze(path, lines=lines, complete=True))
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", ["", *BUGS])
 def test_parts_agree_with_the_whole(bug, tmp_path):
     cluster = Cluster(1, habits=["changes views", "restarts"], bug=bug)

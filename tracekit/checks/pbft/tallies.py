@@ -55,7 +55,8 @@ class Tally:
         signers = [p.names[signer] for signer in unique(votes.signer[votes.signer >= 0])]
         if unnamed := int((votes.signer < 0).sum()):
             signers.append(count(unnamed, "unnamed replica"))
-        return signers, votes.at[:8]
+        is_shown = (votes.signer != votes.process) | isin(votes.at, votes.first("signer").at)
+        return signers, votes.at[is_shown][:8]
 
 
 def first_steps(p: Pbft, name: str) -> Messages:
@@ -99,6 +100,8 @@ def judge_pre_prepares(p: Pbft, steps: Messages) -> Answers:
     signed = proposals[proposals.signer >= 0]
     knows_primary = (steps.view >= 0) & steps.among(signed, "view")
     is_backup = p.shows(p.receipts("pbft.pre_prepare"))[steps.process]
+    # A sender without a log may be this replica under another name.
+    knows_primary &= is_backup | steps.among(signed[p.shows(p.first)[signed.signer]], "view")
     is_backup &= ~isin(steps.process, signed.signer) & (not p.changes_views)
     is_backup |= knows_primary & ~steps.among(signed, "view", process="signer")
     is_backup &= p.receipts("pbft.pre_prepare").any()
@@ -134,8 +137,9 @@ def _judge_own_votes(
     own = votes[votes.signer == votes.process]
     step, row, is_guessed = _match(p, steps, own)
     is_logged = _mark(steps, step)
-    if (p.named(name) & ~p.kind(Kind.RECEIVE)).any():
-        may_be_unlogged = p.shows(p.kind(Kind.CRASH, Kind.RESTART))[steps.process]
+    logs_own = p.records_in_run(lambda run: run.named(name) & ~run.kind(Kind.RECEIVE))
+    if logs_own.any():
+        may_be_unlogged = (~logs_own | p.shows(p.kind(Kind.CRASH, Kind.RESTART)))[steps.process]
         answers = np.where(is_logged | is_guessed | may_be_unlogged, MAYBE, NO)
     else:
         # A replica from which nobody has such a vote may cast none, as the primary does.
