@@ -102,7 +102,7 @@ def _describe(p: Pbft, executed: Messages, case: int) -> Violation:
     highest = earlier.sequence.max()
     evidence = [earlier.at[earlier.sequence.argmax()]]
     if sequence in earlier.sequence:
-        anomaly = "executed-again"
+        anomaly = "sequence-executed-twice"
         fault = "again"
         evidence = [earlier.at[earlier.sequence == sequence][0]]
     elif sequence < highest:

@@ -31,6 +31,10 @@ def _rows(names: tuple[str, ...], chunk: Trace) -> Bool:
     return chunk.named(*names, *OF_VIEWS) | stops(chunk)
 
 
+def _all_rows(chunk: Trace) -> Bool:
+    return of_domain("pbft")(chunk) | chunk.named(*INSTALLS)
+
+
 def _shared(column: str, chunk: Trace) -> Bool:
     return chunk.named(*OF_VIEWS) | stops(chunk) | ~having(chunk, column)
 
@@ -53,15 +57,9 @@ SPLITTERS = (
     ),
     _partitioner("by request", ("pbft.validity", "pbft.view-change"), OF_REQUESTS, "pbft.digest"),
     Splitter(
-        "in one part, using only the executions",
-        ("pbft.execution-order",),
-        partial(_rows, ("pbft.execute", "pbft.init", *INSTALLS)),
-        FIELDS,
-    ),
-    Splitter(
         "in one part, using only PBFT's events",
         ("pbft.*",),
-        of_domain("pbft"),
+        _all_rows,
         FIELDS,
         needs_all_sends=True,
     ),
