@@ -36,7 +36,7 @@ def execution_order(p: Pbft) -> Finding:
     lines = lines[p.honest[lines.process]]
     # After a restart or a state transfer, a replica may resume anywhere, like a new process.
     starts_afresh = p.first | p.kind(Kind.CRASH, Kind.RESTART) | p.named(*INSTALLS)
-    lines = replace(lines, process=np.cumsum(starts_afresh)[lines.at])
+    lines = replace(lines, process=np.cumsum(starts_afresh, dtype=np.int64)[lines.at])
     finding = _judge_numbered(p, lines[lines.sequence >= 0])
     return replace(finding, reasons=_doubt_unnumbered(p, lines[lines.sequence < 0]))
 
