@@ -10,7 +10,7 @@ from functools import partial
 from tracekit.analysis.parts.splitter import Partitioner, Splitter
 from tracekit.analysis.parts.splitters.choosing import by, columns, of_domain, stops
 from tracekit.base.arrays import Bool
-from tracekit.checks.pbft.messages import OF_VIEWS, VOTES, Pbft
+from tracekit.checks.pbft.messages import INSTALLS, OF_VIEWS, VOTES, Pbft
 from tracekit.execution import Execution
 from tracekit.trace.trace import Trace, having
 
@@ -22,11 +22,17 @@ FIELDS = columns("pbft.*")
 def _fits(sample: Execution) -> bool:
     """A message without a field casts doubt on its process's receipts for every sequence number."""
     pbft = sample.derive(Pbft)
+    if pbft.is_described:  # How its lines are matched depends on the whole log.
+        return False
     return not (pbft.unreadable() or pbft.incomplete(*VOTES, *OF_REQUESTS, "pbft.checkpoint"))
 
 
 def _rows(names: tuple[str, ...], chunk: Trace) -> Bool:
     return chunk.named(*names, *OF_VIEWS) | stops(chunk)
+
+
+def _all_rows(chunk: Trace) -> Bool:
+    return of_domain("pbft")(chunk) | chunk.named(*INSTALLS)
 
 
 def _shared(column: str, chunk: Trace) -> Bool:
@@ -53,7 +59,7 @@ SPLITTERS = (
     Splitter(
         "in one part, using only PBFT's events",
         ("pbft.*",),
-        of_domain("pbft"),
+        _all_rows,
         FIELDS,
         needs_all_sends=True,
     ),
