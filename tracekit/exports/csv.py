@@ -99,7 +99,9 @@ def _doubts(trace: Trace) -> str:
         return json.dumps({name: metadata[name] for name in ("tracekit.run", "tracekit.processes")})
 
     needed = ["unsure", "unread"]
-    if trace.run.is_described and "paxos.ballot" in trace:  # Its rules allow for printed lines.
+    # The rules of these protocols treat described lines differently.
+    domains = {name.partition(".")[0] for name in trace.names}
+    if trace.run.is_described and domains & {"paxos", "pbft", "snapshot"}:
         needed += [DESCRIBED, "claims", "undecidable"]
     questions = {name: value for name, value in metadata["tracekit.run"].items() if name in needed}
     if not (

@@ -1,7 +1,10 @@
 """PBFT in logs that are read with templates."""
 
+from random import Random
+
 import pytest
 
+import tracekit
 from tests.inputs.read.descriptions.support import (
     HOLDS,
     UNKNOWN,
@@ -88,11 +91,41 @@ def test_defaults_earn_no_pass():
     assert verdicts(FIRST_REQUEST, *lines) == (UNKNOWN, UNKNOWN)
 
 
-def test_full_names_and_converted_logs_get_the_same_verdicts():
+@pytest.mark.parametrize("target", ["run.parquet", "run.csv"])
+def test_full_names_and_converted_logs_get_the_same_verdicts(target):
     commit = COMMIT.replace("receive-commit", "pbft.commit kind=receive")
     runs = RUNS.replace("execute", "pbft.execute")
     assert verdict(FIRST_REQUEST, commit, runs) == HOLDS
     [path] = write(f"{FIRST_REQUEST} / r0 hears r1 on 2 b / r0 runs 2 b")
-    command("convert", path, "-o", "run.parquet", "--line", commit, "--line", runs)
-    assert command("analyze", "run.parquet")[0] == UNKNOWN
-    assert command("analyze", "run.parquet", "--complete")[0] == VIOLATED
+    command("convert", path, "-o", target, "--line", commit, "--line", runs)
+    assert command("analyze", target)[0] == UNKNOWN
+    assert command("analyze", target, "--complete")[0] == VIOLATED
+
+
+def count_disorders(logs):
+    """The definition of `pbft.execution-order`, by brute force. A 0 stands for a restart."""
+    executed = {number for log in logs for number in log}
+    disorders = 0
+    for log in logs:
+        earlier = []
+        for number in log:
+            if number and earlier:
+                skips = any(max(earlier) < other < number for other in executed)
+                disorders += skips or number <= max(earlier)
+            earlier = [*earlier, number] if number else []
+    return disorders
+
+
+@pytest.mark.sweep(quick=3, slow=20)
+@pytest.mark.parametrize("seed", range(80))
+def test_the_order_of_executions_agrees_with_brute_force(seed):
+    draw = Random(seed)
+    logs = [[1, 2, *draw.choices(range(8), k=draw.randrange(6))] for _ in range(3)]
+    text = " / ".join(
+        f"r{replica} runs {number} d{number}" if number else f"r{replica} reboots"
+        for replica, log in enumerate(logs)
+        for number in log
+    )
+    options = {"lines": [RUNS, *RESUMES], "checks": ["pbft.execution-order"], "complete": True}
+    (check,) = tracekit.analyze(*write(text), **options).required
+    assert check.violations_total == count_disorders(logs)

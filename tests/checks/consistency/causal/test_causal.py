@@ -237,7 +237,10 @@ def test_the_story_follows_causality_whatever_the_clocks_say(seconds, tmp_path):
     for second, (name, lines) in zip(seconds, logs.items(), strict=True):
         (tmp_path / f"{name}.log").write_text("".join(f"12:00:0{second} {one}\n" for one in lines))
     lines = ["sets {key} {value} => write took=0", "sees {key} {value} => read took=0"]
-    (violation,) = tracekit.analyze(sorted(tmp_path.iterdir()), lines=lines, checks=[CC]).violations
+    paths = sorted(tmp_path.iterdir())
+    (violation,) = tracekit.analyze(
+        paths, lines=lines, checks=[CC], model="kv:initial=nil"
+    ).violations
     assert [event.event[0] for event in violation.events] == list("ccbbaa")
     assert violation.events[-1].text == "reads 1 from x"
     assert not any("later" in event.text for event in violation.events)
