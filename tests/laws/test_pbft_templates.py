@@ -79,8 +79,10 @@ def test_other_names_for_senders_accuse_nobody(omitted, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", ["", *BUGS])
-def test_parts_agree_with_the_whole(bug, tmp_path):
+@pytest.mark.parametrize("omitted", ["", "view"])
+def test_parts_agree_with_the_whole(bug, omitted, tmp_path):
     cluster = Cluster(1, habits=["changes views", "restarts"], bug=bug)
     [path] = write(tmp_path, cluster, Random(1))
-    trace = tracekit.read_trace(path, lines=templates(LINES, "view".__eq__))
+    trace = tracekit.read_trace(path, lines=templates(LINES, omitted.__eq__))
+    trace = trace.declaring(not omitted, None)
     assert not [str(pair) for pair in compare(trace, 100) if pair.outcome == "wrong"]

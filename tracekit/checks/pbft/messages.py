@@ -180,7 +180,13 @@ class Pbft(Timeline):
     @cached_property
     def changes_views(self) -> bool:
         """Whether the run shows that it may have more than one view."""
-        return bool(self.named(*OF_VIEWS).any()) or len(unique(self.view[self.view >= 0])) > 1
+        return bool(self.named(*OF_VIEWS).any()) or len(self.all_views) > 1
+
+    @cached_property
+    def all_views(self) -> Int64:
+        """The views of the whole run, in order, even if this is only a part of it."""
+        views = unique(np.append(self.view, self.of_run.view))
+        return views[views >= 0]
 
     def _has_fields(self, name: str, at: Int64) -> Bool:
         """Which of these events have all the fields that such a message needs."""
@@ -292,6 +298,9 @@ class Pbft(Timeline):
         """The number of replicas: as declared, or else the number that vote (a lower bound)."""
         if self.trace.run.n or not self.is_described:
             return self.trace.run.n or int(self.in_run(Pbft._voters).sum())
+        return max(self._count_described_replicas(), self.of_run._count_described_replicas())
+
+    def _count_described_replicas(self) -> int:
         # A replica may have one name as a process and another as a sender.
         loggers = unique(self.process[self.named(*VOTES, "pbft.view_change")])
         senders = self.signer[self.receipts(*VOTES, "pbft.view_change") & (self.signer >= 0)]

@@ -107,11 +107,10 @@ def judge_pre_prepares(p: Pbft, steps: Messages) -> Answers:
     is_backup &= p.receipts("pbft.pre_prepare").any()
 
     # Later views may begin with requests that have no pre-prepare of their own.
-    first_view = p.view[p.view >= 0].min(initial=np.iinfo(np.int64).max)
     new_views = p.messages("pbft.new_view")
     _, lists_requests = p.listed_in(new_views.at, "new")
     saw_view_begin = steps.among(new_views[lists_requests], "process", "view")
-    saw_view_begin |= steps.view == first_view
+    saw_view_begin |= isin(steps.view, p.all_views[:1])
     is_fine = had_one | ~is_backup | (~saw_view_begin & p.changes_views)
     is_proven = knows_primary & ~is_guessed & _logs_all(p, "pbft.pre_prepare")[steps.process]
     return answer(is_fine, known=is_fine | is_proven)

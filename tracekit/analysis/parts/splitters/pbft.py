@@ -22,8 +22,6 @@ FIELDS = columns("pbft.*")
 def _fits(sample: Execution) -> bool:
     """A message without a field casts doubt on its process's receipts for every sequence number."""
     pbft = sample.derive(Pbft)
-    if pbft.is_described:  # How its lines are matched depends on the whole log.
-        return False
     return not (pbft.unreadable() or pbft.incomplete(*VOTES, *OF_REQUESTS, "pbft.checkpoint"))
 
 
@@ -31,8 +29,8 @@ def _rows(names: tuple[str, ...], chunk: Trace) -> Bool:
     return chunk.named(*names, *OF_VIEWS) | stops(chunk)
 
 
-def _all_rows(chunk: Trace) -> Bool:
-    return of_domain("pbft")(chunk) | chunk.named(*INSTALLS)
+def _executions(chunk: Trace) -> Bool:
+    return chunk.named("pbft.execute", "pbft.init", *INSTALLS) | stops(chunk)
 
 
 def _shared(column: str, chunk: Trace) -> Bool:
@@ -56,10 +54,11 @@ SPLITTERS = (
         "pbft.sequence",
     ),
     _partitioner("by request", ("pbft.validity", "pbft.view-change"), OF_REQUESTS, "pbft.digest"),
+    Splitter("in one part, using only executions", ("pbft.execution-order",), _executions, FIELDS),
     Splitter(
         "in one part, using only PBFT's events",
         ("pbft.*",),
-        _all_rows,
+        of_domain("pbft"),
         FIELDS,
         needs_all_sends=True,
     ),
