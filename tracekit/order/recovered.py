@@ -21,7 +21,7 @@ from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-from tracekit.trace.vectors import require_room
+from tracekit.trace.vectors import own_components, require_room
 
 NO_LIMIT = np.iinfo(np.int64).max
 FEW_PROCESSES = 32
@@ -236,17 +236,6 @@ def with_vectors(trace: Trace) -> NDArray[np.bool_]:
         column.filled & (trace.kind != Kind.FAULT) & (trace.process < trace.components)
     )
     return present
-
-
-def own_components(trace: Trace) -> Int64:
-    """Shape (n,): the component of each event's vector for its own process, or 0."""
-    column = trace.lists("vclock")
-    own = np.zeros(len(trace), np.int64)
-    if column is None or not isinstance(column.items, Column):
-        return own
-    has = column.filled & (np.diff(column.bounds) > trace.process)
-    own[has] = column.items.array[column.bounds[:-1][has] + trace.process[has]]
-    return own
 
 
 def _known_from(trace: Trace, chain: Int64, own: Int64, ticks: NDArray[np.bool_] | None) -> Int64:

@@ -5,9 +5,10 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by
-from tracekit.order.recovered import own_components, with_vectors
+from tracekit.order.recovered import with_vectors
 from tracekit.trace.join import has_line_order
 from tracekit.trace.trace import Trace
+from tracekit.trace.vectors import own_components
 
 
 def is_in_line_order(trace: Trace) -> bool:

@@ -23,6 +23,7 @@ from tracekit.trace.columns import Column
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess, guesses_among, in_every_reading
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, Trace
+from tracekit.trace.vectors import own_components
 
 MILLISECOND = 10**6
 Pairs = tuple[Int64, Int64]
@@ -64,6 +65,9 @@ def _without_repetitions(trace: Trace) -> Trace:
     if time is not None:
         again, adjacent = _with_distant_repeats(trace, order, time, pairs)
         certain = adjacent & _has_fine_clock(trace, time, again)
+    in_blocks = difference(_find_repeated_vectors(trace, order), again)
+    again = np.append(again, in_blocks)
+    certain = np.append(certain, np.zeros(len(in_blocks), np.bool_))
     if trace.run.repeats == "drop" or certain.all():
         return _without(trace, again)
     kept = _without(trace, again[certain])
@@ -225,6 +229,22 @@ def _with_distant_repeats(
     follows_original = previous_line == line[originals]
     continues_repeat = (previous_line == line[repeats]) & isin(previous_row[repeats], repeats)
     return repeats, follows_original | continues_repeat
+
+
+def _find_repeated_vectors(trace: Trace, order: Int64) -> Int64:
+    """Returns the repeats that set vector clocks back, which coarse times do not show.
+
+    One process that loses its clock may repeat itself, so several must do so.
+    """
+    if "vclock" not in trace or trace.is_kind(Kind.RESTART).any():
+        return order[:0]
+    own = own_components(trace)
+    repeats, is_adjacent = _with_distant_repeats(
+        trace, order, Column(own, own > 0), (order[:0],) * 2
+    )
+    repeats = unique(repeats[~is_adjacent])
+    repeaters = np.bincount(trace.process[repeats]) > 1
+    return repeats if repeaters.sum() > 1 else order[:0]
 
 
 def _fingerprints(trace: Trace) -> Int64:

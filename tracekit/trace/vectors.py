@@ -16,7 +16,7 @@ from tracekit.errors import TracekitError
 from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.columns import Column, ListColumn, numbers_of
 from tracekit.trace.memory import ShortageError, can_allocate, too_large
-from tracekit.trace.trace import SetAside
+from tracekit.trace.trace import SetAside, Trace
 
 MAX_ENTRIES = 1 << 28
 """The limit on the entries of all clocks together, which is two gigabytes."""
@@ -213,3 +213,14 @@ def _numbers(array: pa.Array) -> Int64:
     """
     filled = (array.cast(pa.int64()) if pa.types.is_null(array.type) else array).fill_null(0)
     return numbers_of(filled).astype(np.int64)
+
+
+def own_components(trace: Trace) -> Int64:
+    """Shape (n,): the component of each event's vector for its own process, or 0."""
+    column = trace.lists("vclock")
+    own = np.zeros(len(trace), np.int64)
+    if column is None or not isinstance(column.items, Column):
+        return own
+    has = column.filled & (np.diff(column.bounds) > trace.process)
+    own[has] = column.items.array[column.bounds[:-1][has] + trace.process[has]]
+    return own

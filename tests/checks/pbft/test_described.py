@@ -129,3 +129,7 @@ def test_the_order_of_executions_agrees_with_brute_force(seed):
     options = {"lines": [RUNS, *RESUMES], "checks": ["pbft.execution-order"], "complete": True}
     (check,) = tracekit.analyze(*write(text), **options).required
     assert check.violations_total == count_disorders(logs)
+
+
+def test_a_complete_log_must_not_skip_the_first_request():
+    assert verdicts("r0 runs 1 a / r0 runs 2 b / r1 runs 2 b", RUNS) == (HOLDS, VIOLATED)

@@ -18,9 +18,9 @@ from tracekit.checks.rules.rule import Finding, never, together
 from tracekit.execution import Execution
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.multicasts import find_copies
-from tracekit.order.recovered import own_components
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
+from tracekit.trace.vectors import own_components
 
 
 def _is_declared(execution: Execution) -> bool:

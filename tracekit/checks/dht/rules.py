@@ -24,7 +24,7 @@ from tracekit.checks.dht.lookups import (
     is_wrong_on_stable_ring,
 )
 from tracekit.checks.dht.picture import DrawnRing
-from tracekit.checks.dht.ring import MAYBE_IN, Copies, Ring, on_the_way
+from tracekit.checks.dht.ring import MAYBE_IN, OUT, Copies, Ring, on_the_way
 from tracekit.checks.dht.violations import (
     describe_absent_node,
     describe_lost_key,
@@ -191,13 +191,19 @@ def _once_settled(ring: Ring, finding: Finding) -> Finding:
 )
 def placement(ring: Ring) -> Finding:
     """Once the ring is settled, the owner of every key has stored it. Others may have replicas."""
+    if ring.unreadable():
+        return Finding(0)
     members = ring.members.node
     position = ring.rank("dht.position")
     node = ring.rank("dht.node")
     stores = ring.stored[ring.stored.held & ring.stored.among(ring.held, "key")]
     at_strangers = stores.at[~isin(node[stores.at], ring.states.node)]
-    # Without replication, the keys of a node that has failed are lost with it.
-    stores = stores[(position[stores.at] >= 0) & isin(node[stores.at], members)]
+    # A node that leaves hands its keys over. Without replication, one that crashes loses them.
+    states = ring.states
+    departed = states.node[(states.member == OUT) & (len(members) > 0)]
+    stores = stores[
+        (position[stores.at] >= 0) & isin(node[stores.at], np.append(members, departed))
+    ]
     stores = stores[~isin(stores.key, ring.key[ring.named("dht.delete")])]
 
     def find_owners(at: Int64) -> Int64:
@@ -215,6 +221,11 @@ def placement(ring: Ring) -> Finding:
     has_strangers = len(at_strangers) > 0 or not isin(named[named >= 0], ring.states.node).all()
     answers = unless(has_strangers, answer(keys.among(at_owner, "key")))
     why = Statement(Why.EVENTS_MISSING, "some nodes have no line that puts them on the ring")
+    is_lost = ~keys.among(stores[isin(node[stores.at], members)], "key")
+    answers[is_lost] = MAYBE
+    if is_lost.any() and not has_strangers:
+        sentence = "its node left, and no other stored it (for a node that failed, use `crash`)"
+        why = Statement(Why.EVENTS_MISSING, sentence)
     finding = every(keys, answers, describe, why, reasons=(why,) if len(at_strangers) else ())
     return _once_settled(ring, finding)
 

@@ -35,10 +35,14 @@ def execution_order(p: Pbft) -> Finding:
     lines = p.lines("pbft.execute")
     lines = lines[p.honest[lines.process]]
     # After a restart or a state transfer, a replica may resume anywhere, like a new process.
-    starts_afresh = p.first | p.kind(Kind.CRASH, Kind.RESTART) | p.named(*INSTALLS)
+    starts_afresh = p.first | _resumes(p)
     lines = replace(lines, process=np.cumsum(starts_afresh, dtype=np.int64)[lines.at])
     finding = _judge_numbered(p, lines[lines.sequence >= 0])
     return replace(finding, reasons=_doubt_unnumbered(p, lines[lines.sequence < 0]))
+
+
+def _resumes(p: Pbft) -> Bool:
+    return p.kind(Kind.CRASH, Kind.RESTART) | p.named(*INSTALLS)
 
 
 def _judge_numbered(p: Pbft, executed: Messages) -> Finding:
@@ -50,6 +54,9 @@ def _judge_numbered(p: Pbft, executed: Messages) -> Finding:
     is_late = has_previous & (rank < highest)
     # A number that nobody executes belongs to a null request.
     skips = has_previous & (rank > highest + 1) & p.is_described
+    if p.is_described and p.gaps.declared_complete:  # Otherwise its log may begin late.
+        resumes = p.running_max(_resumes(p).astype(np.int64))
+        skips |= ~has_previous & (rank > 0) & (resumes[executed.at] == 0)
 
     shows_restarts = (p.kind(Kind.RESTART) & ~p.first).any()
     is_proven = np.where(skips, p.named(*INSTALLS).any(), shows_restarts) | p.gaps.declared_complete
@@ -68,7 +75,7 @@ def _judge_numbered(p: Pbft, executed: Messages) -> Finding:
             doubt = "these may be the requests of one batch (if not, add digest={sequence})"
         sentence = f"{describe(case).summary} But {doubt}."
         why = Statement(Why.EVENTS_MISSING, sentence, excusable=False)
-    return every(executed, answers, describe, why, examined=int(has_previous.sum()))
+    return every(executed, answers, describe, why, examined=int((has_previous | skips).sum()))
 
 
 def _may_be_batch(executed: Messages, rank: Int64, has_previous: Bool) -> Bool:
@@ -99,12 +106,12 @@ def _describe(p: Pbft, executed: Messages, case: int) -> Violation:
     at = executed.at[case]
     sequence = executed.sequence[case]
     earlier = executed[:case][executed.process[:case] == executed.process[case]]
-    highest = earlier.sequence.max()
-    evidence = [earlier.at[earlier.sequence.argmax()]]
+    highest = earlier.sequence.max(initial=-1)
+    evidence = earlier.at[earlier.sequence == highest][:1]
     if sequence in earlier.sequence:
         anomaly = "sequence-executed-twice"
         fault = "again"
-        evidence = [earlier.at[earlier.sequence == sequence][0]]
+        evidence = earlier.at[earlier.sequence == sequence][:1]
     elif sequence < highest:
         anomaly = "executed-out-of-order"
         fault = f"after {highest}"

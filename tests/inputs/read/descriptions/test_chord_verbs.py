@@ -60,7 +60,9 @@ def test_a_name_stands_for_a_position_but_accuses_nobody(prefix):
     assert "mark the position as {node}" in output
 
 
-@pytest.mark.parametrize("positions", ["0012 1e10 f000", "0x0c 0x28 0xff", f"9 {2**70} {2**159}"])
+@pytest.mark.parametrize(
+    "positions", ["0012 1e10 f000", "0x0c 0x28 0xff", "-9 -5 3", f"9 {2**70} {2**159}"]
+)
 def test_positions_may_be_hexadecimal_or_long(positions):
     low, middle, high = positions.split()
     ring = (
@@ -105,3 +107,9 @@ def test_a_shutdown_hides_no_mistake(verb, lines, expected):
 @pytest.mark.parametrize("line", ["b keeps 33 / d keeps 5", "a at 12 precedes 35 / c keeps 33"])
 def test_a_node_without_states_leaves_the_placement_open(line):
     assert verdict(f"{RING} / {line}", SHORT[0], STORE, options=DECLARED) == UNKNOWN
+
+
+@pytest.mark.parametrize(("verb", "expected"), [("leave", UNKNOWN), ("crash", HOLDS)])
+def test_only_a_crash_excuses_a_lost_key(verb, expected):
+    log = f"{RING} / a keeps 5 / b keeps 33 / b ends / a at 12 precedes 77"
+    assert verdict(log, SHORT[0], STORE, f"{{process}} ends => {verb}") == expected

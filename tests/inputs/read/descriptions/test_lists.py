@@ -113,3 +113,42 @@ def test_equal_times_in_two_files_accuse_nobody():
     code, output = analyze(two_logs("123345", "124356"), TICKS, options=MERGED)
     assert code == UNKNOWN
     assert "another log of a has an event at the same time" in output
+
+
+BANK = ("A saves 90 / B saves 100", "{process} saves {value} => record total=200")
+RING = ("A at 30 / B at 110", "{process} at {node} => join")
+VOTES = (
+    " / ".join(f"r{k} has [A, r2, r3] / r{k} runs" for k in (1, 2, 3)),
+    "{process} runs => execute sequence=1 digest=x",
+)
+
+
+@pytest.mark.parametrize(
+    ("setting", "field", "verb", "right", "wrong"),
+    [
+        (BANK, "value", "in-flight", "5, 5", "10, 5"),
+        (RING, "position", "store", "3, 9", "3, 99"),
+        (VOTES, "peer", "receive-commit sequence=1", "r2, r3", "r2, r2"),
+    ],
+)
+def test_a_list_behind_fixed_text_is_read_whole_or_doubted(setting, field, verb, right, wrong):
+    start, other = setting
+
+    def judge(items, dots=""):
+        line = f"{{process}} has {{{field}{dots}}} => {verb}"
+        log = f"{start} / A has {items} / A runs"
+        return verdict(log, other, line, options="--complete --settle 0s")
+
+    assert (judge(right), judge(wrong)) == (UNKNOWN, UNKNOWN)
+    assert (judge(right, "..."), judge(f"[{wrong}]")) == (HOLDS, VIOLATED)
+
+
+def test_the_keys_of_a_map_are_positions():
+    log = "A has {3: 'x', 9: None} / A has {} / A has map[4:7 5:8]"
+    positions = column(log, "dht.position", "{process} has {position...} => store node=1")
+    assert positions == [3, 9, 4, 5]
+
+
+def test_a_host_and_a_port_are_one_peer():
+    line = "{process} hears {peer} => receive-commit"
+    assert len(column("A hears ('localhost', 5001)", "peer", line)) == 1

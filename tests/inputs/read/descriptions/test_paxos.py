@@ -159,3 +159,7 @@ def test_a_lone_acceptor_is_a_majority_only_if_it_is_declared_to_be():
     log = "a takes x under 1 / b knows x / c knows x"
     assert verdict(log, ACCEPT, LEARN) == UNKNOWN
     assert verdict(log, ACCEPT, LEARN, "* => acceptors=a") == HOLDS
+
+
+def test_a_learner_that_prints_none_may_not_have_decided():
+    assert verdict("a knows None / b knows x", LEARN) == UNKNOWN

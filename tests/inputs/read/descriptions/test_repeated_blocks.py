@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.analysis.follow.compare import Script, follow
-from tests.inputs.read.descriptions.support import command, verdict, write
+from tests.inputs.read.descriptions.support import HOLDS, UNKNOWN, command, verdict, write
 from tracekit.inputs.recognize.choice import ByLines
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
@@ -90,3 +90,15 @@ def test_the_doubt_survives_converting_and_following(repeats, expected):
     scripts = {name: Script([Path(name).read_bytes()])}
     result, _ = follow(scripts, from_=(ByLines(CLOCK),), repeats=repeats)
     assert result.exit_code == (1 if repeats == "keep" else 3)
+
+
+def test_a_drafted_log_of_vectors_is_not_accused_of_a_repeated_block():
+    lines = []
+    for k in range(1, 13):
+        lines.append(f"process1 sends message m{k} to process2 at 15 : 45 : 58 , vc: [{k} 0 ]")
+        lines.append(
+            f"process2 receives message m{k} from process1 at 15 : 45 : 58 , vc: [{k} {k} ]"
+        )
+    log = " / ".join(lines[:16] + lines[6:])
+    assert verdict(log) == UNKNOWN
+    assert verdict(log, options="--repeats drop") == HOLDS

@@ -5,6 +5,7 @@ A value that contradicts its meaning is an error.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
@@ -58,6 +59,7 @@ ITEM = "@item"
 SIZE = "smr.batch_size"
 INSTANT = "instant"
 DATA = ("value", "old", "answer")
+HOST_AND_PORT = r"""^\W["'][^,]+["'], ?\d+"""
 MAX_ENTRIES = 5_000_000
 """The most entries that the ranges of one template may add to its lines."""
 NARROW = (
@@ -143,6 +145,13 @@ class Translator:
         has_several_peers = "peer" in columns and matching(columns["peer"].distinct, ",").any()
         if has_several_peers and constants["kind"] == "send":
             return events.for_each("peer")
+        listed = batch.clause.list_column
+        if listed == "peer" and has_several_peers:
+            is_address = matching(batch.fields["peer"].distinct, HOST_AND_PORT).any()
+            return events if is_address else events.for_each(listed)
+        if listed == "dht.position" and matching(columns[listed].distinct, r"[\s,\[{(]").any():
+            positions = columns[listed].map(_list_positions)
+            return replace(events, columns=columns | {listed: positions}).for_each(listed)
         return events
 
     def _for_each_entry(self, batch: Batch, events: Events) -> Events:
@@ -296,6 +305,13 @@ def _as_batches(events: Events) -> Events:
     return select(Events(events.rows, columns), np.flatnonzero(sizes))
 
 
+def _list_positions(text: str) -> str:
+    """Returns the members of a list or a set, or the keys of a map, separated by blanks."""
+    if ":" not in text:
+        return re.sub(r"[(){};|]", " ", text)
+    return " ".join(re.findall(r"""(?:^|[\s,{\[])["']?(-?\w+)["']?:""", text))
+
+
 def _as_values(numbers: Int64) -> Values:
     return Values.of_numbers(pa.array(numbers), bulk=False)
 
@@ -364,6 +380,8 @@ def _without_brackets(values: Values) -> Values:
 
 
 def _sum_of(text: str) -> float | None:
-    amounts = [parse_number(amount) for amount in channel_contents(text)]
+    contents = channel_contents(text)
+    channels = contents.values() if isinstance(contents, dict) else [contents]
+    amounts = [parse_number(amount) for channel in channels for amount in channel]
     total = add_exactly(filter(None, amounts))
     return None if None in amounts or abs(total) >= 2**62 else total

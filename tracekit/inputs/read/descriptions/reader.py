@@ -27,10 +27,10 @@ from tracekit.inputs.read.descriptions.account import Accountant
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.doubts.announcements import find_announcements
 from tracekit.inputs.read.descriptions.doubts.cut_values import Longer, Tails
+from tracekit.inputs.read.descriptions.doubts.endings import doubt_endings
 from tracekit.inputs.read.descriptions.doubts.near_misses import doubt_near_misses
 from tracekit.inputs.read.descriptions.doubts.placeholders import (
     describe_unread,
-    doubt_commas,
     doubt_long_names,
     read_if_possible,
 )
@@ -145,7 +145,7 @@ def _read(
         guesses.made += dict.fromkeys(fields.doubt_headers(number))
         if not mapping.drafted:
             guesses.made += doubt_long_names(description, guesses)
-            guesses.made += doubt_commas(description, matches)
+            guesses.made += doubt_endings(description, matches)
         if len(rows := near_rows[fields.runs[near_rows] == number]):
             read_all = partial(_read_one, partial(reread, reads_near_misses=True), number, mapping)
             guesses.made.append(doubt_near_misses(log, rows, announcements, read_all))

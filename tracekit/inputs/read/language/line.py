@@ -68,6 +68,15 @@ class Clause:
         return bool(re.fullmatch(r"0[a-z]*", self.settings.get("took", "")))
 
     @property
+    def list_column(self) -> str | None:
+        """The column whose value may be a list, of which every item counts."""
+        event = self.verb.constants.get("name", "")
+        kind = self.settings.get("kind", self.verb.constants.get("kind"))
+        if kind == "receive" and event.startswith(("paxos.", "pbft.")):
+            return "peer"
+        return {"in-flight": "snapshot.value", "store": "dht.position"}.get(self.name)
+
+    @property
     def references(self) -> list[str]:
         """The names in braces in its settings."""
         return [name for value in self.settings.values() for name in REFERENCE.findall(value)]

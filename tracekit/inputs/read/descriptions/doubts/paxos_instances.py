@@ -1,6 +1,6 @@
-"""Keeps a missing `instance` from causing a violation of Paxos.
+"""Keeps a missing `instance` or value from causing a violation of Paxos.
 
-Without it, the slots of a replicated log look like one decision that keeps changing.
+Without an instance, the slots of a replicated log look like one decision that keeps changing.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from collections.abc import Iterator
 import numpy as np
 
 from tracekit.base.arrays import combine_codes
+from tracekit.base.nobody import NIL_WORDS
 from tracekit.base.statements import Assumed
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.mappings.events.from_rows import Events
@@ -22,7 +23,13 @@ INSTANCE = "paxos.instance"
 def doubt_instances(
     events: Events, description: Description, *, is_chunked: bool
 ) -> Iterator[Guess]:
-    """Yields a guess if lines without an instance may be about different ones."""
+    """Yields a guess if lines may be about different instances, or about no decision at all."""
+    learned = events.column("paxos.value").only(events.column("name").among(("paxos.learn",)))
+    for word in sorted(word for word in learned.labels if word.strip("<>").lower() in NIL_WORDS)[
+        :1
+    ]:
+        yield _doubt_nil(word)
+
     lacking = {
         clause.name
         for line, clause in description.events
@@ -42,6 +49,15 @@ def doubt_instances(
     if evidence:
         declare = "add --line '* => instance=1'"
         yield _guess("the run decides a single value", declare, "it has several slots", evidence)
+
+
+def _doubt_nil(word: str) -> Guess:
+    advice = "put a template for such lines first, with the verb `ignore`"
+    reading = "its process had not decided"
+    evidence = "it reads like the lack of one"
+    other = Alternative(reading, evidence, advice, reverses=(VIOLATION,), fields=("paxos.value",))
+    declare = "give such lines their own template, with value=no-op"
+    return Guess(Assumed.READER, f"{word} is a learned value", "assumed", declare, [other])
 
 
 def _guess(chosen: str, declare: str, reading: str, evidence: str) -> Guess:

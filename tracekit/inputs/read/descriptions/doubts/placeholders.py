@@ -3,19 +3,16 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 
 from tracekit.base.statements import Assumed
 from tracekit.base.words import listed
 from tracekit.errors import TracekitError
-from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Clause, Line
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.trace.columns import matching
-from tracekit.trace.fixed_point import AMOUNTS
 from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
@@ -100,25 +97,3 @@ def read_if_possible(read: Callable[[], Trace], otherwise: Callable[[], Trace]) 
         return read()
     except TracekitError:
         return otherwise()
-
-
-def doubt_commas(description: Description, matches: Sequence[Matches]) -> Iterator[Guess]:
-    """Yields a guess if a template ends in an amount that may go on, as in ``94,75`` or ``1,000``."""
-    for some in matches:
-        line = some.line
-        last = re.search(r"[^,]\{(\w+)\}$", line.template)
-        if not last or not description.has("record"):
-            continue
-        fed = (description.columns_fed_by(line, clause, last[1]) for clause in line.clauses)
-        is_amount = any(column in AMOUNTS for columns in fed for column in columns.values())
-        if is_amount and matching(some.behind, r"^,\d").any():
-            advice = (
-                f"add the comma to the template if it ends {{{last[1]}}}; otherwise put a template "
-                "with {a},{b} first, and set value={a}.{b} for decimals or value={a}{b} for thousands"
-            )
-            evidence = "digits follow the comma"
-            other = Alternative(
-                "it goes on", evidence, advice, reverses=(VIOLATION,), fields=AMOUNTS
-            )
-            yield Guess(Assumed.READER, "an amount ends at a comma", "assumed", advice, [other])
-            return

@@ -40,7 +40,7 @@ def complete_ring(trace: Trace) -> Trace:
         trace = _with_strings(trace, "dht.key", _strings(trace, "dht.key").or_else(stored))
     for column in REFERENCES:
         values = _strings(trace, column)
-        if nobodies := find_nobodies(values.labels, ()):
+        if nobodies := find_nobodies(values.labels, _strings(trace, NODE).labels):
             trace = _with_strings(trace, column, values.only(~values.among(nobodies)))
     return trace
 
@@ -105,7 +105,7 @@ def _with_whole_states(trace: Trace) -> Trace:
     status = _strings(trace, STATUS)
     is_state = trace.named("dht.state")
     leaves = status.among(("left",))
-    incarnation = np.cumsum(trace.is_kind(Kind.CRASH, Kind.RESTART)[order])
+    incarnation = np.cumsum(trace.is_kind(Kind.CRASH, Kind.RESTART)[order], dtype=np.int64)
     node = _strings(trace, NODE).codes + 1
     groups = combine_codes(trace.process[order], node[order], incarnation)
 
