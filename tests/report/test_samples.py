@@ -84,10 +84,11 @@ def flaws_of(report: Report, seen: Mapping[str, Any]) -> Iterator[str]:
     painted = [text for text, *_ in seen["lanes"]]
     assert painted
     article = next((one for one in report.articles if one.id == seen["article"]), report.snapshot)
-    for number, (step, _) in enumerate(article.steps if article else (), 1):
+    for number, (step, role) in enumerate(article.steps if article else (), 1):
         # A bar has a label of its own.
         has_bar = Kind.INVOKE <= trace.kind[trace.find(step.event)] <= Kind.INFO
-        if str(number) not in painted or not (has_bar or step.text in " ".join(painted)):
+        badge = "+" if role == "part" else str(number)
+        if badge not in painted or not (has_bar or step.text in " ".join(painted)):
             yield f"step {number} lacks its number or its whole label"
 
 

@@ -432,12 +432,17 @@ def _earliest(view: View, finding: Finding) -> Sequence[Any]:
     most = view.execution.options.listed
     if len(broken) <= most or most < 1:
         return broken[:most]
-    at = _positions(finding, broken)
+    earliest = find_earliest(view, finding)
+    return broken[:most] if earliest < most else [*broken[: most - 1], broken[earliest]]
+
+
+def find_earliest(view: View, finding: Finding) -> int:
+    """Returns the index of the earliest broken case, or 0 if no clock says."""
+    at = _positions(finding, finding.broken)
     known = np.flatnonzero((at >= 0) & (at < len(view.execution.trace)))
     if not len(known):
-        return broken[:most]
-    earliest = int(known[np.argmin(clock_at(view.execution.trace, view.rows_at(at[known])))])
-    return broken[:most] if earliest < most else [*broken[: most - 1], broken[earliest]]
+        return 0
+    return int(known[np.argmin(clock_at(view.execution.trace, view.rows_at(at[known])))])
 
 
 def _positions(finding: Finding, cases: Sequence[Any]) -> Int64:

@@ -16,7 +16,7 @@ from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.rules.answers import MAYBE, YES, unless
 from tracekit.checks.rules.facts import expand_ranges
-from tracekit.checks.rules.rule import Finding, every, together
+from tracekit.checks.rules.rule import Finding, every, find_earliest, together
 from tracekit.checks.snapshot.amounts import MAY_BE_ROUNDED, Amounts
 from tracekit.checks.snapshot.reading import RECORD, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes, Pairs
@@ -167,8 +167,8 @@ def _parts(c: Channels) -> Int64:
 def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statement] = ()) -> Finding:
     """Combines the findings of an algorithm's rules with those about the global state.
 
-    Only the first violations are described, so one of each broken rule comes first. Causes precede
-    their effects.
+    Only the first violations are described, so the earliest of each broken rule comes first.
+    Causes precede their effects.
     """
     if s.cyclic:
         return Finding(0)
@@ -192,11 +192,12 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
         remarks.append(CUT_UNCHECKED)
 
     cuts = consistent(s, c)
+    ordered = [_earliest_first(s, rule) for rule in (*rules, cuts)]
     finding = together(
         s,
         "channel",
-        *map(_first_case, [*rules, cuts]),
-        *map(_other_cases, [*rules, cuts]),
+        *map(_first_case, ordered),
+        *map(_other_cases, ordered),
         total_conserved(s, whole),
         examined=complete,
         by_unit={
@@ -212,6 +213,15 @@ def judge(s: Snapshots, c: Channels, *rules: Finding, reasons: Sequence[Statemen
     )
     holds = not (len(finding.broken) or finding.reasons or s.unreadable())
     return replace(finding, certificate=certificate(s, whole)) if holds else finding
+
+
+def _earliest_first(s: Snapshots, rule: Finding) -> Finding:
+    """Moves a rule's earliest case to the front, so that its effects are not shown without it."""
+    if len(rule.broken) < 2 or rule.locate is None:
+        return rule
+    broken = list(rule.broken)
+    broken.insert(0, broken.pop(find_earliest(s, rule)))
+    return replace(rule, broken=broken)
 
 
 def _first_case(rule: Finding) -> Finding:
