@@ -1,9 +1,13 @@
 """Guesses that would accuse a correct run, each beside a violation that must stand."""
 
+from pathlib import Path
+
 import pytest
 
 from tests.laws.drafted import analyze
 from tracekit.errors import TracekitError
+
+BANK = Path(__file__).parents[3] / "cases" / "control-snapshot-in-cents" / "bank.csv"
 
 
 def check(folder, text):
@@ -102,3 +106,19 @@ def test_counts_and_names_are_not_mistaken(tmp_path, text, is_violated):
 )
 def test_an_event_is_not_missing_if_an_unread_line_may_be_it(tmp_path, text, code):
     assert check(tmp_path, text).exit_code == code
+
+
+@pytest.mark.parametrize("is_silent", [False, True])
+@pytest.mark.parametrize("node", ["ash", "elm", "oak"])
+def test_a_marker_to_a_process_without_lines_is_not_a_broadcast(tmp_path, node, is_silent):
+    rows = [row for row in BANK.read_text().split() if not row.startswith(node)]
+    if is_silent:
+        rows = [row for row in rows if row.split(",")[2] != node]
+    assert analyze(tmp_path, {"bank.csv": rows}).exit_code == 3
+
+
+def test_a_number_that_only_jumps_is_not_a_clock(tmp_path):
+    rows = BANK.read_text().split()[:5]
+    assert not analyze(tmp_path, {"bank.csv": rows}).violations
+    rows[0] = rows[0].replace("balance", "lamport")
+    assert analyze(tmp_path, {"bank.csv": rows})["clock.lamport"].violations

@@ -139,13 +139,14 @@ class Clocks:
         for some, least in ((named, 0), (named + timed, 0.7), (paths, MOST)):
             own = self._best(some)
             ticks, steps, jumps = self._ticks(own)
-            # of events, which also grows by one
-            is_counter = target == "lamport" and least == MOST and not jumps
+            # A counter of events never jumps, and a balance only jumps.
+            is_unnamed = target == "lamport" and least == MOST
+            is_other_number = is_unnamed and not (jumps and self._ever_ticks(own))
             if (
                 own
                 and not self._lacks_messages(own)
                 and (not least or ticks >= least * steps > 0)
-                and not is_counter
+                and not is_other_number
             ):
                 return own
         return self._best(named)
@@ -202,6 +203,9 @@ class Clocks:
         ]
         jumps = sum(step.size > 1 and acts[step.row] == RECEIVE for step in steps)
         return jumps + sum(step.size == 1 for step in steps), len(steps), jumps
+
+    def _ever_ticks(self, own: Mapping[str, str]) -> bool:
+        return any(step.size == 1 for step in self._steps(own))
 
     def _grows(self, path: str) -> bool:
         sizes = [step.size for step in self._steps(dict.fromkeys(ACTS, path)) if step.is_later]

@@ -86,10 +86,11 @@ class _Snapshots:
         self.transfers = [
             k for act in (SEND, RECEIVE) for k in exchange.rows[act] if k not in markers
         ]
+        self.processes = self._find_processes()
         self.broadcasts = [
             k
             for k in exchange.rows[SEND]
-            if k in markers and exchange.peer[k] not in exchange.names
+            if k in markers and exchange.peer[k] not in self.processes
         ]
         self.events = {"record": self.meanings("record"), "channel_state": [], "in_channel": []}
         if {exchange.who[k] for k in self.rows("initiate")} - {
@@ -297,6 +298,24 @@ class _Snapshots:
             is_count = not any(map(AMOUNT.fullmatch, cells))
         return path, bool(path) and is_count
 
+    def _find_processes(self) -> set[str]:
+        """Returns the names that mean one process, even if its log is missing.
+
+        Any other receiver of a marker, such as "all", means everyone.
+        """
+        exchange = self.exchange
+        names = {*exchange.names, *(exchange.peer[k] for k in exchange.rows[RECEIVE])}
+
+        # Markers that are sent in a row to different receivers each go to one.
+        previous_peer: dict[str | None, str | None] = {}
+        for k, who in enumerate(exchange.who):
+            sends_marker = k in self.markers and exchange.acts[k] == SEND
+            peer = exchange.peer[k] if sends_marker else None
+            if peer and previous_peer.get(who) not in (None, peer):
+                names |= {peer, previous_peer[who]}
+            previous_peer[who] = peer
+        return set(filter(None, names))
+
     # The lines of the mapping
 
     def tables(self) -> Tables:
@@ -394,7 +413,7 @@ class _Snapshots:
             named = {
                 log.cells(path)[k] or ""
                 for k in exchange.rows[SEND]
-                if exchange.peer[k] in exchange.names
+                if exchange.peer[k] in self.processes
             }
             unless = {"unless": {path: sorted(named)}} if named else {}
             peers.insert(0, {"constant": EVERYONE, "when": self.of_markers(SEND), **unless})
