@@ -34,7 +34,7 @@ def test_no_subset_accuses_a_correct_run(seed, tmp_path):
     draw = random.Random(seed)
     run = correct_run(draw)
     names = draw.sample(list(LINES), draw.randrange(1, len(LINES) + 1))
-    has_slots = draw.random() < 0.7 or (run.slot > 0 and "knows" not in names)
+    has_slots = draw.random() < 0.7
     result = analyze(tmp_path, run, templates(names, has_slots), draw)
     assert not [one.summary for check in result.checks for one in check.violations]
 

@@ -32,8 +32,7 @@ def test_no_subset_accuses_a_correct_run(seed, tmp_path):
         if draw.random() < 0.4:
             templates = [template.replace(optional, "") for template in templates]
     lines = Bank(seed, draw.choice(list(MONEY))).lines
-    # A log of nothing but results is taken to list them in full.
-    if draw.random() < 0.4 and names != ("saves", "notes"):
+    if draw.random() < 0.4:
         lines = lines[: -draw.randrange(1, 30)]
     result = analyze(tmp_path, lines, templates, by_process=draw.random() < 0.3)
     assert not [violation.summary for check in result.checks for violation in check.violations]
@@ -71,3 +70,18 @@ def test_a_collector_in_an_earlier_file_does_not_renumber_the_states(tmp_path):
         LINES["sees"],
     ]
     assert analyze(tmp_path, lines, templates, by_process=True).exit_code == 0
+
+
+@pytest.mark.sweep(quick=2, slow=12)
+@pytest.mark.parametrize("lost", range(1, 41))
+def test_a_log_that_ends_while_channels_are_recorded_is_not_accused(lost, tmp_path):
+    lines = Bank(lost % 5).lines[:-lost]
+    assert not analyze(tmp_path, lines, [LINES["saves"], LINES["notes"]]).violations
+
+
+def test_a_short_sum_in_the_last_of_several_reports_is_a_violation(tmp_path):
+    lines = []
+    for snapshot, amount in ((1, 10), (2, 5)):
+        lines += [f"ash saves 190 for {snapshot}", f"elm saves 100 for {snapshot}"]
+        lines.append(f"elm notes {amount} from ash for {snapshot}")
+    assert analyze(tmp_path, lines, [LINES["saves"], LINES["notes"]]).exit_code == 1

@@ -308,9 +308,17 @@ def quorums(paxos: Paxos) -> Finding:
         Why.EVENTS_MISSING, "the promises or acceptances up to that point are not recorded"
     )
     reasons = paxos.incomplete("paxos.accept", "paxos.learn")
-    if paxos.trace.run.is_described:
-        reasons += doubt_quorums(paxos, learned)
-    return every(cases, answers, describe, why, reasons=reasons, rests_on=acceptors.rests_on)
+    shortfalls = doubt_quorums(paxos, learned) if paxos.trace.run.is_described else Finding(0)
+    reasons += shortfalls.reasons
+    return every(
+        cases,
+        answers,
+        describe,
+        why,
+        reasons=reasons,
+        rests_on=acceptors.rests_on,
+        remark=shortfalls.remark,
+    )
 
 
 # 2.5 The implementation

@@ -16,10 +16,17 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.paxos.quorums import pair_up
 from tracekit.checks.paxos.steps import NAME_ACCEPTORS, Paxos, PaxosSteps
+from tracekit.checks.rules.rule import Finding
+
+SILENT_VOTE = "a quorum is one short unless its proposer voted without printing it"
 
 
-def doubt_quorums(paxos: Paxos, learned: PaxosSteps) -> tuple[Statement, ...]:
-    """Reasons for the first proposal and the first learned value that too few lines support."""
+def doubt_quorums(paxos: Paxos, learned: PaxosSteps) -> Finding:
+    """Doubts the first proposal and the first learned value that too few lines support.
+
+    A quorum that lacks only its proposer's own vote gets a remark instead.
+    """
+    needed = _needed(paxos)
     reasons = []
     if paxos.acceptors.count == 1 and not paxos.acceptors.declared:
         sentence = f"the logs show a single acceptor. To confirm or correct that, {NAME_ACCEPTORS}"
@@ -31,21 +38,25 @@ def doubt_quorums(paxos: Paxos, learned: PaxosSteps) -> tuple[Statement, ...]:
     )
     case, step = pair_up(proposals, paxos.promises, "instance", "ballot")
     promisers = _count_voters(paxos, proposals, case, paxos.promises[step])
-    is_short = isin(np.arange(len(proposals)), case) & (promisers < _needed(paxos, paxos.promises))
+    has_promise = isin(np.arange(len(proposals)), case)
+    is_short = has_promise & (promisers < needed)
     for row in np.flatnonzero(is_short)[:1]:
         did = f"used ballot {paxos.ballots.show(proposals.ballot[row])}"
         reasons.append(_describe(paxos, proposals[[row]], did, promisers[row], "promised"))
 
     votes = paxos.accepted_messages + paxos.accepted_states
     if not len(votes) and not len(paxos.of_run.accepted_messages):
-        return tuple(reasons)
+        learned = learned[:0]
     case, step = learned.join(votes, "instance")
     may_match = (votes.value[step] < 0) | (votes.value[step] == learned.value[case])
     voters = _count_voters(paxos, learned, case[may_match], votes[step[may_match]])
-    for row in np.flatnonzero(voters < _needed(paxos, votes))[:1]:
+    for row in np.flatnonzero(voters < needed)[:1]:
         did = f"learned {paxos.value_name(learned.value[row])}"
         reasons.append(_describe(paxos, learned[[row]], did, voters[row], "accepted"))
-    return tuple(reasons)
+
+    lacks_vote = (np.append(promisers[has_promise], voters) < paxos.acceptors.majority).any()
+    remark = SILENT_VOTE if lacks_vote and not reasons else ""
+    return Finding(0, reasons=tuple(reasons), remark=remark)
 
 
 def _count_voters(paxos: Paxos, cases: PaxosSteps, case: Int64, votes: PaxosSteps) -> Int64:
@@ -65,14 +76,16 @@ def _count_voters(paxos: Paxos, cases: PaxosSteps, case: Int64, votes: PaxosStep
     return voters
 
 
-def _needed(paxos: Paxos, votes: PaxosSteps) -> int:
+def _needed(paxos: Paxos) -> int:
     """How many votes of a quorum have a line. A proposer may count its own without printing it."""
     acceptors = paxos.acceptors
     proposed = paxos.begun + paxos.requests
-    is_for_own_ballot = votes.among(proposed, "process", "ballot")
-    if is_for_own_ballot.any() or (paxos.peer == paxos.process)[votes.at].any():
+    # A program that prints a proposer's own vote in one phase is expected to do so in both.
+    all_votes = paxos.promises + paxos.accepted_messages + paxos.accepted_states
+    is_for_own_ballot = all_votes.among(proposed, "process", "ballot")
+    if is_for_own_ballot.any() or (paxos.peer == paxos.process)[all_votes.at].any():
         return acceptors.majority
-    ballots = votes.first("instance", "ballot", "process").per("instance", "ballot")
+    ballots = all_votes.first("instance", "ballot", "process").per("instance", "ballot")
     have_all_voted = np.diff(ballots.bounds).max(initial=0) >= acceptors.count
     proposers = unique(proposed.process[proposed.process >= 0])
     are_outsiders = len(proposers) > 0 and not isin(proposers, acceptors.members).any()

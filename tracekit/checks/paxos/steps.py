@@ -92,13 +92,10 @@ class Acceptors:
         """The assumptions about who the acceptors are."""
         if self.declared or not len(self.members):
             return ()
-        return (
-            Statement(
-                Assumed.MEMBERS,
-                f"acceptors: the {len(self.members)} processes that promise, "
-                "accept or receive such requests (assumed)",
-            ),
-        )
+        who = f"the {len(self.members)} processes that promise, accept or receive"
+        if len(self.members) == 1:
+            who = "the one process that promises, accepts or receives"
+        return (Statement(Assumed.MEMBERS, f"acceptors: {who} such requests (assumed)"),)
 
 
 class Paxos(Timeline):

@@ -487,7 +487,7 @@ class Snapshots(Timeline):
         """The last snapshot, if the log may end before all of its `in-flight` lines.
 
         Only a marker's receipt closes a channel. A log without any messages is taken for the
-        results of finished snapshots.
+        results of finished snapshots, unless it has several and those lines come late.
         """
         none = np.empty(0, np.int64)
         channels = self.notes["channel_recorded"]
@@ -495,15 +495,29 @@ class Snapshots(Timeline):
             return none
         if len(self.notes["marker_received"]) or self.is_reported(channels.at).all():
             return none
-        if not self.kind(Kind.SEND, Kind.RECEIVE).any():
-            return none
 
         states = self.notes["sender_recorded"]
         last = unique(states.snapshot[np.diff(states.sender, append=-1) != 0])
+        if not self.kind(Kind.SEND, Kind.RECEIVE).any():
+            has_earlier = len(unique(states.snapshot)) > 1
+            return last if has_earlier and self._logs_channels_late else none
         if not len(self.computation) or self.computation.stray.any():
             return last
         c = self.channels(last)
         return unique(c.snapshot[self.unreceived_before(c, c.sender_recorded)[0]])
+
+    @property
+    def _logs_channels_late(self) -> bool:
+        """Whether some channel is logged too far below its receiver's state to be part of a report.
+
+        A report needs one line for each other process, and perhaps a heading.
+        """
+        channels = self.notes["channel_recorded"]
+        states = self.notes["receiver_recorded"]
+        channel, state = channels.join(states, "snapshot", "receiver")
+        line = self.numbers("line")
+        distance = line[channels.at[channel]] - line[states.at[state]]
+        return bool((distance > len(self.names)).any())
 
     def has_stalled(self, snapshots: Int64) -> Bool:
         """Which snapshots wait for no marker, in a log that is declared to lack nothing."""

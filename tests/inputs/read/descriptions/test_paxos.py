@@ -109,6 +109,15 @@ def test_a_missing_instance_causes_no_violation():
     assert verdict("a knows tea / b knows jam", LEARN) == VIOLATED
 
 
+def test_slots_that_no_template_marks_cause_no_violation():
+    code, output = analyze("a knows tea in slot 1 / b knows jam in slot 2", LEARN)
+    assert code == UNKNOWN
+    assert "its lines mention slot 1 and 2" in output
+    assert verdict("a knows tea in slot 1 / b knows jam in slot 1", LEARN) == VIOLATED
+    assert verdict("a vows 5 / a vows 4", PROMISE) == UNKNOWN
+    assert verdict("a vows 5 / a vows 4", PROMISE, "* => instance=1") == VIOLATED
+
+
 def test_a_promise_without_an_instance_may_be_for_one():
     log = vow_and_take(5, 4)
     accept = ACCEPT + " instance=7"
@@ -131,7 +140,17 @@ def test_only_a_proposer_that_may_be_an_acceptor_has_a_silent_vote():
     lines = ["{process} opens {ballot} => prepare", PROMISE, ACCEPT, LEARN, ACCEPTORS]
     rest = " opens 1 / a vows 1 / a takes tea under 1 / a knows tea"
     assert verdict("b" + rest, *lines) == HOLDS
+    assert "a quorum is one short unless" in analyze("b" + rest, *lines)[1]
     assert verdict("p" + rest, *lines) == UNKNOWN
+
+
+@pytest.mark.parametrize("start", ["b opens 1", "c vows 1"])
+def test_a_proposer_that_prints_its_promise_has_no_silent_acceptance(start):
+    lines = ["{process} opens {ballot} => prepare?", PROMISE, ACCEPT, LEARN, ACCEPTORS]
+    log = f"{start} / {vow_and_take(1, 1)}"
+    learning = " / a knows tea / b knows tea"
+    assert verdict(log + learning, *lines) == UNKNOWN
+    assert verdict(log + " / b takes tea under 1" + learning, *lines) == HOLDS
 
 
 def test_acceptances_need_no_values():

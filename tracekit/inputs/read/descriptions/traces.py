@@ -70,7 +70,7 @@ def build_run(
     if "raft.term" in description.evidence and not log.scope.is_chunked:
         events = _as_faults_if_of_tester(events)
     if not description.evidence.isdisjoint(("paxos.ballot", "paxos.value")):
-        guesses.made += doubt_instances(events, description, is_chunked=log.scope.is_chunked)
+        guesses.made += doubt_instances(events, description, log)
     events = _on_one_axis(events, translator, guesses)
     if "f" in events.columns and description.has_transactions:
         events = group_statements(events, log, has_begins=description.has("txn-begin"))

@@ -8,27 +8,29 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import numpy as np
+import pyarrow.compute as pc
 
 from tracekit.base.arrays import combine_codes
 from tracekit.base.nobody import NIL_WORDS
 from tracekit.base.statements import Assumed
+from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.vocabulary.paxos import VERBS
 
 INSTANCE = "paxos.instance"
+NUMBERED_SLOT = (
+    r"(?i)(?P<word>slot|instance|decree|index)(?:_?(?:id|no|num))?\W{0,3}(?P<number>\d+)"
+)
 
 
-def doubt_instances(
-    events: Events, description: Description, *, is_chunked: bool
-) -> Iterator[Guess]:
+def doubt_instances(events: Events, description: Description, log: Log) -> Iterator[Guess]:
     """Yields a guess if lines may be about different instances, or about no decision at all."""
     learned = events.column("paxos.value").only(events.column("name").among(("paxos.learn",)))
-    for word in sorted(word for word in learned.labels if word.strip("<>").lower() in NIL_WORDS)[
-        :1
-    ]:
-        yield _doubt_nil(word)
+    nil_words = [word for word in learned.labels if word.strip("<>").lower() in NIL_WORDS]
+    if nil_words:
+        yield _doubt_nil(min(nil_words))
 
     lacking = {
         clause.name
@@ -44,8 +46,10 @@ def doubt_instances(
         return
 
     evidence = _find_sign_of_several(events)
-    if is_chunked and lacking:  # The sign may be spread over several chunks.
-        evidence = "no line gives an `instance`"
+    # Only values can show a sign, and it may be spread over several chunks.
+    can_tell = events.column("paxos.value").present.any() and not log.scope.is_chunked
+    if lacking and not evidence:
+        evidence = _find_unread_slots(events, log) if can_tell else "no line gives an `instance`"
     if evidence:
         declare = "add --line '* => instance=1'"
         yield _guess("the run decides a single value", declare, "it has several slots", evidence)
@@ -76,6 +80,16 @@ def _find_sign_of_several(events: Events) -> str:
         if _count_values(events, name) > 2 or _count_values(events, name, "paxos.ballot") > 1:
             return "a process proposes or accepts several values"
     return ""
+
+
+def _find_unread_slots(events: Events, log: Log) -> str:
+    """Quotes two slots that the run's lines name, or returns an empty string."""
+    lines = log.texts[int(events.rows[0]) : int(events.rows[-1]) + 1]
+    mentions = pc.extract_regex(lines, NUMBERED_SLOT).drop_null()
+    numbers = mentions.field("number").unique()
+    if len(numbers) < 2:
+        return ""
+    return f"its lines mention {mentions.field('word')[0]} {numbers[0]} and {numbers[1]}"
 
 
 def _count_values(events: Events, name: str, *per: str) -> int:
