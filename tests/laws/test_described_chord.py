@@ -51,3 +51,12 @@ def test_placement_agrees_with_brute_force(seed, tmp_path):
     run = Chord(seed, "keeps-keys")
     (check,) = analyze(tmp_path, run, check=["dht.placement"], **DECLARED).required
     assert check.violations_total == run.count_misplaced()
+
+
+@pytest.mark.sweep(slow=6)
+@pytest.mark.parametrize("seed", range(60))
+def test_a_missing_log_accuses_nobody(seed, tmp_path):
+    run = Chord(seed, by_name=seed % 3 == 0, timed=seed % 5 > 0)
+    missing, _ = random.Random(seed).choice(run.lines)
+    run.lines = [(host, text) for host, text in run.lines if host != missing]
+    assert not analyze(tmp_path, run, by_host=True, settle=1).violations

@@ -58,3 +58,12 @@ def test_a_run_that_shows_a_bug_never_passes(seed, tmp_path):
     run = next(run for run in runs if run.bites)
     lines = templates(LINES.keys() - {"hears"}, has_slots=draw.random() < 0.5)
     assert analyze(tmp_path, run, sorted(lines), draw, needs_order=True).exit_code in (1, 3)
+
+
+@pytest.mark.sweep(slow=6)
+@pytest.mark.parametrize("seed", range(60))
+def test_a_missing_log_accuses_nobody(seed, tmp_path):
+    run = correct_run(random.Random(seed))
+    path = tmp_path / "run.log"
+    path.write_text("".join(f"{line}\n" for line in run.lines if not line.startswith("n9 ")))
+    assert not tracekit.analyze(path, lines=templates(LINES, has_slots=True)).violations

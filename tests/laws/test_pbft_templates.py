@@ -86,3 +86,14 @@ def test_parts_agree_with_the_whole(bug, omitted, tmp_path):
     trace = tracekit.read_trace(path, lines=templates(LINES, omitted.__eq__))
     trace = trace.declaring(not omitted, None)
     assert not [str(pair) for pair in compare(trace, 100) if pair.outcome == "wrong"]
+
+
+@pytest.mark.sweep(slow=6)
+@pytest.mark.parametrize("seed", range(60))
+def test_a_missing_log_accuses_nobody(seed, tmp_path):
+    draw = Random(seed)
+    cluster = correct_cluster(draw)
+    missing = draw.choice(cluster.lines)[:3]
+    cluster.lines = [line for line in cluster.lines if not line.startswith(missing)]
+    lines = templates(LINES, lambda field: draw.random() < 0.2)
+    assert not accusations(tracekit.analyze(write(tmp_path, cluster, draw), lines=lines))

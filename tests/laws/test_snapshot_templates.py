@@ -85,3 +85,11 @@ def test_a_short_sum_in_the_last_of_several_reports_is_a_violation(tmp_path):
         lines += [f"ash saves 190 for {snapshot}", f"elm saves 100 for {snapshot}"]
         lines.append(f"elm notes {amount} from ash for {snapshot}")
     assert analyze(tmp_path, lines, [LINES["saves"], LINES["notes"]]).exit_code == 1
+
+
+@pytest.mark.sweep(slow=6)
+@pytest.mark.parametrize("seed", range(60))
+def test_a_missing_log_accuses_nobody(seed, tmp_path):
+    lines = [line for line in Bank(seed).lines if not line.startswith(NAMES[seed % 3])]
+    templates = [LINES[name] for name in SUBSETS[-seed - 1]]
+    assert not analyze(tmp_path, lines, templates).violations
