@@ -27,10 +27,14 @@ LOOK = """async (id, drawn) => {
   const canvas = article.querySelector(".lanes canvas");
   const pen = canvas.getContext("2d");
   const { fillText } = pen;
+  const parts = new Set(); // of a sum, which have a sign in place of a number
   pen.fillText = (text, x, y) => {
     const box = canvas.getBoundingClientRect();
     const circle = new DOMRect(box.x + x - 9, box.y + pen.getTransform().f + y - 13, 18, 18);
-    if (pen.textAlign === "center" && isInSight(canvas, circle)) numbers.push(text);
+    if (pen.textAlign === "center" && isInSight(canvas, circle)) {
+      if (text === "+") parts.add(`${x},${y}`);
+      else numbers.push(text);
+    }
     fillText.call(pen, text, x, y);
   };
   canvas.dispatchEvent(new Event("pointerleave")); // paints again, and changes nothing
@@ -39,6 +43,7 @@ LOOK = """async (id, drawn) => {
 
   return JSON.stringify({
     numbers: numbers.map(Number),
+    parts: parts.size,
     sentence: isWhole(article.querySelector("h2")),
     steps: [...article.querySelectorAll(".story li")].map((item) => ({
       is_whole: isWhole(item),
@@ -69,7 +74,7 @@ def find_flaws(seen):
         yield f"the picture gets {share:.0%} of the window"
 
     events = sum(step["has_event"] for step in seen["steps"])
-    if len(set(seen["numbers"])) < min(events, MAX_STEPS):
+    if len(set(seen["numbers"])) + seen["parts"] < min(events, MAX_STEPS):
         yield f"the picture shows only {sorted(set(seen['numbers']))} of {events} steps"
     for number, step in enumerate(seen["steps"], 1):
         if step["is_culprit"] and number not in seen["numbers"]:
