@@ -152,7 +152,11 @@ class Analyst:
         """
         self._files = files
         try:
-            inputs = None if more else self._try_as_large_prose(files, config, read)
+            inputs = None
+            if config.has_ids and not more.get("loaded"):
+                inputs = self._read_with_ids(files, config, read)
+            elif not more:
+                inputs = self._try_as_large_prose(files, config, read)
             inputs = inputs or self._read(files, config, read, **more)
         except TracekitError as error:
             self._quote_logs(error, files.paths)
@@ -162,6 +166,12 @@ class Analyst:
                 break
         self._unused = inputs.unused
         return inputs
+
+    def _read_with_ids(self, files: Files, config: Config, read: Reader) -> Inputs:
+        from tracekit.analysis.ids.reading import read_with_ids
+
+        read_whole = partial(read_runs, read=read, allows_unused=True)
+        return read_with_ids(files, config, self._room, read_whole, partial(self._read, read=read))
 
     def _try_as_large_prose(self, files: Files, config: Config, read: Reader) -> Inputs | None:
         """Returns the sample of one large log, if its parts show that its draft decides nothing."""
@@ -271,7 +281,7 @@ class Analyst:
         is_stopped: Callable[[], bool],
     ) -> Iterator[tuple[Sequence[str], RunResult | TracekitError]]:
         results = self._check_each(runs, config, command, progress, is_stopped)
-        if len(runs) < 2:
+        if len(runs) < 2 or config.has_ids:
             yield from results
             return
         from tracekit.analysis.continuations import Continuations, series_of_runs
@@ -316,7 +326,11 @@ class Analyst:
         progress: whole.Progress | None,
         is_stopped: Callable[[], bool],
     ) -> Iterator[tuple[Sequence[str], RunResult | TracekitError]]:
-        spread = self._large.spread(runs, config) if "_large" in vars(self) else {}
+        spread = (
+            self._large.spread(runs, config)
+            if "_large" in vars(self) and not config.has_ids
+            else {}
+        )
         traces = list(runs)
         settings = [config.settings(*paths) for paths in runs.values()]
 
@@ -374,7 +388,9 @@ class Analyst:
             or any(len(trace) >= MIN_SPLIT for trace in traces)
         ):
             return False
-        return not any(own.monitor or names_file(str(own.model or "")) for own in settings)
+        return not any(
+            own.per or own.monitor or names_file(str(own.model or "")) for own in settings
+        )
 
     def check(
         self, trace: Trace, settings: Settings, options: Options, progress: whole.Progress | None
@@ -393,6 +409,11 @@ class Analyst:
     def _check(
         self, trace: Trace, settings: Settings, options: Options, progress: whole.Progress | None
     ) -> RunResult:
+        if settings.per or settings.rule:
+            result = check_whole(Execution(trace, options), settings, progress)
+            if result.ids and not self.for_report:
+                result = replace(result, ids=replace(result.ids, stories=None))
+            return result
         if trace in self._undecided:
             return _quoted(self._undecided[trace], trace)
         if "_large" in vars(self) and self._large.stands_for_run(trace):
@@ -425,6 +446,18 @@ def check_whole(
     execution: Execution, settings: Settings, progress: whole.Progress | None
 ) -> RunResult:
     """Checks a run as a whole. The result keeps the execution."""
+    if settings.per or settings.rule:
+        from tracekit.analysis.ids.check import with_ids
+
+        # A run of plain logs has no events yet, and its ids take the place of a summary.
+        others = (
+            execution
+            if len(execution.trace)
+            else Execution(replace(execution.trace, files=()), execution.options)
+        )
+        result = check_whole(others, replace(settings, per=(), rule=()), progress)
+        return with_ids(replace(result, execution=execution), settings, progress)
+
     result = whole.analyze(
         execution,
         check=settings.check,

@@ -27,7 +27,7 @@ from tracekit.inputs.settings import Settings
 from tracekit.registry import check_names, monitor_checks, select_checks
 from tracekit.trace.run import Run
 
-LISTS = (*REQUIREMENTS, "from", "line")
+LISTS = (*REQUIREMENTS, "from", "line", "per")
 FLAGS = ("all", "complete", "join")
 DURATIONS = ("budget", "settle", "skew")
 KEYS = (
@@ -138,6 +138,13 @@ def validate_settings(settings: Settings) -> None:
 
         for expression in expressions:
             parse(expression)
+    if settings.per or settings.rule:
+        from tracekit.analysis.ids.per import parse_per
+        from tracekit.analysis.ids.rules import name_rules
+
+        name_rules(settings.rule)
+        for per in settings.per:
+            parse_per(per)
 
 
 @dataclass

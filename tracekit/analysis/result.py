@@ -22,6 +22,7 @@ from tracekit.trace.runner_tests import RunnerTest
 from tracekit.trace.skip_codes import count_by_code, skip_code
 
 if TYPE_CHECKING:
+    from tracekit.analysis.ids.model import IdSummary
     from tracekit.analysis.summary.model import LogSummary
 
 EXIT_CODES: Mapping[Verdict, int] = {
@@ -131,6 +132,8 @@ class RunResult:
     """What the logs say, if the run could not be judged or ended badly."""
     asked: frozenset[str] = field(default=frozenset(), kw_only=True, compare=False)
     """The required checks that the user chose, rather than the input."""
+    ids: IdSummary | None = field(default=None, kw_only=True)
+    """The ids that ``--per`` found, in groups by their steps. None without that option."""
 
     @property
     def rule_counts(self) -> tuple[RuleCount, ...]:
@@ -224,5 +227,6 @@ class RunResult:
             },
             "stall": self.stall and self.stall.to_json(),
             "outages": [outage.to_json() for outage in self.outages],
+            **({"ids": self.ids.to_json()} if self.ids else {}),
             "checks": [c.to_json() for c in self.checks],
         }

@@ -96,7 +96,7 @@ def unchecked(trace: Trace) -> RunResult:
     """The result of a run left out because of Ctrl-C: unknown, so it is never taken for a pass."""
     why = Statement(Why.INTERRUPTED, "interrupted before this run was checked")
     return RunResult(
-        _summarize(trace, ""),
+        summarize(trace, ""),
         (CheckResult(reasons=(why,), check=NOT_CHECKED, required=True),),
         (),
         tool=TOOL,
@@ -130,7 +130,7 @@ def conclude(
         from tracekit.analysis.outcomes import note_outcomes
 
         accounts = note_outcomes(accounts, execution.trace)
-    summary = _summarize(execution.trace, digest)
+    summary = summarize(execution.trace, digest)
     return RunResult(
         trace=amend(summary, accounts=accounts),
         checks=tuple(amend(result, rests_on=frozen(result.rests_on)) for result in results),
@@ -325,7 +325,8 @@ def _unusable_columns(candidate: Check, execution: Execution) -> tuple[str, ...]
     )
 
 
-def _summarize(trace: Trace, digest: str) -> TraceSummary:
+def summarize(trace: Trace, digest: str) -> TraceSummary:
+    """Returns what a result says about its trace."""
     first = tuple(
         {"place": s.place, "reason": s.reason, "text": s.text, "field": s.field}
         for s in trace.set_aside.first

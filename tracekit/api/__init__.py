@@ -42,6 +42,8 @@ KEYWORDS = {
     "--from": "format=",
     "--line": "lines=",
     "--model": "model=",
+    "--per": "per=",
+    "--rule": "rules=",
     "--max-memory": "max_memory=",
     "--engine": "engine=",
     "--horizon": "horizon=",
@@ -70,6 +72,9 @@ class Settings(TypedDict, total=False):
     never: Names
     inevitable: Names
     monitors: MonitorSource | Sequence[MonitorSource]
+    per: Names
+    rules: Names
+    rule: Names
     format: Names
     lines: Lines | None
     causality: Causality
@@ -113,6 +118,8 @@ def analyze(source: Source | Execution | None = None, **settings: Any) -> Result
         ordering.
     monitors: your own rules and specifications, or the files that define them
         (docs/guides/monitors.md).
+    per: where the id of each order or job is, like ``--per``: ``"order_id"``, ``"queued {id} as"``.
+    rules, rule: what each id must obey, like ``--rule``: ``"charged at most once"``.
     format: a format's name, a mapping's path or ``"reader.py:events"``, like ``--from``. Default:
         detected.
     lines: what the lines of a log mean, like ``--line``:
@@ -276,6 +283,8 @@ def settings_of(keywords: Settings) -> RunSettings:
         never=names(keywords.get("never")),
         inevitable=names(keywords.get("inevitable")),
         monitor=tuple(monitors),
+        per=names(keywords.get("per")),
+        rule=names(keywords.get("rules")) + names(keywords.get("rule")),
         from_=with_lines(
             parse_choices(names(keywords.get("format"))), as_lines(keywords.get("lines"))
         ),

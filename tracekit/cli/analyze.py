@@ -44,6 +44,8 @@ GROUPS = {
         "--never",
         "--inevitable",
         "--monitor",
+        "--per",
+        "--rule",
         "--budget",
     ),
     "Reading the files": ("--line", "--from", "--join", "--order", "--repeats"),
@@ -77,6 +79,8 @@ BRIEF = Brief(
         "--check": "Require checks, such as 'raft.*' or progress.",
         "--expect": "Require a consistency model or an isolation level.",
         "--model": "Check operations against this model, such as kv.",
+        "--per": "Follow each order or job by its id.",
+        "--rule": "Require of each id: 'charged at most once'.",
         **BRIEF_READING,
         "--report": "Also write an interactive HTML report.",
         "--format": "Choose the output format, such as json or junit.",
@@ -100,6 +104,7 @@ Examples:
   tracekit analyze run.parquet
   tracekit analyze run.parquet --report report.html
   tracekit analyze logs/ --line '{process} leads term {term} => leader'
+  tracekit analyze logs/ --per order_id --rule 'charged at most once'
   tracekit analyze history.log --model cas-register
   tracekit analyze run.parquet --check 'raft.*' --format json
   tracekit analyze history.edn --expect causal
@@ -163,6 +168,26 @@ Exit codes:
         "See `tracekit explain monitors`."
     ),
     shell_complete=offer(files=True),
+)
+@click.option(
+    "--per",
+    multiple=True,
+    metavar="KEY|TEMPLATE",
+    help=(
+        "Follow each order or job through all logs, and group the ids by their steps. "
+        "Give a record's key, a span's attribute, or a template such as 'queued {id} as'. "
+        "Repeat the option for another id of the same thing. See `tracekit explain ids`."
+    ),
+)
+@click.option(
+    "--rule",
+    multiple=True,
+    metavar="RULE",
+    help=(
+        "Require a rule of each id of --per: 'A at most once', 'A followed by B' (optionally "
+        "'within 30s'), 'B only after A', 'never both A and B' or 'never A'. "
+        "A and B are words of your lines. May be repeated."
+    ),
 )
 @line_option
 @from_option
@@ -428,6 +453,10 @@ def command(
             "--separate": settings["join"] is False,
         }
         logs = log_names(traces, unusable)
+        if config.settings(*logs).per or config.settings(*logs).rule:
+            summary = "--per and --rule cannot be used with --follow"
+            advice = "leave out --follow; logs that are still growing can be checked as they are"
+            raise TracekitError("TK346", summary, help=advice)
         delivery.validate(logs, config, state=state)
         avoid_pandas_import()
         return check_followed(logs, config, Resources(max_memory, horizon=horizon), state, delivery)

@@ -16,7 +16,7 @@ from tracekit.inputs.find.paths import matches, matches_a_file
 from tracekit.inputs.settings import Settings, overlay
 from tracekit.trace.run import PROGRESS
 
-REQUIREMENTS = ("check", "never", "inevitable", "monitor")
+REQUIREMENTS = ("check", "never", "inevitable", "monitor", "rule")
 READING = ("from", "line", "lines")
 """These keys are one setting, so whatever overrides one of them overrides all."""
 
@@ -49,6 +49,12 @@ class Config:
         """
         values = self._merge(files, lambda section: section.values)
         return Settings(**values | dict(self.given) | _combine_checks(values, self.given))
+
+    @property
+    def has_ids(self) -> bool:
+        """Whether ``--per`` or ``--rule`` is set for any file."""
+        tables = (self.given, *(section.values for section in self.sections))
+        return any(table.get("per") or table.get("rule") for table in tables)
 
     def describe(self, *files: str) -> tuple[str, ...]:
         """What the file sets for a run, worded as one of its assumptions.

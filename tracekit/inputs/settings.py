@@ -52,6 +52,8 @@ class Settings:
     assume: Mapping[str, Any] = field(default_factory=dict)
     repeats: str | None = None
     order: str | None = None
+    per: tuple[str, ...] = ()
+    rule: tuple[str, ...] = ()
 
     @property
     def options(self) -> Options:

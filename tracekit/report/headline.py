@@ -47,6 +47,8 @@ def verdict_line(result: RunResult, *, with_sizes: bool = False) -> str:
 
     with_sizes: also say how much was examined.
     """
+    if result.ids and not result.required:
+        return "nothing was checked; add a rule, as in --rule 'STEP at most once'"
     if result.verdict is not Verdict.HOLDS:
         return tally(result.required)
     held = name_held(result, with_sizes=with_sizes)
@@ -175,7 +177,7 @@ def what_holds(
             own = [_name_model(checks[name]) for name in members]
         elif (
             len(members) == 1
-            or family in BACKGROUND
+            or family in (*BACKGROUND, "rule")
             or (family == "monitor" and len(members) <= NAMED_MONITORS)
         ):
             own = [_name_check(checks[name]) for name in members]
@@ -215,6 +217,8 @@ def checked_part(check: CheckResult) -> CheckedPart | None:
 
 
 def _name_check(check: CheckResult) -> str:
+    if _family(check.check) == "rule":
+        return str(check.facts["rule"])
     part = checked_part(check)
     return part.name if part else CHECK_NAMES.get(check.check, check.check)
 

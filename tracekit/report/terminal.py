@@ -202,6 +202,7 @@ def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: boo
     blocks = [
         _head(result, style, width, verbose),
         *_finding_blocks(result, style, width, verbose, brief),
+        _ids_block(result, width, verbose),
     ]
     requests = _waterfalls(result, width, style)
     assumptions = assumptions_block(result, verbose, width)
@@ -244,6 +245,15 @@ def _finding_blocks(
         _outage_block(result, style, width, is_aside),
     ]
     return [*blocks, "\n".join(filter(None, progress))]
+
+
+def _ids_block(result: RunResult, width: int, verbose: bool) -> str:
+    if result.ids is None:
+        return ""
+    from tracekit.report.ids import groups_block
+
+    matches = labelled_block("STEPS", result.ids.matches, width)
+    return f"{groups_block(result.ids, width, verbose)}\n{matches}".rstrip()
 
 
 def _unknown_blocks(checks: Sequence[CheckResult], style: Style, width: int) -> list[str]:
@@ -505,6 +515,8 @@ def _brief_violated_block(
     )
     for violation in check.violations[:1]:
         sentence = sentences(violation.summary)[0]
+        if check.check.startswith("rule."):
+            sentence = violation.summary  # The rest names the other ids.
         sentence += _explain_labels(sentence, violation, above)
         lines += [f"  {line}" for line in wrapped(clean(sentence), width - 2)]
     return "\n".join(lines)

@@ -7,6 +7,7 @@
     shapes.py     its words
     levels.py     its level
     records.py    its keys, if it is JSON or logfmt
+    known_words.py  where any of many words occur
     stacks.py     the line that a stack trace belongs to
 
 Start with `table.py`.

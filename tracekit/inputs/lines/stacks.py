@@ -75,3 +75,18 @@ def find_causes(lines: pa.Array, heads: Int64) -> Int64:
     causes = np.full(len(heads), -1)
     causes[heads[below[is_cause]]] = below[is_cause]
     return causes
+
+
+def find_frames(lines: pa.Array, heads: Int64) -> Bool:
+    """Returns which lines of stack traces show the program's code, and not what happened."""
+    below = np.flatnonzero(heads != np.arange(len(heads)))
+    stacks = lines.take(below)
+    is_code = matching(stacks, _IN_STACK) & ~matching(stacks, r"^\s*Caused by: ")
+    is_code[:-1] |= matching(stacks, _GO_FRAME)[1:]
+
+    # Python indents the source lines below the name of their file.
+    is_indented = matching(stacks, r"^\s{4}") & (np.diff(below, prepend=0) == 1)
+    above = np.maximum.accumulate(np.where(is_indented, 0, np.arange(len(below))))
+    is_frame = np.zeros(len(lines), np.bool_)
+    is_frame[below] = is_code | matching(stacks, r'^\s+File "')[above]
+    return is_frame

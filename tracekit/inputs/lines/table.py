@@ -12,7 +12,7 @@ program. A line and the stack trace below it are one *entry*, whose first line i
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import cached_property
 
@@ -25,7 +25,15 @@ from tracekit.inputs.lines.levels import read_levels
 from tracekit.inputs.lines.records import message_first, read_records
 from tracekit.inputs.lines.shapes import find_shapes
 from tracekit.inputs.lines.stacks import find_heads
-from tracekit.inputs.lines.times import LineTimes, read_times, without_time
+from tracekit.inputs.lines.times import (
+    FIRST_REAL_DATE,
+    NEVER,
+    LineTimes,
+    in_order,
+    read_times,
+    without_time,
+)
+from tracekit.inputs.parse.times.rollovers import DAY, nearest_multiple
 from tracekit.inputs.parse.values import Values
 from tracekit.trace.columns import matching
 
@@ -119,3 +127,21 @@ class LineTable:
     def place(self, at: int) -> str:
         """Returns the ``file:line`` of a position. See `Text.oldest_first` for the sign."""
         return f"{self.file}:{abs(self.numbers[at])}"
+
+
+def on_one_clock(tables: Sequence[LineTable]) -> list[Int64]:
+    """Returns times that order the lines of several logs. A log without any gets `NEVER`."""
+    # Logs may be in different zones, or name their one zone in some lines only. The reading in
+    # which their ends lie closer together is the right one.
+    readings = [
+        [in_order(table.times.comparable * table.is_head) for table in tables],
+        [in_order(table.times.local * table.is_head) for table in tables],
+    ]
+    times = min(readings, key=lambda logs: np.ptp([own[-1] for own in logs if own[-1]] or [0]))
+    end = max(int(own[-1]) for own in times)
+    aligned = []
+    for own in times:
+        lacks_year = own[-1] < FIRST_REAL_DATE
+        shift = nearest_multiple(end - int(own[-1]), DAY) if lacks_year else 0
+        aligned.append(own + shift if own[-1] else own + NEVER)
+    return aligned

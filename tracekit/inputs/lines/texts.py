@@ -134,7 +134,12 @@ class Text:
 
     def whole(self) -> LineTable:
         """Returns all lines."""
-        return self.select(lambda numbers: np.ones(len(numbers), np.bool_))
+        numbers = [np.empty(0, np.int64)]
+        texts = [pa.array([], pa.large_string())]
+        for more_numbers, more_texts in self.read():
+            numbers.append(more_numbers)
+            texts.append(more_texts.cast(pa.large_string()))
+        return self.table(np.concatenate(numbers), pa.concat_arrays(texts))
 
     def oldest_first(self) -> Text:
         """Turns a log around if its times fall. Its numbers are negated, so they still ascend."""
@@ -151,11 +156,16 @@ def is_near(numbers: Int64, around: int) -> Bool:
     return is_kept
 
 
-def open_texts(path: Path, name: str, length: int = 0) -> dict[str, Text]:
-    """The log in a file, or that of each container in it, by name."""
+def open_texts(
+    path: Path, name: str, length: int = 0, *, is_whole: bool = False
+) -> dict[str, Text]:
+    """The log in a file, or that of each container in it, by name.
+
+    is_whole: the caller holds all lines at once anyway, so even a large file is unwrapped.
+    """
     texts = {name: Text.of_file(path, name, length)}
     with suppress(TracekitError, OSError):
-        if is_wrapped(head_of(path)) and size_of(path)[0] <= MAX_UNWRAPPED:
+        if is_wrapped(head_of(path)) and (is_whole or size_of(path)[0] <= MAX_UNWRAPPED):
             texts = _unwrap(path, name)
     is_newest_first = cache(partial(_is_newest_first, path))
     return {log: replace(text, is_newest_first=is_newest_first) for log, text in texts.items()}

@@ -19,6 +19,8 @@ from tracekit.trace.columns import matching, numbers_of
 NO_DATE = int(np.datetime64("2001-01-01", "ns").astype(np.int64))
 """A time of day alone is put on this day. A date without a year is put in the year before."""
 FIRST_REAL_DATE = NO_DATE + 365 * DAY
+NEVER = 2**62
+"""Sorts a log without times behind all others."""
 SAMPLE = 200
 HEADER = 80
 """A line's own timestamp starts within this many characters. A later one is part of the message."""

@@ -20,10 +20,8 @@ from tracekit.base.words import shorten
 from tracekit.inputs.find.paths import relative
 from tracekit.inputs.lines.files import open_logs
 from tracekit.inputs.lines.levels import Level
-from tracekit.inputs.lines.table import LineTable
+from tracekit.inputs.lines.table import LineTable, on_one_clock
 from tracekit.inputs.lines.texts import Text
-from tracekit.inputs.lines.times import FIRST_REAL_DATE, in_order
-from tracekit.inputs.parse.times.rollovers import DAY, nearest_multiple
 from tracekit.report.html.lines import MAX_LINE_LENGTH
 from tracekit.report.html.log_summary import list_sections
 from tracekit.report.html.page import load_template, write_assets
@@ -36,7 +34,6 @@ MARKUP = 70
 BLOCK = 200
 """The browser lays out only the blocks of this many lines that are in view."""
 COLORS = 6
-NEVER = 2**62
 
 
 class Line(NamedTuple):
@@ -128,22 +125,5 @@ def _merge(tables: dict[str, LineTable]) -> Iterator[Line]:
             style = f"c{color % COLORS} {Level(levels[at]).name.lower()}"
             text = shorten(text.expandtabs(4), MAX_LINE_LENGTH)
             lines.append(Line(table.place(at), f"{label}:{abs(table.numbers[at])}", style, text))
-    times = _on_one_clock(list(tables.values()))
+    times = [np.maximum.accumulate(own) for own in on_one_clock(list(tables.values()))]
     return (lines[at] for at in order_by(np.concatenate(times)).tolist())
-
-
-def _on_one_clock(tables: Sequence[LineTable]) -> list[Int64]:
-    # Logs may be in different zones, or name their one zone in some lines only. The reading in
-    # which their ends lie closer together is the right one.
-    readings = [
-        [in_order(table.times.comparable * table.is_head) for table in tables],
-        [in_order(table.times.local * table.is_head) for table in tables],
-    ]
-    times = min(readings, key=lambda logs: np.ptp([own[-1] for own in logs if own[-1]] or [0]))
-    end = max(int(own[-1]) for own in times)
-    aligned = []
-    for own in times:
-        lacks_year = own[-1] < FIRST_REAL_DATE
-        shift = nearest_multiple(end - int(own[-1]), DAY) if lacks_year else 0
-        aligned.append(np.maximum.accumulate(own) + shift if own[-1] else own + NEVER)
-    return aligned

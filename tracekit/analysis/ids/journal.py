@@ -1,0 +1,152 @@
+"""The lines and spans of a run as columns, sorted by time. A *row* is an index into them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cached_property
+
+import numpy as np
+import pyarrow as pa
+
+from tracekit.base.arrays import Bool, Int64, inverse_permutation
+from tracekit.base.immutable import immutable
+from tracekit.inputs.lines.files import as_quoted
+from tracekit.inputs.lines.table import LineTable
+from tracekit.inputs.lines.times import NEVER
+
+LOGGING_DELAY_NS = 25_000_000
+"""A program may log a step this long after it has taken it, as a producer does after a send."""
+
+
+@immutable
+class Log:
+    """What one service or instance wrote into one file, in the order of writing.
+
+    Attributes
+    ----------
+    writer: the name of the service.
+    table: the lines, or the names of the spans. Steps are looked for in these.
+    texts: the same with any keys and attributes. Ids are looked for in these.
+    times: on the run's clock, or `NEVER` if the log has none.
+    parents: for each line, the position of its entry's head or of its parent span; or its own.
+    events: each line's row in the trace, or -1.
+    end_ns: up to this time, nothing more can have been logged.
+    is_torn: whether the last line lacks its line feed.
+    """
+
+    writer: str
+    table: LineTable
+    texts: pa.Array
+    times: Int64
+    parents: Int64
+    events: Int64
+    end_ns: int
+    is_torn: bool = False
+
+    @cached_property
+    def is_in_order(self) -> bool:
+        """Whether the order of the lines is that of the steps. Merged logs have lost it."""
+        return is_in_order(self.times)
+
+    @cached_property
+    def resolution_ns(self) -> int:
+        """The unit of the times."""
+        return next(10**power for power in range(9, -1, -1) if not (self.times % 10**power).any())
+
+
+def is_in_order(times: Int64) -> bool:
+    """Whether some times fall by no more than threads that share a log make them."""
+    return bool((np.maximum.accumulate(times) - times <= LOGGING_DELAY_NS).all())
+
+
+@immutable
+class Journal:
+    """Several logs as one table.
+
+    Attributes
+    ----------
+    log, position: where each row comes from.
+    messages: the texts of `Log.table`.
+    texts, times, parents, events: see `Log`. Parents are rows.
+    """
+
+    logs: Sequence[Log]
+    log: Int64
+    position: Int64
+    messages: pa.Array
+    texts: pa.Array
+    times: Int64
+    parents: Int64
+    events: Int64
+
+    @classmethod
+    def merge(cls, logs: Sequence[Log]) -> Journal:
+        """Merges logs by time. Each one that is in order keeps its order."""
+        sizes = np.array([len(log.table) for log in logs], np.int64)
+        times = _join(
+            [np.maximum.accumulate(log.times) if log.is_in_order else log.times for log in logs]
+        )
+        order = np.argsort(times, kind="stable")
+        log = np.repeat(np.arange(len(logs)), sizes)[order]
+        start = (np.cumsum(sizes) - sizes)[log]
+
+        messages = texts = _join_texts([log.table.texts for log in logs]).take(order)
+        if any(log.texts is not log.table.texts for log in logs):
+            texts = _join_texts([log.texts for log in logs]).take(order)
+        parents = inverse_permutation(order)[_join([log.parents for log in logs])[order] + start]
+        events = _join([log.events for log in logs])[order]
+        return cls(logs, log, order - start, messages, texts, times[order], parents, events)
+
+    def __len__(self) -> int:
+        return len(self.log)
+
+    @cached_property
+    def writers(self) -> list[str]:
+        """The names of the services. The files of a rotated log have one writer."""
+        return list(dict.fromkeys(log.writer for log in self.logs))
+
+    @cached_property
+    def writer(self) -> Int64:
+        """For each row, an index into `writers`."""
+        codes = {name: code for code, name in enumerate(self.writers)}
+        return self.spread([codes[log.writer] for log in self.logs])
+
+    @cached_property
+    def is_timed(self) -> Bool:
+        """Which rows have a time."""
+        is_timed: Bool = self.times != NEVER
+        return is_timed
+
+    @cached_property
+    def is_continuation(self) -> Bool:
+        """Which rows continue a line above them, as the exception of a stack trace does."""
+        continues: Bool = (self.parents != np.arange(len(self))) & (self.events < 0)
+        return continues
+
+    @cached_property
+    def numbers(self) -> Int64:
+        """The number of each row's line in its file."""
+        starts = np.cumsum([0, *(len(log.table) for log in self.logs)])
+        numbers = np.abs(_join([log.table.numbers for log in self.logs]))
+        return numbers.take(starts[self.log] + self.position)
+
+    def spread(self, by_log: Sequence[int]) -> Int64:
+        """Returns, for each row, the value of its log."""
+        return np.array(by_log, np.int64)[self.log]
+
+    def place(self, row: int) -> str:
+        """Returns a row's ``file:line``, or only the file if that has no lines."""
+        table = self.logs[self.log[row]].table
+        return table.place(self.position[row]) if self.numbers[row] else table.file
+
+    def quote(self, row: int) -> str:
+        """Returns a row's text without its timestamp."""
+        return as_quoted(self.logs[self.log[row]].table.message(self.position[row]))
+
+
+def _join(columns: Sequence[Int64]) -> Int64:
+    return np.concatenate([np.empty(0, np.int64), *columns])
+
+
+def _join_texts(columns: Sequence[pa.Array]) -> pa.Array:
+    return pa.concat_arrays([pa.array([], pa.large_string()), *columns])

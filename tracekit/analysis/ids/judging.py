@@ -1,0 +1,233 @@
+"""Decides a rule for all ids at once.
+
+Each form first finds the lines at which the rule seems broken. Then each *doubt* takes away those
+that the logs do not prove. What is left is violated, and what was taken away is UNKNOWN.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.analysis.ids.findings import Findings
+from tracekit.analysis.ids.order import Order
+from tracekit.analysis.ids.owners import Mentions
+from tracekit.analysis.ids.rules import Form, Rule
+from tracekit.analysis.ids.steps import StepLines
+from tracekit.analysis.ids.stories import Stories
+from tracekit.base.arrays import Bool, isin, order_by
+from tracekit.base.statements import Statement, Why
+from tracekit.base.words import count, shorten_within
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.settings import Settings
+from tracekit.results import CheckResult
+
+MILLISECOND = 10**6
+MAX_QUOTED = 120
+COMPLETE = "--complete, if the logs have every line of the run"
+ANOTHER_PER = (
+    "another --per that finds an id in such lines, or a longer phrase that leaves them out"
+)
+
+
+class Doubt(NamedTuple):
+    """Why some of the lines at which a rule seems broken prove nothing, and what would help."""
+
+    applies: Bool
+    why: Statement
+    advice: str
+
+
+class Judge:
+    """Decides one rule.
+
+    gap: why the recording is known to lack something, or None.
+    """
+
+    def __init__(
+        self,
+        stories: Stories,
+        rule: Rule,
+        steps: Sequence[StepLines],
+        settings: Settings,
+        gap: Statement | None,
+    ) -> None:
+        self.stories = stories
+        self.journal = stories.journal
+        self.rule = rule
+        self.steps = steps
+        self.settings = settings
+        self.gap = gap
+        self.lines = steps[0].mentions
+        self.partners = steps[-1].mentions
+        self.findings = Findings(stories, rule, steps)
+
+    def decide(self) -> CheckResult:
+        """Returns the rule's verdict, with its evidence."""
+        findings = self.findings
+        for sentence in self.stories.owners.idle:
+            findings.block_pass(Statement(Why.NOTHING_EXAMINED, sentence))
+        if not len(self.stories.names):
+            return findings.result
+
+        may_match_nothing = self.rule.form in (Form.NEVER, Form.NEVER_BOTH)
+        for step in self.steps:
+            self._question_step(step, may_match_nothing)
+        if self.gap:
+            findings.block_pass(self.gap)
+        if not self.lines or not self.partners:
+            return findings.result
+
+        is_broken, doubts = self._find_broken()
+        doubted = []
+        for doubt in doubts:
+            doubted.append((self.lines[is_broken & doubt.applies], doubt))
+            is_broken = is_broken & ~doubt.applies
+        proven = self.lines[is_broken]
+        findings.accuse(proven)
+        for lines, doubt in doubted:
+            findings.suspect(lines[~isin(lines.ids, proven.ids)], doubt.why, doubt.advice)
+        return findings.result
+
+    def _question_step(self, step: StepLines, may_match_nothing: bool) -> None:
+        block_pass = self.findings.block_pass
+        for phrase, near in step.near_spellings.items():
+            block_pass(
+                Statement(Why.NOTHING_EXAMINED, f'no line has "{phrase}"; did you mean "{near}"?')
+            )
+        if len(step.strays):
+            lines = count(len(step.strays), "line")
+            text = f"{step.name} is in {lines} without a known id, such as {self._cite(step.strays[0])}"
+            block_pass(Statement(Why.FIELD_MISSING, text), ANOTHER_PER)
+        elif not (step.mentions or may_match_nothing or step.near_spellings):
+            text = (
+                f"{step.name} matches no line, so it may be misspelled, or its log may be missing"
+            )
+            block_pass(Statement(Why.NOTHING_EXAMINED, text))
+
+    def _cite(self, row: int) -> str:
+        return f"{self.journal.place(row)} ({shorten_within(self.journal.quote(row), MAX_QUOTED)})"
+
+    def _find_broken(self) -> tuple[Bool, list[Doubt]]:
+        if self.rule.form is Form.AT_MOST_ONCE:
+            return self._find_repeated()
+        if self.rule.form in (Form.NEVER, Form.NEVER_BOTH):
+            return isin(self.lines.ids, self.partners.ids), []
+
+        order = Order(self.journal, self.lines, self.partners, self.settings.options.skew_ns)
+        self.findings.note(rests_on=order.assumptions)
+        doubts = list(self._doubt_absence(order))
+        if self.rule.form is Form.ONLY_AFTER:
+            return ~order.has_earlier(), [*doubts, *self._doubt_start(order)]
+        if self.rule.within_ns is not None and order.untimed:
+            self.findings.block_pass(order.untimed)
+        return ~order.has_later(self.rule.within_ns), [*doubts, *self._doubt_end(order)]
+
+    # A step that is there twice
+
+    def _find_repeated(self) -> tuple[Bool, list[Doubt]]:
+        ids = self.lines.ids
+        is_repeated = _repeats(ids)
+        if not is_repeated.any():
+            return is_repeated, []
+
+        doubts = list(self._doubt_wordings())
+        is_copy = self._find_copies(self.lines)
+        if self.settings.repeats == "drop":
+            is_repeated &= ~is_copy
+        elif self.settings.repeats is None and is_copy.any():
+            # With coarse times, a step that really happens twice gives equal lines too.
+            is_precise = (
+                self.journal.spread([log.resolution_ns <= MILLISECOND for log in self.journal.logs])
+                > 0
+            )
+            is_suspicious = (is_precise & self.journal.is_timed)[self.lines.rows]
+            is_suspicious |= self._find_copies(self.stories.mentions).mean() >= 1 / 2
+            why = Statement(Why.AMBIGUOUS, "the lines are identical, so one may be a copy")
+            advice = (
+                "--repeats keep, if no line was logged or collected twice; otherwise --repeats drop"
+            )
+            doubts.append(Doubt(is_copy & is_suspicious, why, advice))
+        return is_repeated, doubts
+
+    def _find_copies(self, lines: Mentions) -> Bool:
+        texts = Values.of_texts(self.journal.texts.take(lines.rows)).codes
+        return _repeats(
+            lines.ids, texts, self.journal.times[lines.rows], self.journal.events[lines.rows]
+        )
+
+    def _doubt_wordings(self) -> Iterator[Doubt]:
+        """If most ids have the word in two kinds of line, these probably report one step."""
+        ids = self.lines.ids
+        rows = self.lines.rows
+        wording = [self.stories.shapes.codes[rows]]
+        if (kind := self.stories.trace.get("span.kind")) is not None:
+            wording.append(kind.array[self.journal.events[rows]])
+        is_new = ~_repeats(ids, *wording)
+        distinct = self.lines[is_new]
+        with_several = distinct[_repeats(distinct.ids)].firsts
+        is_usual = 2 * len(with_several) > len(distinct.firsts)
+        if is_usual and len(self.steps[0].step) == 1:
+            first, second = map(self._cite, distinct.rows_of(with_several.ids[0])[:2])
+            text = f"most ids have it in different kinds of line, such as {first} and {second}"
+            advice = 'a "quoted phrase" that only one kind of line has'
+            yield Doubt(is_new, Statement(Why.AMBIGUOUS, text), advice)
+
+    # A step that is not there
+
+    def _doubt_absence(self, order: Order) -> Iterator[Doubt]:
+        step = self.steps[-1]
+        everywhere = np.ones(len(self.lines), np.bool_)
+        if step.near_spellings:
+            yield Doubt(everywhere, Statement(Why.AMBIGUOUS, "the rule may be misspelled"), "")
+        if self.gap:
+            yield Doubt(everywhere, self.gap, "")
+        if order.obstacle:
+            advice = "" if order.untimed else "--skew 25ms, if the logs are in one time zone"
+            yield Doubt(order.has_unordered(), order.obstacle, advice)
+        if len(step.strays):
+            may_own = isin(self.lines.ids, self.stories.owners.find_possible(step.strays))
+            why = Statement(Why.FIELD_MISSING, "a line without a known id may be the missing step")
+            yield Doubt(may_own, why, ANOTHER_PER)
+
+    def _doubt_end(self, order: Order) -> Iterator[Doubt]:
+        if self.settings.complete or self.settings.settle is not None:
+            return
+        if self.rule.within_ns is None:
+            why = Statement(Why.NOT_SETTLED, "the logs may have been cut off before that step")
+            advice = f"{COMPLETE}; or end the rule with a deadline, such as within 30s"
+            yield Doubt(np.ones(len(self.lines), np.bool_), why, advice)
+        else:
+            text = f"a log with {self.steps[-1].name} ends before the deadline"
+            why = order.obstacle or Statement(Why.NOT_SETTLED, text)
+            yield Doubt(~order.is_covered(self.rule.within_ns), why, COMPLETE)
+
+    def _doubt_start(self, order: Order) -> Iterator[Doubt]:
+        """A step that comes too late is a violation, unless it may be the retry of an unlogged one."""
+        if self.settings.complete:
+            return
+        is_late = isin(self.lines.ids, self.partners.ids) & self._is_start_logged()[self.lines.ids]
+        why = Statement(Why.EVENTS_MISSING, "that step may have happened before the logs begin")
+        yield Doubt(~is_late, why, COMPLETE)
+
+    def _is_start_logged(self) -> Bool:
+        """Which ids begin with another step, as most do, or later than any id lasts."""
+        firsts = self.stories.mentions.firsts.rows
+        opening = self.stories.shapes.codes[firsts]
+        begins_as_usual = (opening == np.bincount(opening).argmax()) & ~isin(
+            firsts, self.lines.rows
+        )
+        longest = (self.stories.mentions.lasts.rows - firsts).max()
+        is_logged: Bool = begins_as_usual | (firsts - firsts.min() > longest)
+        return is_logged
+
+
+def _repeats(*columns: NDArray[Any]) -> Bool:
+    """Returns which rows of a table are equal to an earlier one."""
+    order = order_by(*columns)
+    is_repeat = np.zeros(len(order), np.bool_)
+    is_repeat[order[1:]] = np.all([np.diff(column[order]) == 0 for column in columns], axis=0)
+    return is_repeat

@@ -1,0 +1,86 @@
+"""Names the step that each line records, by the first plain words of its message.
+
+    [07:44:27: INFO/Worker-3] shop.charge[e300]: charged ord-17 for alice     charged
+    {"level": "info", "msg": "payment done", "status": "declined"}            payment done declined
+
+Labels only group the ids. No verdict depends on them.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.inputs.parse.json.messages import MESSAGE_KEYS
+from tracekit.inputs.parse.values import Values
+
+MAX_WORDS = 5
+MAX_VARIANTS = 12
+"""If more words than this follow the same words, they are values, such as customers' names."""
+
+_LEVEL = "TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|CRITICAL|FATAL"
+_PREPOSITION = "as|at|by|for|from|in|into|of|on|to|via|with|after"
+_MESSAGE = rf'(?i)(?:^|[\s"])(?:{"|".join(MESSAGE_KEYS)}|body|step|action)(?:": ?|=)(?P<text>"(?:[^"\\]|\\.)*"|\w+)'
+_OUTCOME = r'\b(?:status|state|result|outcome)(?:": ?|=)"?(?P<text>[\pL_]+)\b'
+_WITHOUT_HEADER = {
+    rf"^.{{0,120}}?\b(?:{_LEVEL})\b(?::[\w.]+:|[^\s\[,;]*)": "",
+    r"^[^:]{0,40}\d:\d\d:\d\d[^\s,;]*": "",
+    r"[,;|\t]": " ",
+}
+_TO_PLAIN_WORDS = {
+    r"\[[^\[\]]*\]|\([^()]*\)|\{.*\}|\"[^\"]*\"|\B'[^']*'": "#",
+    r"\S*(?:[\d#=/@\\]|\w[.:]\w)\S*": "#",
+    r"^(?:[^\pL]|\S+: )*(\pL)": r"\1",
+    r"[^\pL_#']+": " ",
+    rf"#(?: (?:{_PREPOSITION}) \S+)+": "",
+    rf" (?:{_PREPOSITION}) #|\b(?:None|null|nil)\b": "",
+    r"[# ]+": " ",
+}
+"""Each value becomes ``#``. Then the logger's name goes, and details such as ``# for alice``."""
+_TO_ANY_WORDS = {r"[\w-]*\d[\w-]*": "", r"[^\pL_./]+|\B[./]+\B": " ", " +": " "}
+
+
+def label_shapes(lines: pa.Array, shapes: Values) -> Values:
+    """Returns the label of each line. Only one line of each shape is looked at."""
+    chosen = np.zeros(len(shapes.distinct), np.int64)
+    chosen[shapes.codes] = np.arange(len(lines))
+    examples = lines.take(chosen).cast(pa.string())
+
+    messages = pc.coalesce(
+        pc.ascii_trim(_extract(examples, _MESSAGE), '"'), _rewrite(examples, _WITHOUT_HEADER)
+    )
+    words = _rewrite(messages, _TO_PLAIN_WORDS)
+    words = pc.if_else(pc.equal(words, ""), _rewrite(messages, _TO_ANY_WORDS), words)
+    words = _rewrite(
+        _cut_off_values(words), {rf"(?: (?:{_PREPOSITION}|the|a))+$": "", "^$": "a line"}
+    )
+    labels = pc.binary_join_element_wise(
+        words, _extract(examples, _OUTCOME), " ", null_handling="skip"
+    )
+    return Values.of_texts(labels).take(shapes.codes)
+
+
+def _cut_off_values(phrases: pa.Array) -> pa.Array:
+    phrases = _take_words(phrases, MAX_WORDS)
+    for length in range(MAX_WORDS - 1, 0, -1):
+        variants = _take_words(phrases, length + 1).unique()
+        starts, counts = pc.value_counts(_take_words(variants, length)).flatten()
+        shorter = _take_words(phrases, length)
+        varies = pc.is_in(shorter, starts.filter(pc.greater(counts, MAX_VARIANTS)))
+        phrases = pc.if_else(varies, shorter, phrases)
+    return phrases
+
+
+def _take_words(phrases: pa.Array, number: int) -> pa.Array:
+    return pc.binary_join(pc.list_slice(pc.split_pattern(phrases, " "), 0, number), " ")
+
+
+def _extract(texts: pa.Array, expression: str) -> pa.Array:
+    return pc.extract_regex(texts, expression).flatten()[0]
+
+
+def _rewrite(texts: pa.Array, replacements: dict[str, str]) -> pa.Array:
+    for expression, replacement in replacements.items():
+        texts = pc.replace_substring_regex(texts, expression, replacement)
+    return pc.utf8_trim_whitespace(texts)

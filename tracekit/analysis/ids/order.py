@@ -1,0 +1,148 @@
+"""Decides whether a line has a partner before or after it, among the lines of its id.
+
+    web.log      07:44:27,074  queued ord-1
+    worker.log   07:44:27,072  received ord-1
+
+This job was not received before it was queued: the producer logged after it had sent it. So the
+order of one log is exact, but between logs, lines that are close in time count as being in either
+order. As the journal is sorted by time, each question is a count within a range of rows.
+"""
+
+from __future__ import annotations
+
+from functools import cached_property
+
+import numpy as np
+
+from tracekit.analysis.ids.journal import LOGGING_DELAY_NS, Journal
+from tracekit.analysis.ids.owners import ROW_BITS, Mentions
+from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
+from tracekit.base.statements import Assumed, Statement, Why
+from tracekit.base.words import duration, long_duration
+from tracekit.inputs.lines.times import NEVER
+
+ZONE_STEP_NS = 1800 * 10**9
+ZONE_MARGIN_NS = 60 * 10**9
+
+
+class Order:
+    """Compares the lines of a rule's first step with those of its second, their *partners*.
+
+    Attributes
+    ----------
+    slack_ns: how far the lines of different logs may seem out of order.
+    """
+
+    def __init__(self, journal: Journal, lines: Mentions, partners: Mentions, skew_ns: int) -> None:
+        self.journal = journal
+        self.lines = lines
+        self.partners = partners
+        self._skew_ns = skew_ns
+        rows = np.append(lines.rows, partners.rows)
+        self._logs = [journal.logs[number] for number in unique(journal.log[rows])]
+        self._resolution_ns = max(log.resolution_ns for log in self._logs)
+        self.slack_ns = self._resolution_ns + (skew_ns or LOGGING_DELAY_NS)
+
+        # A strand is the lines of one id whose order is exact.
+        is_in_order = journal.spread([log.is_in_order for log in journal.logs])[rows] > 0
+        log = np.where(is_in_order, journal.log[rows], len(journal.logs) + rows)
+        _, strands = factorize(np.append(lines.ids, partners.ids) << ROW_BITS | log)
+        self._strands = strands[: len(lines)]
+        self._by_strand = np.sort(strands[len(lines) :] << ROW_BITS | partners.rows)
+        self._by_id = partners.ids << ROW_BITS | partners.rows
+        self._times = journal.times[lines.rows]
+
+    def has_earlier(self) -> Bool:
+        """Returns which lines have a partner before them."""
+        latest = self._find_row_after(self.slack_ns)
+        return self._in_own_log(0, self.lines.rows) | self._in_comparable_log(0, latest)
+
+    def has_later(self, within_ns: int | None) -> Bool:
+        """Returns which lines have a partner after them, and not later than a deadline."""
+        own_stop = other_stop = np.full(len(self.lines), len(self.journal))
+        if within_ns is not None:
+            own_stop = self._find_row_after(within_ns + self._resolution_ns)
+            other_stop = self._find_row_after(within_ns + self.slack_ns)
+        earliest = self._find_row_after(-self.slack_ns - 1)
+        return self._in_own_log(self.lines.rows + 1, own_stop) | self._in_comparable_log(
+            earliest, other_stop
+        )
+
+    def has_unordered(self) -> Bool:
+        """Returns which lines have a partner in a log whose times cannot be compared with theirs."""
+        return self._in_other_log(0, len(self.journal)) & bool(self.obstacle)
+
+    def is_covered(self, after_ns: int) -> Bool:
+        """Returns for which lines every log with a partner goes on for more than some time."""
+        journal = self.journal
+        ends = dict.fromkeys(
+            (journal.writers[code] for code in unique(journal.writer[self.partners.rows])), 0
+        )
+        for log in journal.logs:
+            if log.writer in ends:
+                ends[log.writer] = max(ends[log.writer], log.end_ns)
+        is_covered: Bool = self._times + after_ns + self.slack_ns < min(ends.values())
+        return is_covered & (not self.obstacle)
+
+    @cached_property
+    def untimed(self) -> Statement | None:
+        """Names a log without times, if either step is in one."""
+        for log in self._logs:
+            if log.times[-1] == NEVER:
+                return Statement(Why.ORDER_UNKNOWN, f"no times were found in {log.table.file}")
+        return None
+
+    @cached_property
+    def obstacle(self) -> Statement | None:
+        """Why the times of different logs cannot be compared, or None."""
+        if self.untimed or self._skew_ns:
+            return self.untimed
+        journal = self.journal
+        lines = self.lines.firsts
+        partners = self.partners.firsts
+        rows = lines.rows[isin(lines.ids, partners.ids)]
+        others = partners.rows[isin(partners.ids, lines.ids)]
+
+        gaps = np.abs(journal.times[others] - journal.times[rows])
+        zones, rest = np.divmod(gaps + ZONE_MARGIN_NS, ZONE_STEP_NS)
+        fits_zone = (
+            (zones > 0)
+            & (rest < 2 * ZONE_MARGIN_NS)
+            & (journal.writer[rows] != journal.writer[others])
+        )
+        _, pair = factorize(journal.writer[rows] << ROW_BITS | journal.writer[others])
+        is_shifted = 2 * np.bincount(pair, fits_zone) > np.bincount(pair)
+        for at in np.flatnonzero(fits_zone & is_shifted[pair])[:1]:
+            first, second = (journal.writers[journal.writer[row]] for row in (rows[at], others[at]))
+            shift = long_duration(int(zones[at]) * ZONE_STEP_NS)
+            text = f"the steps of {first} and {second} are usually {shift} apart, so their time zones may differ"
+            return Statement(Why.CLOCKS_DIFFER, text)
+        return None
+
+    @property
+    def assumptions(self) -> tuple[Statement, ...]:
+        """What the answers rest on."""
+        if self.obstacle or (len(self._logs) == 1 and self._logs[0].is_in_order):
+            return ()
+        text = f"between logs, steps within {duration(self.slack_ns)} count as in order (set with --skew)"
+        return (Statement(Assumed.REAL_TIME, text),)
+
+    def _find_row_after(self, offset_ns: int) -> Int64:
+        return np.searchsorted(self.journal.times, self._times + offset_ns, "right")
+
+    def _in_own_log(self, start: Int64 | int, stop: Int64 | int) -> Bool:
+        return _count(self._by_strand, self._strands, start, stop) > 0
+
+    def _in_other_log(self, start: Int64 | int, stop: Int64 | int) -> Bool:
+        in_any_log = _count(self._by_id, self.lines.ids, start, stop)
+        return in_any_log > _count(self._by_strand, self._strands, start, stop)
+
+    def _in_comparable_log(self, start: Int64 | int, stop: Int64 | int) -> Bool:
+        return self._in_other_log(start, stop) & (not self.obstacle)
+
+
+def _count(pairs: Int64, keys: Int64, start: Int64 | int, stop: Int64 | int) -> Int64:
+    """Counts, for each key, its sorted pairs with a row from `start` up to `stop`."""
+    return np.searchsorted(pairs, keys << ROW_BITS | stop) - np.searchsorted(
+        pairs, keys << ROW_BITS | start
+    )

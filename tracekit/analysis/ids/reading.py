@@ -1,0 +1,143 @@
+"""Makes runs of the files that ``--per`` applies to.
+
+An id goes through every service, so all those files are one run. A log in an unknown format gives
+no events here, and is never drafted. It only becomes one of the run's files.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+
+from tracekit.base.words import size
+from tracekit.errors import TracekitError
+from tracekit.inputs.config import Config
+from tracekit.inputs.find.paths import Files, existing
+from tracekit.inputs.lines.files import choose_logs, is_text
+from tracekit.inputs.open.files import size_of
+from tracekit.inputs.open.text import head_of
+from tracekit.inputs.recognize.detection import is_declared, own_reader, recognise
+from tracekit.inputs.settings import Settings
+from tracekit.inputs.whole.runs import ALWAYS_RECORDINGS, Inputs
+from tracekit.trace.parquet import MAGIC
+from tracekit.trace.trace import Trace
+
+BYTES_PER_BYTE = 7
+"""About this much memory is needed for each byte of a log."""
+
+Gather = Callable[[Files, Config], Inputs]
+
+
+def require_per(settings: Settings) -> None:
+    """Raises TracekitError TK333 if there are rules, but no ids to apply them to."""
+    if settings.rule and not settings.per:
+        advice = "say where the id is, as in --per order_id or --per 'queued {id} as'"
+        raise TracekitError("TK333", "a rule needs --per", at="--rule", help=advice)
+
+
+def read_with_ids(
+    files: Files, config: Config, room: int, read_whole: Gather, read_others: Gather
+) -> Inputs:
+    """Does what `read_runs` does. Raises TracekitError TK346 if a run needs more than `room` bytes.
+
+    read_whole: reads the files of one run that are in known formats.
+    read_others: reads the files that ``--per`` does not apply to.
+    """
+    for path in files.paths:
+        require_per(config.settings(path))
+    others = [path for path in files.paths if not config.settings(path).per]
+    inputs = read_others(_select(files, others), config) if others else Inputs()
+    inputs.errors |= files.errors
+    if files.errors:
+        return inputs  # A part of a run may show false violations.
+
+    for paths in _group([path for path in files.paths if path not in others], config):
+        run = _read_run(_select(files, paths), config, room, read_whole)
+        inputs.runs |= run.runs
+        inputs.errors |= run.errors
+        inputs.skipped |= run.skipped
+        inputs.unused += run.unused
+    return inputs
+
+
+def _select(files: Files, paths: Sequence[str]) -> Files:
+    return Files({path: files.paths[path] for path in paths}, files.named.intersection(paths))
+
+
+def _group(paths: Sequence[str], config: Config) -> list[list[str]]:
+    """With ``--separate``, each folder is a run, or each file if they are all in one folder."""
+    has_folders = len({Path(path).parent for path in paths}) > 1
+    runs = defaultdict(list)
+    for path in paths:
+        settings = config.settings(path)
+        place = Path(path).parent if has_folders else Path(path)
+        runs[settings.per, place if settings.join is False else None].append(path)
+    return list(runs.values())
+
+
+def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> Inputs:
+    logs = set(choose_logs(map(existing, files.paths.values())))
+    own = {}
+    formatted = []
+    for path, file in files.paths.items():
+        has_format = _has_format(file)
+        is_named_like_log = not {".log", ".out", ".err", *ALWAYS_RECORDINGS}.isdisjoint(
+            file.suffixes
+        )
+        if has_format or is_named_like_log or file in logs or path in files.named:
+            own[path] = file
+            if has_format or config.settings(path).from_ or not is_text(file):
+                formatted.append(path)
+    _require_room(list(own.values()), room)
+
+    if formatted or not own:
+        inputs = read_whole(
+            _select(files, formatted or list(files.paths)),
+            replace(config, given={**config.given, "join": True}),
+        )
+    else:
+        inputs = Inputs({_without_events(list(own.values())): ()})
+    inputs.skipped = {
+        path: "it does not look like a log; name it to include it"
+        for path in files.paths
+        if path not in own
+    }
+    notes = tuple(f"skipped {path}: {why}" for path, why in inputs.skipped.items())
+    inputs.runs = {
+        replace(run, files=tuple(own.values()), notes=notes): tuple(own) for run in inputs.runs
+    }
+    return inputs
+
+
+def _has_format(file: Path) -> bool:
+    """A service's log stays plain text, even if some of its lines are a library's that we know."""
+    head = head_of(file)
+    if head.startswith(MAGIC):
+        return True
+    known = recognise(file, head)
+    if known is None or known.fallback or known.scattered:
+        return False
+    return own_reader(file, head) is not None or is_declared(file)
+
+
+def _require_room(files: Sequence[Path], room: int) -> None:
+    needed = BYTES_PER_BYTE * sum(size_of(file)[0] for file in files)
+    if needed > room:
+        raise TracekitError(
+            "TK346",
+            "--per needs the whole run in memory",
+            found=f"logs that need about {size(needed)}, with {size(room)} available",
+            help="raise --max-memory, or check a shorter period",
+        )
+
+
+def _without_events(files: Sequence[Path]) -> Trace:
+    names = ", ".join(dict.fromkeys(file.name for file in files))
+    path = str(files[0].parent / names)
+    return Trace(
+        (), 0, np.empty(0, np.int32), np.empty(0, np.int64), np.empty(0, np.int8), path=path
+    )

@@ -1,0 +1,212 @@
+"""Fills a journal from a run's text logs and spans, or else from its events."""
+
+from __future__ import annotations
+
+import re
+from collections import deque
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from tracekit.analysis.ids.journal import Journal, Log, is_in_order
+from tracekit.analysis.ids.per import Per, parse_per, spell_key
+from tracekit.base.arrays import Int64, combine_codes, order_by
+from tracekit.inputs.find.process_names import name_files
+from tracekit.inputs.lines.files import LogFiles, is_text, name_apart
+from tracekit.inputs.lines.stacks import find_frames
+from tracekit.inputs.lines.table import LineTable, on_one_clock
+from tracekit.inputs.lines.texts import open_texts
+from tracekit.inputs.lines.times import NEVER
+from tracekit.inputs.open.pieces import Text as TextFile
+from tracekit.inputs.parse.values import Values
+from tracekit.inputs.read.formats.tracing.attributes import column_name
+from tracekit.trace.columns import Column, matching, numbers_of
+from tracekit.trace.trace import Trace
+
+SAMPLE = 200
+WRITER_KEYS = ("service.instance.id", "service.name", "service", "app", "hostname", "host")
+"""A file that several services share names the writer of each line by one of these."""
+TEXT = pa.large_string()
+
+
+class _File(NamedTuple):
+    writer: str
+    table: LineTable
+    is_torn: bool
+
+
+def read_journal(trace: Trace, pers: Sequence[Per]) -> Journal:
+    """Returns all that a run has logged. Raises TracekitError if a file cannot be read whole."""
+    paths = list(filter(is_text, trace.files))
+    logs: list[Log] = []
+    if len(trace) and ("span.name" in trace or len(paths) < len(trace.files) or not paths):
+        logs += _read_events(trace, pers)
+        with_events = {Path(account.source).name for account in trace.accounts}
+        paths = [path for path in paths if path.name not in with_events]
+
+    files = list(_open_files(trace, paths))
+    all_times = on_one_clock([file.table for file in files]) if files else []
+    for file, times in zip(files, all_times, strict=True):
+        logs += _split_by_writer(file, times, pers)
+    return Journal.merge(logs)
+
+
+# Text logs
+
+
+def _open_files(trace: Trace, paths: Sequence[Path]) -> Iterator[_File]:
+    writers = name_files(paths, join=True)
+    has_runs = any(account.run_bounds for account in trace.accounts)
+    for path, name in name_apart(paths).items():
+        # A summary makes do with the start of a damaged file, but a verdict must not.
+        whole_file = TextFile(path)
+        deque(whole_file.pieces(), maxlen=0)
+
+        texts = (
+            {name: LogFiles(trace).own_text(path)}
+            if has_runs
+            else open_texts(path, name, is_whole=True)
+        )
+        for log, text in texts.items():
+            table = text.oldest_first().whole()
+            writer = writers[str(path)] if log == name else log.removesuffix(f" in {name}")
+            if table:
+                is_last = table.numbers[-1] == whole_file.lines
+                yield _File(writer, table, is_last and not whole_file.ends_with_feed)
+
+
+def _split_by_writer(file: _File, times: Int64, pers: Sequence[Per]) -> Iterator[Log]:
+    table = file.table
+    texts = _name_columns(table.texts, pers)
+    is_kept = ~find_frames(table.texts, table.heads)
+    is_kept[0] = texts is table.texts  # Otherwise it is a header.
+    kept = np.flatnonzero(is_kept)
+    names, writer = _find_writers(table, file.writer)
+    ends_together = is_in_order(times)
+
+    for own in _partition(kept, writer[kept]):
+        lines = table if len(own) == len(table) else table.take(own)
+        yield Log(
+            writer=names[writer[own[0]]],
+            table=lines,
+            texts=lines.texts if texts is table.texts else texts.take(own),
+            times=times[own],
+            parents=np.searchsorted(own, table.heads[own]),
+            events=np.full(len(own), -1),
+            end_ns=int(times.max() if ends_together else times[own].max()),
+            is_torn=file.is_torn and own[-1] == len(table) - 1,
+        )
+
+
+def _find_writers(table: LineTable, default: str) -> tuple[list[str], Int64]:
+    """Returns the names of a file's writers, and that of each line as an index."""
+    sample = table.texts.take(np.linspace(0, len(table) - 1, SAMPLE).astype(np.int64))
+    writer = np.zeros(len(table), np.int64)
+    for key in map(parse_per, WRITER_KEYS):
+        if matching(sample, key.hint).mean() > 0.9 and len(key.read(sample)[1].unique()) > 1:
+            rows, values = key.read(table.texts)
+            names = Values.of_texts(values)
+            writer[rows[::-1]] = names.codes[::-1] + 1
+            return [default, *names.distinct.to_pylist()], writer[table.heads]
+    return [default], writer
+
+
+def _name_columns(lines: pa.Array, pers: Sequence[Per]) -> pa.Array:
+    """If the lines are a table with a header, appends ``key="cell"`` for each key of ``--per``."""
+    header = lines[0].as_py()
+    if not re.fullmatch(r'[\w .@"-]*(?:[,;\t|][\w .@"-]*)+', header):
+        return lines
+    separator = max(",;\t|", key=header.count)
+    cell = rf'(?:"[^"]*")+|[^{separator}]*'
+    pairs = []
+    for at, name in enumerate(header.split(separator)[:SAMPLE]):
+        for per in pers:
+            if re.fullmatch(spell_key(per.text), name.strip('" ').replace(" ", "_")):
+                cells = pc.extract_regex(
+                    lines, rf"^(?:(?:{cell})[{separator}]){{{at}}}(?P<cell>{cell})"
+                )
+                pairs.append(_as_pair(per.text, cells.flatten()[0]))
+    return _concatenate(lines, *pairs) if pairs else lines
+
+
+# Spans and other events
+
+
+def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[Log]:
+    """Yields a log for each instance. Its lines are the spans' names, or those of the events."""
+    rows = np.arange(len(trace))
+    if "span.name" in trace:
+        rows = rows[_values(trace, "name").among(("span.start",))]
+    times = _numbers(trace, "time_ns", NEVER)
+    rows = rows[order_by(times[rows])]
+
+    processes = pa.array(trace.processes, TEXT).take(trace.process)
+    writers = Values.of_texts(
+        pc.coalesce(_texts(trace, "span.instance"), _texts(trace, "span.service"), processes)
+    )
+    names = pc.coalesce(*(_texts(trace, name) for name in ("span.name", "name", "f"))).fill_null("")
+    pairs = [_as_pair(per.text, _read_field(trace, per.text)) for per in pers if per.is_key]
+    texts = _concatenate(names, *pairs)
+    sources = _values(trace, "source")
+    lines = _numbers(trace, "line", 0)
+    # A span is exported when it ends, so one that began shortly before the end may be missing.
+    longest = int(_numbers(trace, "span.duration_ns", 0).max())
+    span_ids = _texts(trace, "span.id")
+    parent_ids = _texts(trace, "span.parent")
+
+    for own in _partition(rows, combine_codes(writers.codes, sources.codes + 1)[rows]):
+        source = sources.codes[own[0]]
+        file = sources.distinct[source].as_py() if source >= 0 else Path(trace.path or "trace").name
+        parents = pc.index_in(parent_ids.take(own), span_ids.take(own), skip_nulls=True)
+        yield Log(
+            writer=writers.distinct[writers.codes[own[0]]].as_py(),
+            table=LineTable(file, lines[own], names.take(own)),
+            texts=texts.take(own),
+            times=times[own],
+            parents=numbers_of(pc.coalesce(parents, np.arange(len(own)))),
+            events=own,
+            end_ns=int(times[own].max()) - longest,
+        )
+
+
+def _read_field(trace: Trace, key: str) -> pa.Array:
+    spellings = (name for name in trace.columns if re.fullmatch(spell_key(key), name))
+    aliases = ["span.trace"] if re.fullmatch(spell_key(key), "trace_id") else []
+    return pc.coalesce(
+        *(_texts(trace, name) for name in (column_name(key), key, *spellings, *aliases))
+    )
+
+
+def _values(trace: Trace, name: str) -> Values:
+    column = trace.columns.get(name)
+    return Values.of_column(column if isinstance(column, Column) else None, len(trace))
+
+
+def _texts(trace: Trace, name: str) -> pa.Array:
+    values = _values(trace, name)
+    return values.distinct.cast(TEXT).take(pa.array(values.codes, mask=values.codes < 0))
+
+
+def _numbers(trace: Trace, name: str, otherwise: int) -> Int64:
+    column = trace.get(name)
+    if column is None:
+        return np.full(len(trace), otherwise)
+    return np.where(column.filled, column.array.astype(np.int64), otherwise)
+
+
+def _as_pair(key: str, values: pa.Array) -> pa.Array:
+    return _concatenate(f' {key}="', pc.replace_substring(values, '"', ""), '"').fill_null("")
+
+
+def _concatenate(*parts: pa.Array | str) -> pa.Array:
+    typed = [pa.scalar(part, TEXT) if isinstance(part, str) else part for part in (*parts, "")]
+    return pc.binary_join_element_wise(*typed)
+
+
+def _partition(rows: Int64, codes: Int64) -> list[Int64]:
+    order = order_by(codes)
+    return np.split(rows[order], np.flatnonzero(np.diff(codes[order])) + 1) if len(rows) else []
