@@ -66,6 +66,7 @@ nav:
       - reference/progress.md
       - reference/outages.md
       - reference/summary.md
+      - reference/ids.md
       - reference/lines.md
       - reference/log-formats.md
       - reference/mapping.md

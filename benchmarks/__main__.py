@@ -121,6 +121,11 @@ CLOCKS = (
 KV = "--model 'kv:initial=\"\"'"
 LEADERS = "--line '{process} leads term {term} => leader'"
 SECTIONS = f"{LEADERS} --line 'starting test {{}} => new-run'"
+RULES = (
+    "--per 'queued {id} as' --per 'as task {id}' --rule 'charged at most once' "
+    "--rule 'queued followed by shipped within 30s' --rule 'shipped only after charged'"
+)
+CHARGES = "--line 'charged {message} => deliver'"
 LINES = (
     Line("register, 1000 keys", "register-1000.parquet", LINEAR, "PORCUPINE"),
     Line("register, a stale read", "register-1000-broken.parquet", LINEAR, "PORCUPINE"),
@@ -176,6 +181,8 @@ LINES = (
     Line("everyday: 20,000 vector clocks", "pairs.log", CLOCKS, "libraries"),
     Line("everyday: unknown log, 10 MB", "service.log", "",
          LIKE, ("service.log", DESCRIBED), is_unknown=True),
+    Line("everyday: 100,000 ids, 3 rules", "orders-broken.log", RULES,
+         LIKE, ("orders-broken.log", CHARGES)),
     Line("everyday: 30 sections", "tests.log", SECTIONS,
          LIKE, ("tests.log", LEADERS)),
     Line("everyday: a timed violation", "set-broken.jsonl", "--model set",

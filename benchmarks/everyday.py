@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from random import Random
 from typing import Any
+from uuid import UUID
 
 import numpy as np
 
@@ -190,3 +191,34 @@ def _write(path: Path, rows: Iterable[Step]) -> None:
     with path.open("w") as file:
         file.writelines(f"{json.dumps(row)}\n" for row in rows)
         file.write('{"tracekit.complete": true}\n')
+
+
+ORDER_STEPS = (
+    "web: queued {order} as task {task}",
+    "main: Task shop.charge[{task}] received",
+    "pool-{pool}: loaded the cart of {order} with {number} items",
+    "pool-{pool}: connection {pool} was idle for {number} ms",
+    "pool-{pool}: shop.charge[{task}]: charged {order}",
+    "pool-{pool}: Task shop.charge[{task}] succeeded in 0.{number}s",
+    "depot: reserved stock for {order}",
+    "mail: mailed receipt for {order}",
+    "web: GET /orders/{order} 200 {number} bytes",
+    "depot: shipped {order}",
+)
+
+
+def log_of_orders(path: Path, orders: int) -> None:
+    """Writes ten lines per order, of which one in a thousand is lost and one is repeated."""
+    rng = Random(0)
+    lines = []
+    for order in range(orders):
+        task = UUID(int=rng.getrandbits(128))
+        time = datetime(2026, 3, 4) + timedelta(milliseconds=20 * order)
+        for step in ORDER_STEPS:
+            text = step.format(
+                order=f"ord-{order}", task=task, pool=rng.randrange(8), number=rng.randrange(999)
+            )
+            for _ in range(rng.choices([0, 1, 2], [1, 998, 1])[0]):
+                time += timedelta(milliseconds=rng.randrange(1, 400))
+                lines.append(f"{time.isoformat(' ', 'milliseconds')} INFO {text}\n")
+    path.write_text("".join(sorted(lines)))

@@ -307,6 +307,7 @@ RECORDINGS: dict[str, tuple[Callable[[Path, int], None], int]] = {
     "timeouts-hot-keys.edn": (partial(register_test, clients=30, keys=100, timeouts=0.02), 20_000),
     "service.log": (everyday.service_log, 10 * MILLION),
     "service-50MB.log": (everyday.service_log, 50 * MILLION),
+    "orders-broken.log": (everyday.log_of_orders, 100_000),
     "pairs.log": (everyday.pairs_with_clocks, 20_000),
     "tests.log": (everyday.log_of_tests, 30),
     "set-broken.jsonl": (partial(everyday.set_that_loses_members, is_timed=True), 600),

@@ -53,6 +53,8 @@ def command(name: str | None) -> None:
         return
     # a user's own check, such as monitor.one_leader, has no page of its own
     group = name.partition(".")[0]
+    if group in ("rule", "per"):
+        name = "ids"
     namesakes = find_pages(group if group in ("mapping", "monitor", "errors") else name)
     if entry := _entry(name):
         text, _, next_step = entry.rpartition("\n")

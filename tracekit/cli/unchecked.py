@@ -10,9 +10,11 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
 
+from tracekit.analysis.ids.suggesting import SAMPLED_LINES, suggest_per
 from tracekit.analysis.summary.layout import SCREEN, lay_out
 from tracekit.analysis.summary.model import LogSummary
 from tracekit.analysis.summary.unread import summarize_files
+from tracekit.base import shell
 from tracekit.base.words import clean, count, shorten
 from tracekit.cli.delivery import Delivery, Report, warn
 from tracekit.cli.text import style, width
@@ -60,10 +62,15 @@ class UncheckedLogs:
     @cached_property
     def advice(self) -> str:
         """How to get a verdict."""
+        shapes = LogShapes(choose_logs(self.paths), BYTES_FOR_OPTIONS)
+        per = suggest_per(shapes.first_lines(SAMPLED_LINES))
+        by_id = per and f"To follow each id through the logs: {shell.quoted('--per', per)}"
+        return "\n".join(filter(None, [by_id, self._suggest_lines(shapes)]))
+
+    def _suggest_lines(self, shapes: LogShapes) -> str:
         if not self.runs:
             unknown = (one for one in self.errors.values() if one.kind is ErrorKind.UNKNOWN_FORMAT)
             return next((error.help for error in unknown if error.help), "")
-        shapes = LogShapes(choose_logs(self.paths), BYTES_FOR_OPTIONS)
         return shapes.as_options() if shapes.shapes else ""
 
     def show(self, delivery: Delivery) -> None:

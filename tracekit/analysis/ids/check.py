@@ -17,7 +17,7 @@ from tracekit.analysis.ids.rules import Form, name_rules
 from tracekit.analysis.ids.sources import read_journal
 from tracekit.analysis.ids.steps import StepLines
 from tracekit.analysis.ids.stories import Stories
-from tracekit.analysis.ids.suggesting import SAMPLE, suggest_per
+from tracekit.analysis.ids.suggesting import SAMPLED_LINES, suggest_per
 from tracekit.analysis.result import RunResult
 from tracekit.base import shell
 from tracekit.checks.rules.gaps import Gaps
@@ -62,7 +62,9 @@ def with_ids(result: RunResult, settings: Settings, progress: whole.Progress | N
         matches += [step.describe() for step in steps]
 
     notes = list(owners.idle)
-    if not len(owners.names) and (better := suggest_per(owners.journal.texts[:SAMPLE].to_pylist())):
+    if not len(owners.names) and (
+        better := suggest_per(owners.journal.texts[:SAMPLED_LINES].to_pylist())
+    ):
         notes.append(f"try {shell.quoted('--per', better)}")
     assumptions = (one for check in checks for one in check.rests_on)
     summary = whole.summarize(stories.trace, result.trace.digest)

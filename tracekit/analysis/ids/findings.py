@@ -66,7 +66,7 @@ class Findings:
         violations = [self._describe(lines.ids[at], lines.rows[at]) for at in described]
         if len(lines) > 1:
             others = list_ids(self.stories.name_some(lines.ids)[1:], len(lines) - 1)
-            summary = f"{violations[0].summary} The rule also fails for {others}."
+            summary = f"{violations[0].summary} The same goes for {others}."
             violations[0] = replace(violations[0], summary=summary)
         return violations
 
@@ -79,19 +79,25 @@ class Findings:
         own = self.stories.mentions.rows_of(number)
         shown = _choose_lines(own, proof)
         extent = (
-            f"all {len(own):,}" if len(shown) == len(own) else f"{len(shown)} of the {len(own):,}"
+            f"the {len(own):,}" if len(shown) == len(own) else f"{len(shown)} of the {len(own):,}"
         )
         intro = (
-            f"These are {extent} lines of {name}:"
+            f"These are {extent} lines with that id:"
             if len(own) > 1
-            else f"This is the only line of {name}:"
+            else "This is the only line with that id:"
         )
         story = Cause(
             "lines-of-id", intro, self._name_writer(proof[-1]), tuple(map(self._as_event, shown))
         )
+        subject = f"Id {name}" if name.isdecimal() else name
         rivals = tuple(event.event for event in events[:-1])
         return Violation(
-            ANOMALY, f"{name} {predicate}.", events, facts={"id": name}, rivals=rivals, cause=story
+            ANOMALY,
+            f"{subject} {predicate}.",
+            events,
+            facts={"id": name},
+            rivals=rivals,
+            cause=story,
         )
 
     def _explain(self, row: int, partners: Int64) -> tuple[str, list[int]]:
@@ -109,10 +115,10 @@ class Findings:
         if form is Form.ONLY_AFTER and len(later):
             return f"{has_step}{self._measure(row, later[0])} before {second}", [later[0], row]
         if form is Form.ONLY_AFTER:
-            return f"{has_step}, but no earlier {second} is known", [row]
+            return f"{has_step} without an earlier {second}", [row]
         if self.rule.within_ns is None:
-            return f"{has_step}, but no {second} is known to follow", [row]
-        overdue = f"{has_step}, but no {second} within {duration(self.rule.within_ns)}"
+            return f"{has_step} without a later {second}", [row]
+        overdue = f"{has_step} without {second} within {duration(self.rule.within_ns)}"
         if len(later) and (delay := self._measure(row, later[0])):
             return f"{overdue}; it came after{delay}", [row, later[0]]
         return overdue, [row]

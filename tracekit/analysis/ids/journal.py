@@ -12,7 +12,6 @@ from tracekit.base.arrays import Bool, Int64, inverse_permutation
 from tracekit.base.immutable import immutable
 from tracekit.inputs.lines.files import as_quoted
 from tracekit.inputs.lines.table import LineTable
-from tracekit.inputs.lines.times import NEVER
 
 LOGGING_DELAY_NS = 25_000_000
 """A program may log a step this long after it has taken it, as a producer does after a send."""
@@ -28,6 +27,7 @@ class Log:
     table: the lines, or the names of the spans. Steps are looked for in these.
     texts: the same with any keys and attributes. Ids are looked for in these.
     times: on the run's clock, or `NEVER` if the log has none.
+    is_timed: which lines have their own time. The others have that of a line above them.
     parents: for each line, the position of its entry's head or of its parent span; or its own.
     events: each line's row in the trace, or -1.
     end_ns: up to this time, nothing more can have been logged.
@@ -38,6 +38,7 @@ class Log:
     table: LineTable
     texts: pa.Array
     times: Int64
+    is_timed: Bool
     parents: Int64
     events: Int64
     end_ns: int
@@ -113,9 +114,8 @@ class Journal:
 
     @cached_property
     def is_timed(self) -> Bool:
-        """Which rows have a time."""
-        is_timed: Bool = self.times != NEVER
-        return is_timed
+        """Which rows have their own time."""
+        return self._gather([log.is_timed for log in self.logs]) > 0
 
     @cached_property
     def is_continuation(self) -> Bool:
@@ -126,9 +126,11 @@ class Journal:
     @cached_property
     def numbers(self) -> Int64:
         """The number of each row's line in its file."""
-        starts = np.cumsum([0, *(len(log.table) for log in self.logs)])
-        numbers = np.abs(_join([log.table.numbers for log in self.logs]))
-        return numbers.take(starts[self.log] + self.position)
+        return np.abs(self._gather([log.table.numbers for log in self.logs]))
+
+    def _gather(self, by_log: Sequence[Int64 | Bool]) -> Int64:
+        starts = np.cumsum([0, *map(len, by_log)])
+        return _join(by_log).take(starts[self.log] + self.position)
 
     def spread(self, by_log: Sequence[int]) -> Int64:
         """Returns, for each row, the value of its log."""
@@ -144,7 +146,7 @@ class Journal:
         return as_quoted(self.logs[self.log[row]].table.message(self.position[row]))
 
 
-def _join(columns: Sequence[Int64]) -> Int64:
+def _join(columns: Sequence[Int64 | Bool]) -> Int64:
     return np.concatenate([np.empty(0, np.int64), *columns])
 
 

@@ -27,6 +27,9 @@ from tracekit.results import CheckResult
 
 MILLISECOND = 10**6
 MAX_QUOTED = 120
+USUAL_SHARE = 3 / 4
+MIN_USUAL = 3
+"""A wording is usual if this share of a step's ids have it, and at least this many."""
 COMPLETE = "--complete, if the logs have every line of the run"
 ANOTHER_PER = (
     "another --per that finds an id in such lines, or a longer phrase that leaves them out"
@@ -117,14 +120,15 @@ class Judge:
         if self.rule.form in (Form.NEVER, Form.NEVER_BOTH):
             return isin(self.lines.ids, self.partners.ids), []
 
-        order = Order(self.journal, self.lines, self.partners, self.settings.options.skew_ns)
+        order = Order(self.journal, self.lines, self.partners, self.settings)
         self.findings.note(rests_on=order.assumptions)
-        doubts = list(self._doubt_absence(order))
         if self.rule.form is Form.ONLY_AFTER:
-            return ~order.has_earlier(), [*doubts, *self._doubt_start(order)]
+            is_broken = ~order.has_earlier()
+            return is_broken, [*self._doubt_absence(order, is_broken), *self._doubt_start()]
         if self.rule.within_ns is not None and order.untimed:
             self.findings.block_pass(order.untimed)
-        return ~order.has_later(self.rule.within_ns), [*doubts, *self._doubt_end(order)]
+        is_broken = ~order.has_later(self.rule.within_ns)
+        return is_broken, [*self._doubt_absence(order, is_broken), *self._doubt_end(order)]
 
     # A step that is there twice
 
@@ -165,12 +169,15 @@ class Judge:
         rows = self.lines.rows
         wording = [self.stories.shapes.codes[rows]]
         if (kind := self.stories.trace.get("span.kind")) is not None:
-            wording.append(kind.array[self.journal.events[rows]])
+            wording.append(kind.array[self.journal.events[rows]] + 1)
         is_new = ~_repeats(ids, *wording)
         distinct = self.lines[is_new]
         with_several = distinct[_repeats(distinct.ids)].firsts
-        is_usual = 2 * len(with_several) > len(distinct.firsts)
-        if is_usual and len(self.steps[0].step) == 1:
+        _, sizes = np.unique(combine_codes(*wording)[is_new], return_counts=True)
+        usual_wordings = np.count_nonzero(
+            sizes >= max(USUAL_SHARE * len(distinct.firsts), MIN_USUAL)
+        )
+        if usual_wordings > 1 and len(self.steps[0].step) == 1:
             first, second = map(self._cite, distinct.rows_of(with_several.ids[0])[:2])
             text = f"most ids have it in different kinds of line, such as {first} and {second}"
             advice = 'a "quoted phrase" that only one kind of line has'
@@ -178,7 +185,7 @@ class Judge:
 
     # A step that is not there
 
-    def _doubt_absence(self, order: Order) -> Iterator[Doubt]:
+    def _doubt_absence(self, order: Order, is_broken: Bool) -> Iterator[Doubt]:
         step = self.steps[-1]
         everywhere = np.ones(len(self.lines), np.bool_)
         if step.near_spellings:
@@ -188,6 +195,14 @@ class Judge:
         if order.obstacle:
             advice = "" if order.untimed else "--skew 25ms, if the logs are in one time zone"
             yield Doubt(order.has_unordered(), order.obstacle, advice)
+        if self.settings.order is None:
+            is_close = order.has_close_stranger(is_broken, below=self.rule.form is Form.ONLY_AFTER)
+            why = Statement(
+                Why.ORDER_UNKNOWN,
+                "the two steps are close, and different processes may have logged them",
+            )
+            advice = "--order times, if several processes share a file; otherwise --order lines"
+            yield Doubt(is_close, why, advice)
         if len(step.strays):
             may_own = isin(self.lines.ids, self.stories.owners.find_possible(step.strays))
             why = Statement(Why.FIELD_MISSING, "a line without a known id may be the missing step")
@@ -205,12 +220,12 @@ class Judge:
             why = order.obstacle or Statement(Why.NOT_SETTLED, text)
             yield Doubt(~order.is_covered(self.rule.within_ns), why, COMPLETE)
 
-    def _doubt_start(self, order: Order) -> Iterator[Doubt]:
+    def _doubt_start(self) -> Iterator[Doubt]:
         """A step that comes too late is a violation, unless it may be the retry of an unlogged one."""
         if self.settings.complete:
             return
         is_late = isin(self.lines.ids, self.partners.ids) & self._is_start_logged()[self.lines.ids]
-        why = Statement(Why.EVENTS_MISSING, "that step may have happened before the logs begin")
+        why = Statement(Why.EVENTS_MISSING, "the logs may lack that step")
         yield Doubt(~is_late, why, COMPLETE)
 
     def _is_start_logged(self) -> Bool:

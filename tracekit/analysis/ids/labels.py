@@ -21,16 +21,25 @@ MAX_VARIANTS = 12
 
 _LEVEL = "TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|CRITICAL|FATAL"
 _PREPOSITION = "as|at|by|for|from|in|into|of|on|to|via|with|after"
-_MESSAGE = rf'(?i)(?:^|[\s"])(?:{"|".join(MESSAGE_KEYS)}|body|step|action)(?:": ?|=)(?P<text>"(?:[^"\\]|\\.)*"|\w+)'
+_MESSAGES = [
+    rf'(?i)(?:^|[\s"]){key}(?:": ?|=)(?P<text>"(?:[^"\\]|\\.)*"|\w+)'
+    for key in (*MESSAGE_KEYS, "body", "step", "action")
+]
 _OUTCOME = r'\b(?:status|state|result|outcome)(?:": ?|=)"?(?P<text>[\pL_]+)\b'
+_TAGS = (
+    r'\b(?:pid|process|thread|name|logger)(?:": ?|=)(?P<text>[^\s,}]+)',
+    r"^\W*(?P<text>(?:\d+ +)?[\w./-]+(?:\[\d+\])?(?::|\]| +[|-] ))",
+)
 _WITHOUT_HEADER = {
     rf"^.{{0,120}}?\b(?:{_LEVEL})\b(?::[\w.]+:|[^\s\[,;]*)": "",
     r"^[^:]{0,40}\d:\d\d:\d\d[^\s,;]*": "",
     r"[,;|\t]": " ",
 }
 _TO_PLAIN_WORDS = {
+    r"^.*\b(GET|PUT|POST|PATCH|DELETE) /.*": r"\1",
     r"\[[^\[\]]*\]|\([^()]*\)|\{.*\}|\"[^\"]*\"|\B'[^']*'": "#",
     r"\S*(?:[\d#=/@\\]|\w[.:]\w)\S*": "#",
+    r"# (?:[KMG]i?B|ms|seconds?|bytes)\b": "#",
     r"^(?:[^\pL]|\S+: )*(\pL)": r"\1",
     r"[^\pL_#']+": " ",
     rf"#(?: (?:{_PREPOSITION}) \S+)+": "",
@@ -47,9 +56,8 @@ def label_shapes(lines: pa.Array, shapes: Values) -> Values:
     chosen[shapes.codes] = np.arange(len(lines))
     examples = lines.take(chosen).cast(pa.string())
 
-    messages = pc.coalesce(
-        pc.ascii_trim(_extract(examples, _MESSAGE), '"'), _rewrite(examples, _WITHOUT_HEADER)
-    )
+    of_records = pc.coalesce(*(_extract(examples, message) for message in _MESSAGES))
+    messages = pc.coalesce(pc.ascii_trim(of_records, '"'), _rewrite(examples, _WITHOUT_HEADER))
     words = _rewrite(messages, _TO_PLAIN_WORDS)
     words = pc.if_else(pc.equal(words, ""), _rewrite(messages, _TO_ANY_WORDS), words)
     words = _rewrite(
@@ -59,6 +67,12 @@ def label_shapes(lines: pa.Array, shapes: Values) -> Values:
         words, _extract(examples, _OUTCOME), " ", null_handling="skip"
     )
     return Values.of_texts(labels).take(shapes.codes)
+
+
+def find_tags(lines: pa.Array) -> pa.Array:
+    """Returns the first thing in each line that may name its process, thread or logger."""
+    bare = _rewrite(lines, {rf"[\d/T-]* ?\d+:\d\d:\d\d[\d.,:Z+-]*|\b(?:{_LEVEL})\b": ""})
+    return pc.coalesce(*(_extract(bare, tag) for tag in _TAGS)).fill_null("")
 
 
 def _cut_off_values(phrases: pa.Array) -> pa.Array:

@@ -13,13 +13,16 @@ from __future__ import annotations
 from functools import cached_property
 
 import numpy as np
+import pyarrow.compute as pc
 
 from tracekit.analysis.ids.journal import LOGGING_DELAY_NS, Journal
+from tracekit.analysis.ids.labels import find_tags
 from tracekit.analysis.ids.owners import ROW_BITS, Mentions
 from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import duration, long_duration
-from tracekit.inputs.lines.times import NEVER
+from tracekit.inputs.settings import Settings
+from tracekit.trace.columns import numbers_of
 
 ZONE_STEP_NS = 1800 * 10**9
 ZONE_MARGIN_NS = 60 * 10**9
@@ -33,18 +36,22 @@ class Order:
     slack_ns: how far the lines of different logs may seem out of order.
     """
 
-    def __init__(self, journal: Journal, lines: Mentions, partners: Mentions, skew_ns: int) -> None:
+    def __init__(
+        self, journal: Journal, lines: Mentions, partners: Mentions, settings: Settings
+    ) -> None:
         self.journal = journal
         self.lines = lines
         self.partners = partners
-        self._skew_ns = skew_ns
+        self._skew_ns = settings.options.skew_ns
         rows = np.append(lines.rows, partners.rows)
         self._logs = [journal.logs[number] for number in unique(journal.log[rows])]
         self._resolution_ns = max(log.resolution_ns for log in self._logs)
-        self.slack_ns = self._resolution_ns + (skew_ns or LOGGING_DELAY_NS)
+        self.slack_ns = self._resolution_ns + (self._skew_ns or LOGGING_DELAY_NS)
 
         # A strand is the lines of one id whose order is exact.
         is_in_order = journal.spread([log.is_in_order for log in journal.logs])[rows] > 0
+        is_in_order &= settings.order != "times"
+        self._is_exact = len(self._logs) == 1 and is_in_order.all()
         log = np.where(is_in_order, journal.log[rows], len(journal.logs) + rows)
         _, strands = factorize(np.append(lines.ids, partners.ids) << ROW_BITS | log)
         self._strands = strands[: len(lines)]
@@ -72,6 +79,24 @@ class Order:
         """Returns which lines have a partner in a log whose times cannot be compared with theirs."""
         return self._in_other_log(0, len(self.journal)) & bool(self.obstacle)
 
+    def has_close_stranger(self, is_broken: Bool, *, below: bool) -> Bool:
+        """Returns which lines have a partner just above or below them that has another tag.
+
+        Then two processes may share the file, and the order of its lines is not that of the steps.
+        """
+        rows = self.lines.rows
+        nearest = np.searchsorted(self._by_strand, self._strands << ROW_BITS | rows)
+        if below:
+            is_close = self._in_own_log(rows + 1, self._find_row_after(self.slack_ns))
+        else:
+            is_close = self._in_own_log(self._find_row_after(-self.slack_ns - 1), rows)
+            nearest -= 1
+        is_close &= is_broken
+        others = self._by_strand[nearest[is_close]] % (1 << ROW_BITS)
+        tags = (find_tags(self.journal.messages.take(some)) for some in (rows[is_close], others))
+        is_close[is_close] = numbers_of(pc.not_equal(*tags))
+        return is_close
+
     def is_covered(self, after_ns: int) -> Bool:
         """Returns for which lines every log with a partner goes on for more than some time."""
         journal = self.journal
@@ -86,11 +111,14 @@ class Order:
 
     @cached_property
     def untimed(self) -> Statement | None:
-        """Names a log without times, if either step is in one."""
-        for log in self._logs:
-            if log.times[-1] == NEVER:
-                return Statement(Why.ORDER_UNKNOWN, f"no times were found in {log.table.file}")
-        return None
+        """Names a line of either step that has no time, if there is one."""
+        rows = np.append(self.lines.rows, self.partners.rows)
+        untimed = rows[~self.journal.is_timed[rows]]
+        if not len(untimed):
+            return None
+        return Statement(
+            Why.ORDER_UNKNOWN, f"no time was found at {self.journal.place(untimed[0])}"
+        )
 
     @cached_property
     def obstacle(self) -> Statement | None:
@@ -122,7 +150,7 @@ class Order:
     @property
     def assumptions(self) -> tuple[Statement, ...]:
         """What the answers rest on."""
-        if self.obstacle or (len(self._logs) == 1 and self._logs[0].is_in_order):
+        if self.obstacle or self._is_exact:
             return ()
         text = f"between logs, steps within {duration(self.slack_ns)} count as in order (set with --skew)"
         return (Statement(Assumed.REAL_TIME, text),)

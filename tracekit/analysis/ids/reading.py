@@ -26,6 +26,7 @@ from tracekit.inputs.whole.runs import ALWAYS_RECORDINGS, Inputs
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import Trace
 
+MAX_BYTES = 2 * 10**9
 BYTES_PER_BYTE = 7
 """About this much memory is needed for each byte of a log."""
 
@@ -114,18 +115,19 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
 
 
 def _has_format(file: Path) -> bool:
-    """A service's log stays plain text, even if some of its lines are a library's that we know."""
+    """Whether a file is a recording with checks of its own, and not just a table or a log."""
     head = head_of(file)
-    if head.startswith(MAGIC):
+    if head.startswith(MAGIC) or own_reader(file, head):
         return True
-    known = recognise(file, head)
-    if known is None or known.fallback or known.scattered:
-        return False
-    return own_reader(file, head) is not None or is_declared(file)
+    return is_declared(file) and recognise(file, head) is not None
 
 
 def _require_room(files: Sequence[Path], room: int) -> None:
-    needed = BYTES_PER_BYTE * sum(size_of(file)[0] for file in files)
+    total = sum(size_of(file)[0] for file in files)
+    if total > MAX_BYTES:
+        summary = f"--per takes at most {size(MAX_BYTES)} of logs"
+        raise TracekitError("TK346", summary, found=size(total), help="check a shorter period")
+    needed = BYTES_PER_BYTE * total
     if needed > room:
         raise TracekitError(
             "TK346",

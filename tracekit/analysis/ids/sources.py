@@ -49,7 +49,8 @@ def read_journal(trace: Trace, pers: Sequence[Per]) -> Journal:
         paths = [path for path in paths if path.name not in with_events]
 
     files = list(_open_files(trace, paths))
-    all_times = on_one_clock([file.table for file in files]) if files else []
+    other_ends = [log.end_ns for log in logs if log.is_timed.all()]
+    all_times = on_one_clock([file.table for file in files], other_ends) if files else []
     for file, times in zip(files, all_times, strict=True):
         logs += _split_by_writer(file, times, pers)
     return Journal.merge(logs)
@@ -86,6 +87,7 @@ def _split_by_writer(file: _File, times: Int64, pers: Sequence[Per]) -> Iterator
     is_kept[0] = texts is table.texts  # Otherwise it is a header.
     kept = np.flatnonzero(is_kept)
     names, writer = _find_writers(table, file.writer)
+    is_timed = table.times.utc[table.heads] != 0
     ends_together = is_in_order(times)
 
     for own in _partition(kept, writer[kept]):
@@ -95,6 +97,7 @@ def _split_by_writer(file: _File, times: Int64, pers: Sequence[Per]) -> Iterator
             table=lines,
             texts=lines.texts if texts is table.texts else texts.take(own),
             times=times[own],
+            is_timed=is_timed[own],
             parents=np.searchsorted(own, table.heads[own]),
             events=np.full(len(own), -1),
             end_ns=int(times.max() if ends_together else times[own].max()),
@@ -167,6 +170,7 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[Log]:
             table=LineTable(file, lines[own], names.take(own)),
             texts=texts.take(own),
             times=times[own],
+            is_timed=times[own] != NEVER,
             parents=numbers_of(pc.coalesce(parents, np.arange(len(own)))),
             events=own,
             end_ns=int(times[own].max()) - longest,

@@ -20,6 +20,8 @@ SHOWN_WORDINGS = 3
 _NEGATION = r"(?i:\bnot|\bnever|\bcannot|n't)(?: (?:be|been|yet))* "
 _DONE_BEFORE = r"(?i:\balready)(?: been)? "
 _IS_FALSE = r"""(?:["']: ?|=)(?:(?i:false|null|none|nil)\b|""|<nil>)"""
+_FRAME = r"""\\n(?: +File (?:[^\\"]|\\[^n]|\\n {4})*|(?: +|\\t)at [^\\"]*)"""
+"""Matches the program's code in a stack trace that is a JSON string."""
 
 
 class StepLines:
@@ -68,15 +70,11 @@ class StepLines:
     def describe(self) -> str:
         """Says what the step matched."""
         rows = unique(self.mentions.rows)
-        text = (
-            f"{self.name}: {count(len(rows), 'line')} of {count(len(self.mentions.firsts), 'id')}"
-        )
+        text = f"{self.name} matches {count(len(self.mentions.firsts), 'id')}"
         if len(rows):
-            text += f" ({self._list_wordings(rows)})"
-        elif not len(self.strays):
-            text = f"{self.name}: no line"
+            text += f": {self._list_wordings(rows)}"
         if len(self.strays):
-            text += f", and {len(self.strays):,} without an id"
+            text += f"; without an id: {self._list_wordings(self.strays)}"
         if len(self.denials):
             text += f"; not counted: {self._list_wordings(self.denials)}"
         return text
@@ -85,7 +83,7 @@ class StepLines:
         steps = self.stories.steps
         codes, first, sizes = np.unique(steps.codes[rows], return_index=True, return_counts=True)
         wordings = [
-            f'{sizes[at]:,} × "{steps.distinct[codes[at]]}" as at {self.stories.journal.place(rows[first[at]])}'
+            f"{sizes[at]:,} × {steps.distinct[codes[at]]} ({self.stories.journal.place(rows[first[at]])})"
             for at in np.argsort(-sizes, kind="stable")[:SHOWN_WORDINGS]
         ]
         return ", ".join(wordings) + (", …" if len(codes) > SHOWN_WORDINGS else "")
@@ -110,7 +108,7 @@ def _boundary(character: str, anchor: str) -> str:
 
 def _affirms(lines: pa.Array, phrase: str, denial: str) -> Bool:
     """Returns which of the lines that have a phrase also have it outside of a denial."""
-    denied = f"{denial}{_as_expression(phrase)}|{_as_expression(phrase)}{_IS_FALSE}"
+    denied = f"{denial}{_as_expression(phrase)}|{_as_expression(phrase)}{_IS_FALSE}|{_FRAME}"
     affirms = ~matching(lines, denied)
     rest = pc.replace_substring_regex(lines.filter(~affirms), denied, " ")
     affirms[~affirms] = matching(rest, _as_whole_words(phrase))

@@ -21,6 +21,7 @@ from tracekit.analysis.ids.owners import Owners
 from tracekit.base.arrays import Int64, factorize, inverse_permutation, order_by
 from tracekit.inputs.lines.known_words import mask_words
 from tracekit.inputs.lines.shapes import find_shapes
+from tracekit.inputs.lines.times import NEVER
 from tracekit.inputs.parse.columns import coded
 from tracekit.inputs.parse.values import Values
 from tracekit.trace.accounts import Account
@@ -164,7 +165,7 @@ class Stories:
             "source": coded([log.table.file for log in journal.logs], journal.log[rows]),
             "line": Column(journal.numbers[rows], None),
         }
-        if journal.is_timed[rows].all():
+        if (journal.times[rows] != NEVER).all():
             columns["time_ns"] = Column(journal.times[rows], None)
         process = journal.writer[rows].astype(np.int32)
         return replace(

@@ -14,7 +14,7 @@ import pyarrow as pa
 from tracekit.inputs.lines.shapes import find_shapes
 from tracekit.inputs.lines.times import without_time
 
-SAMPLE = 1500
+SAMPLED_LINES = 1500
 MAX_LINE = 600
 MIN_IDS = 8
 _WORD = re.compile(r"(?<![\w.-])(?=[\w-]*\d)\w+(?:-\w+)*(?![\w-]|[.:]\d)")

@@ -129,16 +129,23 @@ class LineTable:
         return f"{self.file}:{abs(self.numbers[at])}"
 
 
-def on_one_clock(tables: Sequence[LineTable]) -> list[Int64]:
-    """Returns times that order the lines of several logs. A log without any gets `NEVER`."""
+def on_one_clock(tables: Sequence[LineTable], other_ends: Sequence[int] = ()) -> list[Int64]:
+    """Returns times that order the lines of several logs. A log without any gets `NEVER`.
+
+    other_ends: when other recordings of the run end, in UTC.
+    """
+
+    def list_ends(logs: list[Int64]) -> list[int]:
+        return [*other_ends, *(int(own[-1]) for own in logs if own[-1])] or [0]
+
     # Logs may be in different zones, or name their one zone in some lines only. The reading in
     # which their ends lie closer together is the right one.
     readings = [
         [in_order(table.times.comparable * table.is_head) for table in tables],
         [in_order(table.times.local * table.is_head) for table in tables],
     ]
-    times = min(readings, key=lambda logs: np.ptp([own[-1] for own in logs if own[-1]] or [0]))
-    end = max(int(own[-1]) for own in times)
+    times = min(readings, key=lambda logs: np.ptp(list_ends(logs)))
+    end = max(list_ends(times))
     aligned = []
     for own in times:
         lacks_year = own[-1] < FIRST_REAL_DATE

@@ -68,6 +68,11 @@ class LogShapes:
         """The shapes, commonest first."""
         return find_shapes(self.lines)
 
+    def first_lines(self, total: int) -> list[str]:
+        """Returns at most this many lines, from the start of each log."""
+        each = total // max(len(self._by_file), 1)
+        return [line for lines in self._by_file.values() for line in lines[:each]]
+
     def _add(self, log: Path, files: int) -> None:
         data, is_all = read_start(log, min(MAX_BYTES // files, self._bytes_per_log))
         if not is_all:

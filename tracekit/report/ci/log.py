@@ -211,7 +211,14 @@ def _next_steps(outcome: Outcome, verbose: bool, report: str | None) -> list[str
     )
     # The templates that are suggested for the other runs name their own guide.
     readable = [run for run in outcome.runs if not is_fruitless_draft(run.result)]
-    if wrong is not None:
+    is_about_ids = (
+        wrong.check.startswith("rule.")
+        if wrong is not None
+        else any(run.result.ids for run in outcome.runs)
+    )
+    if is_about_ids:
+        parts.append("explain: tracekit explain ids")
+    elif wrong is not None:
         parts.append(f"explain: {shell.command('explain', wrong.check)}")
     elif any(run.status is Status.UNKNOWN and NOT_CHECKED not in run.result for run in readable):
         parts.append("fields that checks need: tracekit explain mapping")

@@ -10,7 +10,7 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.parse.times.dates import iso_column
-from tracekit.trace.columns import numbers_of
+from tracekit.trace.columns import matching, numbers_of
 
 MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
 LEAP_YEAR = "2000"
@@ -52,16 +52,19 @@ class Stamps:
 
 def find_stamps(lines: pa.Array) -> Stamps:
     """Reads the time of each line. O(characters)."""
+    lines = lines.fill_null("")
     texts = _since_1970(lines)
     has_year = True
     for layout in LAYOUTS:
         missing = texts.is_null()
         if not texts.null_count:
             break
-        parts = extract_groups(lines.filter(missing), layout)
-        if parts.null_count < len(parts):
-            iso_times, with_year = _as_iso(parts)
-            texts = pc.replace_with_mask(texts, missing, iso_times)
+        # Ruling a layout out is far quicker than trying to extract its parts.
+        fits = numbers_of(missing).copy()
+        fits[fits] = matching(lines.filter(missing), layout)
+        if fits.any():
+            iso_times, with_year = _as_iso(extract_groups(lines.filter(fits), layout))
+            texts = pc.replace_with_mask(texts, fits, iso_times)
             has_year = has_year and with_year
 
     if not has_year:
@@ -75,10 +78,11 @@ def find_stamps(lines: pa.Array) -> Stamps:
 
 
 def _since_1970(lines: pa.Array) -> pa.Array:
+    if not matching(lines, SINCE_1970).any():
+        return pa.nulls(len(lines), pa.string())
     numbers = pc.struct_field(extract_groups(lines, SINCE_1970), [0]).cast(pa.float64())
-    if numbers.null_count < len(numbers):
-        # MongoDB's lines have a date, and use the same key for positions in the oplog.
-        numbers = pc.if_else(pc.match_substring(lines, '"$timestamp"'), None, numbers)
+    # MongoDB's lines have a date, and use the same key for positions in the oplog.
+    numbers = pc.if_else(pc.match_substring(lines, '"$timestamp"'), None, numbers)
     microseconds = pc.multiply(numbers, pc.if_else(pc.less(numbers, 1e11), 1e6, 1e3))
     texts = pc.round(microseconds).cast(pa.int64()).cast(pa.timestamp("us")).cast(pa.string())
     return pc.binary_join_element_wise(texts, "Z", "")
