@@ -137,7 +137,7 @@ class Findings:
         return f" {duration(gap)}" if gap and self.journal.is_timed[later] else ""
 
     def _name_writer(self, row: int) -> str:
-        return self.journal.logs[self.journal.log[row]].writer
+        return self.journal.writers[int(self.journal.writer[row])]
 
     def _as_event(self, row: int) -> WitnessEvent:
         line = self.stories.line_at(row)

@@ -52,7 +52,9 @@ class Log:
     @cached_property
     def resolution_ns(self) -> int:
         """The unit of the times."""
-        return next(10**power for power in range(9, -1, -1) if not (self.times % 10**power).any())
+        return next(
+            int(10**power) for power in range(9, -1, -1) if not (self.times % 10**power).any()
+        )
 
 
 def is_in_order(times: Int64) -> bool:
@@ -130,7 +132,8 @@ class Journal:
 
     def _gather(self, by_log: Sequence[Int64 | Bool]) -> Int64:
         starts = np.cumsum([0, *map(len, by_log)])
-        return _join(by_log).take(starts[self.log] + self.position)
+        rows: Int64 = starts[self.log] + self.position
+        return _join(by_log)[rows]
 
     def spread(self, by_log: Sequence[int]) -> Int64:
         """Returns, for each row, the value of its log."""
@@ -138,12 +141,12 @@ class Journal:
 
     def place(self, row: int) -> str:
         """Returns a row's ``file:line``, or only the file if that has no lines."""
-        table = self.logs[self.log[row]].table
+        table = self.logs[int(self.log[row])].table
         return table.place(self.position[row]) if self.numbers[row] else table.file
 
     def quote(self, row: int) -> str:
         """Returns a row's text without its timestamp."""
-        return as_quoted(self.logs[self.log[row]].table.message(self.position[row]))
+        return as_quoted(self.logs[int(self.log[row])].table.message(self.position[row]))
 
 
 def _join(columns: Sequence[Int64 | Bool]) -> Int64:

@@ -18,7 +18,7 @@ from tracekit.analysis.ids.owners import Mentions
 from tracekit.analysis.ids.rules import Form, Rule
 from tracekit.analysis.ids.steps import StepLines
 from tracekit.analysis.ids.stories import Stories
-from tracekit.base.arrays import Bool, isin, order_by
+from tracekit.base.arrays import Bool, combine_codes, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, shorten_within
 from tracekit.inputs.parse.values import Values
