@@ -111,6 +111,32 @@ class Family:
         """For each span, its process's first span for the same request, and its depth below it."""
         return roots(np.where(self.is_remote, -1, self.caused_by))
 
+    def unconsumed(self, senders: Int64) -> Bool:
+        """Returns which spans are producers whose message nobody received.
+
+        senders: the spans from which a message was received. Two libraries may each record the
+            same send, one span within the other.
+        """
+        is_producer = self.kind == SpanKind.PRODUCER
+        is_inner = is_producer[self.caused_by] & ~self.is_remote
+        outermost, _ = roots(np.where(is_inner & is_producer, self.caused_by, -1))
+        is_open: Bool = is_producer & (outermost == np.arange(len(self)))
+        is_open[outermost[senders]] = False
+        return is_open
+
+
+def name_with_instances(trace: Trace) -> list[str]:
+    """Returns the names of all processes, as ``worker/1 (pod-b)`` if a service has several."""
+    names = list(trace.processes)
+    instance = trace.get("span.instance")
+    if instance is None:
+        return names
+    rows = _first_of(trace.process.astype(np.int64), np.flatnonzero(instance.filled), len(names))
+    return [
+        f"{name} ({instance.at(row)})" if "/" in name and row >= 0 and instance.at(row) else name
+        for name, row in zip(names, rows.tolist(), strict=True)
+    ]
+
 
 def _first_of(key: Int64, rows: Int64, keys: int) -> Int64:
     """The first row of each key, or -1."""

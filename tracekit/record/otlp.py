@@ -1,4 +1,4 @@
-"""An OTLP/HTTP receiver on loopback, to which any instrumented program can send spans.
+"""An OTLP/HTTP receiver on loopback, to which any instrumented program can send spans and logs.
 
 See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_,
 docs/specification.md, "OTLP/HTTP".
@@ -19,6 +19,7 @@ import threading
 import time
 import zlib
 from contextlib import suppress
+from dataclasses import dataclass
 from http import HTTPStatus
 from http.server import ThreadingHTTPServer
 from pathlib import Path
@@ -27,10 +28,12 @@ from typing import Any, Self
 from google.protobuf import json_format
 from google.protobuf.empty_pb2 import Empty
 from google.protobuf.message import DecodeError, Message
+from opentelemetry.proto.logs.v1.logs_pb2 import LogsData
 from opentelemetry.proto.trace.v1.trace_pb2 import Status, TracesData
 
 from tracekit.base.local_server import LocalHandler
 from tracekit.errors import TracekitError
+from tracekit.inputs.open.wrappers.otlp_values import LOGS_LOST
 from tracekit.inputs.read.formats.tracing.otlp_protobuf import LOSS
 
 MAX_REQUEST_BYTES = 1 << 26
@@ -42,8 +45,11 @@ LINGER_S = 10.0
 """How long a client may keep sending after its request was refused."""
 PROTOBUF = "application/x-protobuf"
 JSON = "application/json"
-OTHER_SIGNALS = ("/v1/metrics", "/v1/logs")
-"""These are acknowledged and dropped. SDKs send them to the same endpoint, and would log every
+TRACES = "/v1/traces"
+LOGS = "/v1/logs"
+RECORDED = (TRACES, LOGS)
+METRICS = "/v1/metrics"
+"""Metrics are acknowledged and dropped. SDKs send them to the same endpoint, and would log every
 refusal."""
 INVALID = (
     ValueError,
@@ -56,19 +62,52 @@ INVALID = (
     json_format.Error,
 )
 """What decoding a damaged request may raise."""
-_LOSS_RESOURCE = {"attributes": [{"key": LOSS, "value": {"boolValue": True}}]}
-_LOSS_DATA = json_format.ParseDict({"resourceSpans": [{"resource": _LOSS_RESOURCE}]}, TracesData())
-LOSS_MARK = _LOSS_DATA.SerializeToString()
+
+
+def _encode_mark(attribute: str) -> bytes:
+    """Encodes a request with an empty resource. The bytes are the same for spans and logs."""
+    resource = {"attributes": [{"key": attribute, "value": {"boolValue": True}}]}
+    request = json_format.ParseDict({"resourceSpans": [{"resource": resource}]}, TracesData())
+    return request.SerializeToString()
+
+
+LOSS_MARK = _encode_mark(LOSS)
+
+
+@dataclass
+class _File:
+    """The file of one signal. With both, it would not be a valid message for other tools."""
+
+    path: Path
+    loss_mark: bytes
+    records: int = 0
+    size: int = 0
+    has_lost: bool = False
+    is_marked: bool = False
+
+    def append(self, data: bytes) -> None:
+        with self.path.open("ab") as file:
+            # Drop an older recording, or half a request from when the disk was full.
+            file.truncate(self.size)
+            file.write(data)
+        self.size += len(data)
+
+    def mark_loss(self) -> None:
+        if self.has_lost and self.records and not self.is_marked:
+            with suppress(OSError):
+                self.append(self.loss_mark)
+                self.is_marked = True
 
 
 class Receiver(ThreadingHTTPServer):
     """Listens for the duration of a ``with`` block.
 
-    The file is not touched until the first span arrives.
+    A file is not touched until its first span or log record arrives.
 
     Attributes
     ----------
-    spans, refused: how many spans have been written, and how many requests have been refused.
+    path, logs_path: the files for spans and for log records.
+    refused: how many requests have been refused.
     reason: why the last request was refused.
     full: whether a request was refused because of `MAX_TOTAL_BYTES`.
     decoding: is held while a request is decoded, which takes several times its size in memory.
@@ -93,16 +132,19 @@ class Receiver(ThreadingHTTPServer):
             ) from None
 
         self.path = path
+        stem = path.name.removesuffix(".pb").removesuffix(".parquet")
+        self.logs_path = path.with_name(f"{stem}-logs.pb")
         self.endpoint = f"http://127.0.0.1:{self.server_port}"
-        self.spans = 0
         self.refused = 0
         self.reason = ""
         self.full = False
         self.decoding = threading.Lock()
         self._lock = threading.Lock()
-        self._size = 0
+        self._files = {
+            TRACES: _File(path, LOSS_MARK),
+            LOGS: _File(self.logs_path, _encode_mark(LOGS_LOST)),
+        }
         self._stopped = False
-        self._has_lost_spans = self._is_marked = False
 
     def __enter__(self) -> Self:
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
@@ -115,53 +157,58 @@ class Receiver(ThreadingHTTPServer):
             self._stopped = True
         self.server_close()
 
-    def store(self, request: TracesData) -> None:
-        """Appends the spans of a request to the file."""
-        spans = sum(
-            len(scope.spans)
-            for resource in request.resource_spans
-            for scope in resource.scope_spans
-        )
-        if not spans:
+    @property
+    def spans(self) -> int:
+        """How many spans have been written."""
+        return self._files[TRACES].records
+
+    @property
+    def log_records(self) -> int:
+        """How many log records have been written."""
+        return self._files[LOGS].records
+
+    def store(self, request: TracesData | LogsData) -> None:
+        """Appends the spans or the log records of a request to their file."""
+        if isinstance(request, LogsData):
+            file = self._files[LOGS]
+            sizes = [len(s.log_records) for one in request.resource_logs for s in one.scope_logs]
+        else:
+            file = self._files[TRACES]
+            sizes = [len(s.spans) for one in request.resource_spans for s in one.scope_spans]
+        if not any(sizes):
             return
         request.DiscardUnknownFields()
         data = request.SerializeToString()
         with self._lock:
-            if self._size + len(data) > MAX_TOTAL_BYTES:
+            size = sum(one.size for one in self._files.values())
+            if size + len(data) > MAX_TOTAL_BYTES:
                 reason = f"the recording has reached its limit of {MAX_TOTAL_BYTES / 2**30:.3g} GiB"
                 # Clients do not retry after this status.
                 raise _Refusal(HTTPStatus.INSUFFICIENT_STORAGE, reason)
             if self._stopped:
                 raise _Refusal(HTTPStatus.SERVICE_UNAVAILABLE, "the recording has ended")
             try:
-                self._append(data)
+                file.append(data)
             except OSError as error:
                 raise _Refusal(
                     HTTPStatus.SERVICE_UNAVAILABLE, f"cannot write the file: {error.strerror}"
                 ) from None
-            self.spans += spans
+            file.records += sum(sizes)
             self._mark_loss()
 
-    def note_refusal(self, reason: str, loses_spans: bool) -> None:
-        """Counts a refused request."""
+    def note_refusal(self, reason: str, signals: tuple[str, ...]) -> None:
+        """Counts a refused request, which may have had some of the `RECORDED` signals."""
         with self._lock:
             self.refused = self.refused + 1
             self.reason = reason
-            self._has_lost_spans |= loses_spans
+            for signal in signals:
+                self._files[signal].has_lost = True
             self._mark_loss()
 
     def _mark_loss(self) -> None:
-        if self._has_lost_spans and self.spans and not (self._is_marked or self._stopped):
-            with suppress(OSError):
-                self._append(LOSS_MARK)
-                self._is_marked = True
-
-    def _append(self, data: bytes) -> None:
-        with self.path.open("ab") as file:
-            # Drop an older recording, or half a request from when the disk was full.
-            file.truncate(self._size)
-            file.write(data)
-        self._size += len(data)
+        if not self._stopped:
+            for file in self._files.values():
+                file.mark_loss()
 
 
 class _Refusal(Exception):
@@ -178,12 +225,11 @@ class _Handler(LocalHandler):
         encoding = self.headers.get("Content-Encoding", "")
         try:
             body = self._body()
-            if path == "/v1/traces":
+            if path in RECORDED:
+                kind = self.headers.get_content_type()
                 with self.server.decoding:
-                    self.server.store(
-                        parse_request(_decompress(body, encoding), self.headers.get_content_type())
-                    )
-            elif path not in OTHER_SIGNALS:
+                    self.server.store(parse_request(_decompress(body, encoding), kind, path))
+            elif path != METRICS:
                 raise _Refusal(HTTPStatus.NOT_FOUND, "spans must be posted to /v1/traces")
         except _Refusal as refusal:
             status, reason = refusal.args
@@ -235,9 +281,8 @@ class _Handler(LocalHandler):
         if code == HTTPStatus.HTTP_VERSION_NOT_SUPPORTED:
             explain = "the program uses gRPC; set OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf"
         reason = explain or "not an HTTP POST"
-        self.server.note_refusal(
-            reason, code == HTTPStatus.HTTP_VERSION_NOT_SUPPORTED or self._exports_spans()
-        )
+        is_grpc = code == HTTPStatus.HTTP_VERSION_NOT_SUPPORTED
+        self.server.note_refusal(reason, RECORDED if is_grpc else self._signals())
         # OTLP asks for a google.rpc.Status. A span's Status encodes its message identically, and is
         # installed.
         self._respond(code, Status(message=reason))
@@ -245,14 +290,14 @@ class _Handler(LocalHandler):
             self.server.full = True  # Only now, because the process may then exit at any moment.
         self._discard_input()
 
-    def _exports_spans(self) -> bool:
-        """Whether this may be a program's export of spans, and not a website's request."""
-        is_post = self.command == "POST" and hasattr(self, "headers")
-        return (
-            is_post
-            and "Origin" not in self.headers
-            and self.path.partition("?")[0] not in OTHER_SIGNALS
-        )
+    def _signals(self) -> tuple[str, ...]:
+        """Returns what this request may export, which is nothing if a website has sent it."""
+        if self.command != "POST" or not hasattr(self, "headers") or "Origin" in self.headers:
+            return ()
+        path = self.path.partition("?")[0]
+        if path == METRICS:
+            return ()
+        return (path,) if path in RECORDED else RECORDED
 
     def _discard_input(self) -> None:
         """Closing with unread data would reset the connection.
@@ -296,17 +341,18 @@ def _decompress(body: bytes, encoding: str) -> bytes:
     return data
 
 
-def parse_request(body: bytes, kind: str) -> TracesData:
-    """Parses an export request of content type `kind` as TracesData, which has the same fields."""
+def parse_request(body: bytes, kind: str, signal: str = TRACES) -> TracesData | LogsData:
+    """Parses an export request of content type `kind` as a message with the same fields."""
+    request = LogsData() if signal == LOGS else TracesData()
     if kind == PROTOBUF:
-        return TracesData.FromString(body)
+        return request.FromString(body)
     if kind != JSON:
         raise _Refusal(
             HTTPStatus.UNSUPPORTED_MEDIA_TYPE, f"the content type must be {PROTOBUF} or {JSON}"
         )
-    return json_format.ParseDict(
-        json.loads(body, object_hook=_base64_ids), TracesData(), ignore_unknown_fields=True
-    )
+    document = json.loads(body, object_hook=_base64_ids)
+    json_format.ParseDict(document, request, ignore_unknown_fields=True)
+    return request
 
 
 def _base64_ids(value: dict[str, Any]) -> dict[str, Any]:

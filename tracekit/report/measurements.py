@@ -103,7 +103,9 @@ def faults(result: RunResult) -> str:
             phrases.append(count(len(names), "Byzantine process"))
         elif names:
             phrases.append(f"{count(len(names), 'process')} {way}")
-    return ", ".join(filter(None, [*phrases, "" if delivery is None else delivery.remark]))
+    if delivery is not None and not delivery.remarkable:
+        phrases.append(delivery.remark)
+    return ", ".join(filter(None, phrases))
 
 
 def undecided(result: RunResult) -> list[str]:

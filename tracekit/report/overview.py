@@ -9,6 +9,7 @@ from tracekit.base.arrays import order_by
 from tracekit.base.words import clean, count
 from tracekit.execution import Execution
 from tracekit.order.real_time import physical_clock
+from tracekit.order.spans import name_with_instances
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 
@@ -28,12 +29,13 @@ def overview(execution: Execution, width: int = 100) -> str:
     """
     trace = execution.trace
     processes = len(trace.processes)
+    names = name_with_instances(trace)
     counts = {
         kind: np.bincount(trace.process[trace.is_kind(kind)], minlength=processes) for kind in Kind
     }
     total = np.bincount(trace.process, minlength=processes)
     busiest = np.sort(order_by(-total)[:SHOWN])
-    widest = max([7, *(len(clean(trace.processes[p])) for p in busiest)])
+    widest = max([7, *(len(clean(names[p])) for p in busiest)])
     columns = min(max(width - widest - 41, COLUMNS[0]), COLUMNS[1])
     axis, name, caption = _axis(execution, columns)
     heights = np.zeros((processes, columns), np.int64)
@@ -46,9 +48,7 @@ def overview(execution: Execution, width: int = 100) -> str:
     lines = [head]
     for p in busiest.tolist():
         numbers = f"{total[p]:>9,}{counts[Kind.SEND][p]:>9,}{counts[Kind.RECEIVE][p]:>10,}{counts[Kind.CRASH][p]:>8,}"
-        lines.append(
-            f"  {clean(trace.processes[p]):<{widest}}{numbers}   {_bars(heights[p], peak)}".rstrip()
-        )
+        lines.append(f"  {clean(names[p]):<{widest}}{numbers}   {_bars(heights[p], peak)}".rstrip())
 
     if processes > SHOWN:
         rest = int(total.sum() - total[busiest].sum())

@@ -139,6 +139,7 @@ def delivery(c: Channels) -> Finding:
         *(perfect_links(c) if reliable else ()),
     ]
     facts = _facts(c)
+    strays = _name_strays(c)
     examined = (
         {"sent": facts["sent"], "received": facts["received"]}
         if facts["received"] or reliable
@@ -150,8 +151,8 @@ def delivery(c: Channels) -> Finding:
         *rules,
         by_unit=examined,
         facts=facts,
-        remarkable=False,
-        remark=_remark(facts),
+        remarkable=bool(strays),
+        remark=strays or _remark(facts),
         method="message ids" + (", reliable channels declared" if reliable else ""),
     )
 
@@ -334,6 +335,18 @@ def _facts(c: Channels) -> dict[str, int]:
         "undelivered": len(messages.undelivered),
         **({"of these, recorded as lost": lost} if lost else {}),
     }
+
+
+def _name_strays(c: Channels) -> str:
+    """Names the lost and doubled messages of a described log, unless its faults explain them."""
+    trace = c.trace
+    if not trace.run.is_described or trace.whole is not trace or not len(c.messages.receives):
+        return ""
+    if trace.is_kind(Kind.FAULT).any():
+        return ""
+    from tracekit.checks.channel.strays import describe_strays
+
+    return describe_strays(c.messages)
 
 
 def _remark(facts: Mapping[str, int]) -> str:

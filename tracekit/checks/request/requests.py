@@ -129,6 +129,12 @@ class Requests:
         """The public name of the event that begins a span."""
         return self.trace.event(int(self.begin[span]))
 
+    def locate(self, span: int) -> str:
+        """Names that event, with its instance if its process is numbered: ``bank/2:7 (pod-a)``."""
+        instance = self.text("span.instance", span)
+        is_numbered = self.process(span) != self.service(span)
+        return f"{self.event(span)} ({instance})" if instance and is_numbered else self.event(span)
+
     def text(self, name: str, span: int, at_end: bool = False) -> str:
         """A span's value in a column, as a string; empty if it has none."""
         column = self.trace.get(name)

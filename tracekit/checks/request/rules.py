@@ -15,7 +15,7 @@ from tracekit.checks.request.requests import Requests, spans_recorded
 from tracekit.checks.request.waterfall import waterfall
 from tracekit.checks.rules.check import check
 from tracekit.execution import Execution, Options
-from tracekit.order.spans import combined, roots
+from tracekit.order.spans import SpanKind, combined, roots
 from tracekit.results import CheckResult, Violation
 
 # How many groups a remark names, and how many the facts keep. The rest are only counted.
@@ -90,7 +90,7 @@ def time(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
         "slowest": r.event(slowest),
         "slowest_trace": r.text("span.trace", slowest),
     }
-    slow = f"the slowest, {r.event(slowest)}, took {duration(int(r.took[slowest]))}{where}"
+    slow = f"the slowest, {r.locate(slowest)}, took {duration(int(r.took[slowest]))}{where}"
     return f"{count(len(r.roots), 'request')}{usual}; {slow}", facts, (shown,)
 
 
@@ -117,13 +117,39 @@ def failures(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
     remark = []
     if len(failed):
         share = f"{len(failed):,} of {count(len(r.roots), 'request')}"
-        remark.append(f"{share} failed (first: {r.event(failed[0])}): {_summarize(causes)}")
+        remark.append(f"{share} failed (first: {r.locate(failed[0])}): {_summarize(causes)}")
     if others:
         remark.append(
             f"{count(int((~in_request).sum()), 'error')} in requests that did not fail: "
             f"{_summarize(others)}"
         )
     return "; ".join(remark), facts, (waterfall(r, int(failed[0])),) if len(failed) else ()
+
+
+@measure("request.messages")
+def messages(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]:
+    """Messages of producers that no consumer received, or that one service received repeatedly."""
+    if not (r.family.kind == SpanKind.PRODUCER).any():
+        return "", {}, ()
+    from tracekit.checks.channel.strays import AGAIN, NEVER, name_messages
+    from tracekit.checks.request.queues import Queues
+
+    queues = Queues(r)
+    clauses = [
+        name_messages(NEVER, queues.lost, queues.name_with_sender),
+        name_messages(AGAIN, queues.doubled, queues.name_with_consumers),
+    ]
+    if len(queues.untraced):
+        producers = _summarize(_count_by(r, queues.untraced, r.name))
+        clauses.append(f"no consumer is recorded for {producers}")
+    facts = {
+        "unreceived": len(queues.lost),
+        "unreceived_ids": list(map(queues.name, queues.lost[:MAX_KEPT].tolist())),
+        "repeated": len(queues.doubled),
+        "repeated_ids": list(map(queues.name, queues.doubled[:MAX_KEPT].tolist())),
+        "untraced": len(queues.untraced),
+    }
+    return "; ".join(filter(None, clauses)), facts, ()
 
 
 @measure("request.parents")
@@ -205,7 +231,7 @@ def retries(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]]
     else:
         remark = ""
     if fan_out[widest] > 1:
-        wide = f"{r.event(widest)} made the most calls, {fan_out[widest]:,}"
+        wide = f"{r.locate(widest)} made the most calls, {fan_out[widest]:,}"
     else:
         wide = ""
     return "; ".join(filter(None, [remark, wide])), facts, ()
@@ -255,7 +281,7 @@ def repeated(r: Requests) -> tuple[str, Mapping[str, Any], tuple[Violation, ...]
     }
     remark = f"{count(requests, 'request')} asked for the same thing more than once"
     return (
-        f"{remark}, most often {r.name(span)}: {times[most]:,} times (first: {r.event(span)})",
+        f"{remark}, most often {r.name(span)}: {times[most]:,} times (first: {r.locate(span)})",
         facts,
         (),
     )

@@ -47,7 +47,7 @@ Examples:
     default="spans.pb",
     help=(
         "Write the spans to this file, as OTLP protobuf, or as a trace if the name ends in "
-        ".parquet. Default: spans.pb."
+        ".parquet. Default: spans.pb. Log records go to NAME-logs.pb beside it."
     ),
 )
 @click.option(
@@ -56,7 +56,7 @@ Examples:
     help="Analyze the spans after recording, and exit with the exit code of the analysis.",
 )
 def command(port: int, duration: float | None, output: str, then: str | None) -> int:
-    """Receive spans over OTLP/HTTP, as protobuf or JSON, from any program on this machine."""
+    """Receive spans and log records over OTLP/HTTP, as protobuf or JSON, from local programs."""
     from tracekit.cli.analyze import command as analyze
     from tracekit.record.otlp import Receiver
     from tracekit.trace.parquet import write_parquet
@@ -74,7 +74,7 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
 
     with Receiver(received, port) as receiver:
         _listen(receiver, math.inf if duration is None else duration)
-    if not receiver.spans:
+    if not receiver.spans and not receiver.log_records:
         raise TracekitError(
             "TK244",
             "no spans arrived",
@@ -82,13 +82,17 @@ def command(port: int, duration: float | None, output: str, then: str | None) ->
             found=_progress(receiver),
             help="the program must export over HTTP, not gRPC, and flush its spans before it exits",
         )
-    if received != Path(output):
+    files = [output] if receiver.spans else []
+    if files and received != Path(output):
         write_parquet(read_one([str(received)], [ByFormat("otlp-protobuf")]), output)
         received.unlink()
-    emit(f"{output}   {_progress(receiver)}")
+    if receiver.log_records:
+        files.append(str(receiver.logs_path))
+    emit(f"{', '.join(files)}   {_progress(receiver)}")
     if then:
-        return int(analyze.main(["--", output], standalone_mode=False))
-    emit(f"next: {shell.command('analyze', shell.as_argument(output))}")
+        return int(analyze.main(["--", files[0]], standalone_mode=False))
+    for file in files:
+        emit(f"next: {shell.command('analyze', shell.as_argument(file))}")
     return 0
 
 
@@ -113,4 +117,5 @@ def _progress(receiver: Receiver) -> str:
         refused = f"; {count(receiver.refused, 'request')} refused (last: {receiver.reason})"
     else:
         refused = ""
-    return count(receiver.spans, "span") + refused
+    logs = f", {count(receiver.log_records, 'log record')}" if receiver.log_records else ""
+    return count(receiver.spans, "span") + logs + refused

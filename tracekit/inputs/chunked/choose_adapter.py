@@ -16,7 +16,7 @@ from tracekit.inputs.open.encodings import is_wide
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.open.wrappers.prefixes import is_wrapped
+from tracekit.inputs.open.wrappers.prefixes import is_otlp, is_wrapped
 from tracekit.inputs.read.chunk_scope import not_in_chunks
 from tracekit.inputs.read.mappings.shipped import FOLDER
 from tracekit.inputs.recognize.binaries import TAR, ZIP
@@ -124,6 +124,9 @@ def _require_plain_text(path: Path, choices: Sequence[Choice], start: bytes) -> 
 
 def _refuse_wrapper(path: Path, head: bytes, choice: Choice | None) -> None:
     mapping = choice.load() if isinstance(choice, WithMapping) else None
+    is_described = mapping and mapping.lines and mapping.unwrap is not False
+    if is_described and is_otlp(head):
+        raise not_in_chunks(str(path), "OpenTelemetry's batches of records")
     if is_wrapped(head) and not (
         mapping and (mapping.unwrap is False or mapping.layout.keeps_escapes)
     ):

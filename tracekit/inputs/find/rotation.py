@@ -22,6 +22,7 @@ from tracekit.inputs.open.compression import SUFFIXES
 from tracekit.inputs.open.encodings import as_utf8, detect_encoding
 from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.open.memory_files import MemoryPath, Origin, Tree
+from tracekit.inputs.open.wrappers.prefixes import is_otlp, is_otlp_json
 from tracekit.trace.accounts import Account, Shape
 from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.parquet import MAGIC
@@ -134,8 +135,7 @@ class JoinedPath(MemoryPath):
         if all(data.startswith(MAGIC) for data in contents):
             return as_one_file(self.live, self.live.parent, files)
 
-        texts = [as_utf8(data) if detect_encoding(data) else data for data in contents]
-        texts = [text + b"\n" if text and not text.endswith(b"\n") else text for text in texts]
+        texts = list(map(_as_joinable, contents))
         sizes = [text.count(b"\n") for text in texts]
         origin = Origin(
             f"{self.live.name} ({count(len(files), 'file')})",
@@ -144,6 +144,23 @@ class JoinedPath(MemoryPath):
             np.concatenate([np.arange(1, size + 1) for size in sizes]),
         )
         return MemoryPath.of_file(self.live, b"".join(texts), origin)
+
+    def by_log_record(self) -> MemoryPath:
+        """Returns the log with an origin for each OpenTelemetry log record, not for each line."""
+        from tracekit.inputs.open.wrappers.otlp_logs import locate_records
+
+        assert self.origin is not None, "it has files"
+        files, numbers = locate_records(self, self.files)
+        origin = replace(self.origin, files=files, lines=numbers)
+        return MemoryPath.of_file(self.live, self.read_bytes(), origin)
+
+
+def _as_joinable(data: bytes) -> bytes:
+    """Returns a text as whole lines of UTF-8, and protobuf as it is."""
+    if is_otlp(data) and not is_otlp_json(data):
+        return data
+    text = as_utf8(data) if detect_encoding(data) else data
+    return text + b"\n" if text and not text.endswith(b"\n") else text
 
 
 def _names_of(files: Sequence[Path]) -> list[str]:

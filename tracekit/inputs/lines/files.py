@@ -22,6 +22,7 @@ from tracekit.history.operations import client_rows
 from tracekit.inputs.find.paths import STORED, stored_history
 from tracekit.inputs.lines.texts import Text, open_once, open_texts, read_pieces
 from tracekit.inputs.open.text import clean_text, head_of, is_binary
+from tracekit.inputs.open.wrappers.prefixes import has_log_records, numbers_log_records
 from tracekit.trace.accounts import DRAFTED, Account
 from tracekit.trace.columns import matching
 from tracekit.trace.parquet import MAGIC
@@ -108,7 +109,11 @@ class LogFiles:
         names = (self.name(path), path.name)
         if any(account.source in names and account.unit != "line" for account in self.accounts):
             return False
-        return is_text(path)
+        if not is_text(path):
+            return False
+        # A mapping may be written for OTLP's own JSON, whose lines are not the records.
+        notes = [account.notes for account in self.accounts if account.source in names]
+        return all(map(numbers_log_records, notes)) or not has_log_records(path)
 
     def quote(self, places: Iterable[str]) -> dict[str, str]:
         """The line at each ``file:line``, if the file is one of these and can still be read."""
@@ -224,6 +229,8 @@ def is_text(path: Path) -> bool:
         head = head_of(path)
         if head.startswith(MAGIC):
             return False
+        if has_log_records(path):
+            return True
         # The first line alone may be a colored banner, or the zeros that a rotation has left.
         return not is_binary(head) or not is_binary(
             b" ".join(clean_text(head).lstrip(b"\0").split())

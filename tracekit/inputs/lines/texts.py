@@ -21,7 +21,7 @@ from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.pieces import Piece
 from tracekit.inputs.open.pieces import Text as TextFile
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.open.wrappers.prefixes import is_wrapped
+from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
 from tracekit.inputs.parse.lines import split_lines
 from tracekit.trace.columns import matching
 from tracekit.trace.memory import allowed, shared
@@ -155,7 +155,8 @@ def open_texts(path: Path, name: str, length: int = 0) -> dict[str, Text]:
     """The log in a file, or that of each container in it, by name."""
     texts = {name: Text.of_file(path, name, length)}
     with suppress(TracekitError, OSError):
-        if is_wrapped(head_of(path)) and size_of(path)[0] <= MAX_UNWRAPPED:
+        is_small = size_of(path)[0] <= MAX_UNWRAPPED
+        if (is_wrapped(head_of(path)) and is_small) or has_log_records(path):
             texts = _unwrap(path, name)
     is_newest_first = cache(partial(_is_newest_first, path))
     return {log: replace(text, is_newest_first=is_newest_first) for log, text in texts.items()}
@@ -234,6 +235,14 @@ def read_pieces(path: Path, last: int | None = None) -> Iterator[tuple[Int64, pa
 
     last: only this many lines at the end are needed, so earlier ones may be left out.
     """
+    with suppress(TracekitError, OSError):
+        if has_log_records(path):
+            from tracekit.inputs.open.wrappers.otlp_logs import read_log_records
+
+            records = read_log_records(path).lines
+            if len(records.numbers):
+                yield records.numbers, records.texts
+            return
     pieces = _readable_pieces(path)
     if last is not None:
         pieces = _near_end(pieces, last)

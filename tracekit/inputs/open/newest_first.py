@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tracekit.inputs.open.text import HEAD, head_of
+from tracekit.inputs.open.wrappers.prefixes import is_otlp
 
 if TYPE_CHECKING:
     from tracekit.inputs.open.reversed_text import ReversedText
@@ -20,7 +21,7 @@ DOCUMENT = re.compile(rb'\s*(?:[\[(]\s*(?:#\S+ ?)?\{|\{\s*"tracekit\.)')
 
 def may_be_newest_first(head: bytes) -> bool:
     """Whether the times in a file's first lines seem to fall. This takes next to no time."""
-    if b"\0" in head or DOCUMENT.match(head):
+    if b"\0" in head or DOCUMENT.match(head) or is_otlp(head):
         return False
     lines = head[:HEAD].split(b"\n")
     matches = (ROUGH_TIME.search(line, 0, 1000) for line in lines[:: len(lines) // SAMPLE + 1])

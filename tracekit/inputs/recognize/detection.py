@@ -15,6 +15,7 @@ from tracekit.inputs.open.text import (
     is_binary,
     open_stream,
 )
+from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS, has_log_records
 from tracekit.inputs.read.format import Format, have_phrases
 from tracekit.inputs.recognize.binaries import refuse_known_binary
 from tracekit.inputs.recognize.catalog import formats, formats_for
@@ -143,6 +144,10 @@ def unknown_format(path: Path, head: bytes) -> TracekitError:
             "TK201", "the file is empty", at=str(path), want="a trace", kind=ErrorKind.EMPTY_FILE
         )
     refuse_known_binary(path, head)
+    if has_log_records(path):
+        return TracekitError(
+            "TK201", UNREAD_LOG_RECORDS, at=str(path), kind=ErrorKind.UNKNOWN_FORMAT
+        )
     return TracekitError(
         "TK201",
         "unknown file format",

@@ -12,7 +12,7 @@ from tracekit.base import shell
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.text import head_of, is_binary
-from tracekit.inputs.open.wrappers.prefixes import is_wrapped
+from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
 from tracekit.inputs.read.tables.as_text import as_json_lines, first_rows
 from tracekit.inputs.recognize.detection import is_declared, own_reader
 from tracekit.trace.parquet import MAGIC, read_encoded_table
@@ -41,7 +41,7 @@ def logs_in(file: Path) -> list[Path]:
         return [log for log in logs if _needs_draft(log)]
     if (text := find_reversed(file)) and text.is_certain:
         file = text.oldest_first()
-    if is_wrapped(head):
+    if is_wrapped(head) or (has_log_records(file) and not own_reader(file, head)):
         from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 
         return unknown_sources(Unwrapped(file))

@@ -12,7 +12,7 @@ from tracekit.base.words import clean, count, listed, shorten
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import HEAD, is_binary, read_start
-from tracekit.inputs.open.wrappers.prefixes import is_wrapped
+from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 from tracekit.inputs.parse.runner_headers import strip_headers
 from tracekit.inputs.parse.times.finding import TIMESTAMP
@@ -69,6 +69,9 @@ class LogShapes:
         return find_shapes(self.lines)
 
     def _add(self, log: Path, files: int) -> None:
+        if has_log_records(log):
+            records = Unwrapped(log)
+            log = records.log(records.sources)
         data, is_all = read_start(log, min(MAX_BYTES // files, self._bytes_per_log))
         if not is_all:
             self.is_whole = False

@@ -6,13 +6,17 @@ A template that is wrong for one of them is wrong for all.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
-from tracekit.errors import TracekitError
+from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.find.process_names import name_files, rename_by_content
+from tracekit.inputs.open.text import head_of
+from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_otlp
 from tracekit.inputs.read.descriptions.doubts.unused_templates import UnusedTemplate, find_unused
 from tracekit.inputs.recognize.choice import has_lines, with_file_names
+from tracekit.inputs.recognize.detection import recognise
 from tracekit.inputs.whole.many_files import Logs, Origins
 from tracekit.trace.trace import Trace
 
@@ -23,6 +27,8 @@ def read_described_logs(
     reader: Logs, files: Mapping[str, Path], unused: list[UnusedTemplate]
 ) -> Outcome:
     """Does what `Logs.read_all` does, and adds to `unused`. Raises TracekitError TK212 or TK213."""
+    skipped = _skip_other_signals(files) if len(reader.choices) == 1 else {}
+    files = {path: file for path, file in files.items() if path not in skipped}
     names = name_files(files.values(), join=bool(reader.join))
     logs, errors = _read_as(reader, files, names)
     renamed = rename_by_content(
@@ -42,7 +48,24 @@ def read_described_logs(
         unused += find_unused(
             choice.load().lines, (account for log in logs for account in log.accounts)
         )
-    return logs, errors
+    return logs, errors | skipped
+
+
+def _skip_other_signals(files: Mapping[str, Path]) -> dict[str, TracekitError]:
+    """Skips the spans beside OpenTelemetry's log records, since they tell the same run again."""
+    has_records = {}
+    for path, file in files.items():
+        with suppress(TracekitError, OSError):  # Reading the file will report it.
+            if file.is_file() and is_otlp(head_of(file)):
+                has_records[path] = has_log_records(file)
+    if not any(has_records.values()):
+        return {}
+    reason = "the lines describe the log records; to check these spans, name the file by itself"
+    return {
+        path: TracekitError("TK201", reason, at=path, kind=ErrorKind.ALL_IGNORED)
+        for path, is_log in has_records.items()
+        if not is_log and recognise(files[path], head_of(files[path]))
+    }
 
 
 def _read_as(reader: Logs, files: Mapping[str, Path], names: Mapping[str, str]) -> Outcome:

@@ -17,6 +17,7 @@ from tracekit.base.words import listed
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.find.paths import existing
 from tracekit.inputs.find.table_parts import as_file
+from tracekit.inputs.open.wrappers.prefixes import has_log_records
 from tracekit.inputs.recognize.catalog import find_format
 from tracekit.inputs.recognize.choice import INFER, ByDraft, ByFormat, Choice
 from tracekit.inputs.recognize.detection import is_declared
@@ -468,7 +469,8 @@ def _is_small(file: Path) -> bool:
 def _logs_to_draft(file: Path, is_asked: bool) -> list[Path]:
     with suppress(TracekitError, OSError):  # reading the file will report it
         file = as_file(existing(file))
-        return logs_in(file) if is_asked or not is_declared(file) else []
+        if is_asked or not (is_declared(file) or has_log_records(file)):
+            return logs_in(file)
     return []
 
 

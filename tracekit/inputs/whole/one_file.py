@@ -19,7 +19,12 @@ from tracekit.inputs.find.table_parts import as_file, with_missing_parts, withou
 from tracekit.inputs.open.memory_files import with_origin
 from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.open.wrappers.prefixes import is_wrapped
+from tracekit.inputs.open.wrappers.prefixes import (
+    has_log_records,
+    is_otlp,
+    is_wrapped,
+    numbers_log_records,
+)
 from tracekit.inputs.recognize.catalog import format_of_folder
 from tracekit.inputs.recognize.choice import (
     INFER,
@@ -33,7 +38,7 @@ from tracekit.inputs.recognize.choice import (
     parse_choices,
 )
 from tracekit.inputs.recognize.choose_reader import mapping_for, validate_choice
-from tracekit.inputs.recognize.detection import is_trace
+from tracekit.inputs.recognize.detection import is_trace, recognise
 from tracekit.inputs.whole.one_log import (
     read_log,
     recorded_fields,
@@ -140,6 +145,10 @@ def _read_logs(file: Path, choices: Sequence[Choice], progress: Progress | None)
         traces = _read_with(file, choices[0] if choices else None, progress)
     with sharing_results():  # Each run looks for its times in the same text.
         ordered = [in_real_order(without_false_order(trace, file), file) for trace in traces]
+    if any(numbers_log_records(account.notes) for trace in traces for account in trace.accounts):
+        from tracekit.inputs.find.rotation import JoinedPath
+
+        file = file.by_log_record() if isinstance(file, JoinedPath) else file
     return [with_origin(trace, file) for trace in ordered]
 
 
@@ -191,13 +200,21 @@ def _read_with(file: Path, choice: Choice | None, progress: Progress | None) -> 
         from tracekit.inputs.whole.table_file import read_rows
 
         traces = read_rows(file, read_encoded_table(file), choice)
-    elif is_wrapped(head):
+    elif is_wrapped(head) or _reads_log_records(file, head, choice):
         from tracekit.inputs.whole.wrapped_file import read_wrapped
 
         return read_wrapped(file, choice)
     else:
         traces = read_log(file, choice)
     return [without_repetitions(trace) for trace in traces]
+
+
+def _reads_log_records(file: Path, head: bytes, choice: Choice | None) -> bool:
+    """Whether to read OpenTelemetry's log records. Unless they are described, spans go first."""
+    if not is_otlp(head) or _maps_spans(choice):
+        return False
+    is_wanted = isinstance(choice, WithMapping) or not recognise(file, head)
+    return is_wanted and has_log_records(file)
 
 
 def _is_native(file: Path, choice: Choice | None) -> bool:

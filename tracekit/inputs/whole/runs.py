@@ -21,6 +21,7 @@ from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files, existing, find_files
 from tracekit.inputs.open.text import head_of
+from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.inputs.recognize.binaries import is_data_file
 from tracekit.inputs.recognize.choice import Choice, find_function, has_lines
 from tracekit.inputs.recognize.detection import late_start
@@ -346,6 +347,8 @@ def _may_skip(
 ) -> bool:
     if error.kind is ErrorKind.ALL_IGNORED:
         return beside_others
+    if error.summary == UNREAD_LOG_RECORDS and beside_others:
+        return True
     if join or path in files.named:  # the user said that it belongs to the run
         return False
     if ALWAYS_RECORDINGS.intersection(Path(path).suffixes):

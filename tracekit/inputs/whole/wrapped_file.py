@@ -25,6 +25,7 @@ from tracekit.inputs.assemble.wrapper_times import (
 )
 from tracekit.inputs.open.memory_files import MemoryPath, with_origin
 from tracekit.inputs.open.text import HEAD, head_of
+from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_otlp
 from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.ledger import Ledger
@@ -149,7 +150,7 @@ def _with_mapping(path: Path, mapping: MappingFile) -> list[Trace]:
         needs_sources = _names_files(mapping) and len(unwrap(path).sources) > 1
         forms.insert(len(forms) if needs_sources else 0, partial(_as_it_is, mapping=mapping))
     head = head_of(path)
-    if len(head) >= HEAD:
+    if len(head) >= HEAD and not is_otlp(head):
         start = MemoryPath.of_file(Path(path, "start"), head[: head.rfind(b"\n") + 1])
         scores = [_score(outcome) for outcome in try_each([partial(form, start) for form in forms])]
         forms = [forms[scores.index(max(scores))]] if max(scores)[0] else forms
@@ -180,7 +181,12 @@ def _with_lines(path: Path, mapping: MappingFile) -> list[Trace]:
         traces = _together(unwrapped, sources, read, with_times=True)
     elif unwrapped.adds_times and not any(map(has_full_times, traces)):
         traces = _together(unwrapped, sources, read, with_times=True)
-    if mapping.unwrap or all(use.count for use in traces[0].accounts[0].templates):
+    uses = traces[0].accounts[0].templates
+    if mapping.unwrap or all(use.count for use in uses):
+        return traces
+    # One line of OTLP has many records, of which a template would see only the first.
+    spells_out_otlp = any(re.search("(?:string|int)Value", use.line) for use in uses)
+    if not spells_out_otlp and has_log_records(path):
         return traces
 
     wrapped = _as_it_is(path, mapping)

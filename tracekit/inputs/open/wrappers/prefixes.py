@@ -11,10 +11,11 @@ import codecs
 import re
 from collections.abc import Callable, Sequence
 from itertools import pairwise
+from pathlib import Path
 
 from tracekit.base.immutable import immutable
 from tracekit.inputs.open.escape_codes import has_escapes
-from tracekit.inputs.open.text import HEAD
+from tracekit.inputs.open.text import HEAD, head_of
 
 SAMPLE = 400
 """A wrapper is recognized by this many lines, of which half must have it."""
@@ -38,6 +39,13 @@ JEPSEN_OPERATION = (
     r"|^(?:\d+|:nemesis)\s+:(?:invoke|ok|fail|info)\s"
 )
 LEVEL = r"(?i)trace|debug|info|notice|warn|warning|error|fatal|critical"
+OTLP_JSON = rb'\{\s*"resource_?(?i:logs|spans|metrics|profiles)"'
+OTLP_PROTOBUF = rb"(?s)(?:[\x00-\x09]...)?\n[\x80-\xff]{0,4}[\x00-\x7f][\n\x12]"
+"""These match the start of one of OpenTelemetry's export requests."""
+ONLY_LOG_RECORDS = (
+    "only OpenTelemetry's log records are read, and numbered in the order of their times"
+)
+UNREAD_LOG_RECORDS = "OpenTelemetry log records are checked only with --line or --per"
 
 
 @immutable
@@ -247,6 +255,32 @@ def _style_with_long_entries(lines: Sequence[str]) -> Wrapper | None:
 def is_export(data: bytes) -> bool:
     """Whether a file is the output of ``journalctl -o export``, which may have any bytes in it."""
     return EXPORT.match(data[:HEAD].removeprefix(codecs.BOM_UTF8)) is not None
+
+
+def is_otlp_json(head: bytes) -> bool:
+    """Whether a file starts with one of OpenTelemetry's export requests in JSON."""
+    return re.match(rb"\s*" + OTLP_JSON, head[:HEAD].removeprefix(codecs.BOM_UTF8)) is not None
+
+
+def is_otlp(head: bytes) -> bool:
+    """Whether a file may start with such a request in either encoding."""
+    # A text may start with blank lines, but it lacks the tag of a scope.
+    is_protobuf = re.match(OTLP_PROTOBUF, head) is not None and b"\x12" in head
+    return is_protobuf or is_otlp_json(head)
+
+
+def has_log_records(path: Path) -> bool:
+    """Whether a file has OpenTelemetry's log records. A file of spans is searched to its end."""
+    if not is_otlp(head_of(path)):
+        return False
+    from tracekit.inputs.open.wrappers.otlp_requests import has_records
+
+    return has_records(path)
+
+
+def numbers_log_records(notes: Sequence[str]) -> bool:
+    """Whether the notes of an account say that its lines are such records."""
+    return any(note.startswith(ONLY_LOG_RECORDS) for note in notes)
 
 
 def is_pasted(data: bytes) -> bool:

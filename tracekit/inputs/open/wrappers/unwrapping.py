@@ -46,6 +46,7 @@ from tracekit.inputs.open.wrappers.prefixes import (
     OWN_TIME,
     SAMPLE,
     Wrapper,
+    has_log_records,
     is_export,
     is_pasted,
     wrapper_of,
@@ -73,27 +74,15 @@ class Unwrapped:
         self.path = path
         # each with some lines of its sources, if they are known
         self._losses: list[tuple[Loss, Int64 | None]] = []
-        data = _read_text(path, encoding)
-        self.removed = ["colours"] if has_escapes(data) else []
-        if is_pasted(data):
-            data = data.replace(NO_BREAK_SPACE.encode(), b" ")
-            self.removed.append("no-break spaces")
-        data = clean_text(data)
-        numbers, texts = split_lines(data)
+        self.removed: list[str] = []
+        if has_log_records(path):
+            from tracekit.inputs.open.wrappers.otlp_logs import read_log_records
 
-        # A JSON wrapper that can be read shows that its line is whole.
-        is_unended = np.zeros(len(numbers), np.bool_)
-        is_unended[-1:] = not data.endswith((b"\n", b"\r", b"}"))
-        unknown = pa.nulls(len(texts), pa.large_string())
-        lines = Lines(numbers, texts, unknown, unknown, is_unended)
-        for _ in range(MAX_LAYERS):
-            wrapper = wrapper_of(
-                [text for text in lines.texts[:SAMPLE].to_pylist() if text.strip()]
-            )
-            if wrapper is None:
-                break
-            self.removed.append(wrapper.name)
-            lines = self._remove(wrapper, lines)
+            lines, losses, self._note = read_log_records(path)
+            self._losses += [(loss, None) for loss in losses]
+        else:
+            lines = self._remove_all(_read_text(path, encoding))
+            self._note = f"removed from each line: {listed(self.removed)}"
 
         self.lines = lines
         named = (
@@ -114,6 +103,30 @@ class Unwrapped:
                 at=str(path),
                 help="keep only the lines from your system, for example with grep",
             )
+
+    def _remove_all(self, data: bytes) -> Lines:
+        """Splits a text into lines, and removes one wrapper after another."""
+        self.removed = ["colours"] if has_escapes(data) else []
+        if is_pasted(data):
+            data = data.replace(NO_BREAK_SPACE.encode(), b" ")
+            self.removed.append("no-break spaces")
+        data = clean_text(data)
+        numbers, texts = split_lines(data)
+
+        # A JSON wrapper that can be read shows that its line is whole.
+        is_unended = np.zeros(len(numbers), np.bool_)
+        is_unended[-1:] = not data.endswith((b"\n", b"\r", b"}"))
+        unknown = pa.nulls(len(texts), pa.large_string())
+        lines = Lines(numbers, texts, unknown, unknown, is_unended)
+        for _ in range(MAX_LAYERS):
+            wrapper = wrapper_of(
+                [text for text in lines.texts[:SAMPLE].to_pylist() if text.strip()]
+            )
+            if wrapper is None:
+                break
+            self.removed.append(wrapper.name)
+            lines = self._remove(wrapper, lines)
+        return lines
 
     def _remove(self, wrapper: Wrapper, lines: Lines) -> Lines:
         """Removes one wrapper, joins the lines that it cut, and notes those that it lost."""
@@ -175,7 +188,7 @@ class Unwrapped:
             [self.path.name],
             np.zeros(len(texts), np.int64),
             lines.numbers,
-            f"removed from each line: {listed(self.removed)}",
+            self._note,
             is_unwrapped=True,
         )
         text = joined_lines(texts)

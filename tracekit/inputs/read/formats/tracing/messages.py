@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import base64
 import binascii
 from collections.abc import Mapping
 from contextlib import suppress
@@ -14,6 +13,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin
 from tracekit.inputs.open.encodings import as_utf8
+from tracekit.inputs.open.wrappers.otlp_values import hexadecimal
 from tracekit.inputs.read.formats.tracing.json_records import loads
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.fields import KEY, OWNER, START, STOP, name_hash
@@ -158,7 +158,7 @@ class JsonMessages:
         texts = self.texts(field)
         if not numbers_of(pc.ends_with(texts, "=").fill_null(False)).any():
             return texts
-        return pa.array([text and _hexadecimal(text) for text in texts.to_pylist()], pa.string())
+        return pa.array([text and hexadecimal(text) for text in texts.to_pylist()], pa.string())
 
 
 Messages = ProtobufMessages | JsonMessages
@@ -188,10 +188,3 @@ def _integer(text: str) -> int | None:
     if type(number) in (int, float) and number % 1 == 0 and -(2**63) <= number < 2**63:
         return int(number)
     return None
-
-
-def _hexadecimal(text: str) -> str:
-    try:
-        return base64.b64decode(text, validate=True).hex() if text.endswith("=") else text
-    except ValueError:
-        return text

@@ -6,19 +6,13 @@ trace/v1/trace.proto.
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Mapping
-from contextlib import closing, suppress
-from pathlib import Path
+from collections.abc import Callable
 from typing import Any
 
 import numpy as np
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin, order_by
-from tracekit.errors import TracekitError
-from tracekit.inputs.open.files import read_block
-from tracekit.inputs.open.text import open_stream
 from tracekit.inputs.read.formats.tracing.messages import Field, Messages, spread
 from tracekit.inputs.read.formats.tracing.sampling import TRACE_STATE
 from tracekit.inputs.read.formats.tracing.spans import NO_TIME, Spans
@@ -42,30 +36,8 @@ KEY = Field("key", 1)
 VALUE = Field("value", 2)
 STRING = Field("stringValue", 1)
 INTEGER = Field("intValue", 3)
-INSTANCE = ("service.instance.id", "k8s.pod.name", "container.id", "host.name")
-"""The resource attributes that tell instances of a service apart. The first one present is used."""
 BATCH = 1 << 21
 """Bytes of spans decoded at once."""
-
-
-def occurs_in(path: Path, pattern: re.Pattern[bytes]) -> bool:
-    """Whether a short pattern occurs anywhere in a file.
-
-    A collector may write many logs before its first span.
-    """
-    with suppress(TracekitError), closing(open_stream(path)) as stream:
-        tail = b""
-        while block := read_block(stream, BATCH, path):
-            if pattern.search(tail + block):
-                return True
-            tail = block[-64:]
-    return False
-
-
-def service_of(named: Mapping[str, str]) -> tuple[str, str]:
-    """Returns the service and its instance from the attributes of a resource."""
-    instance = next((named[name] for name in INSTANCE if name in named), "")
-    return named.get("service.name", ""), instance
 
 
 def add_spans(

@@ -18,12 +18,19 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.nesting import too_deep
+from tracekit.inputs.open.wrappers.otlp_values import (
+    json_attributes,
+    objects_in,
+    occurs_in,
+    service_of,
+    value_of,
+)
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.tracing.json_records import OTHER_SIGNALS, loads, read_batches
 from tracekit.inputs.read.formats.tracing.messages import JsonMessages
-from tracekit.inputs.read.formats.tracing.otlp import BATCH, add_spans, occurs_in, service_of
+from tracekit.inputs.read.formats.tracing.otlp import BATCH, add_spans
 from tracekit.inputs.read.formats.tracing.spans import Spans, no_spans
 from tracekit.trace.trace import Trace
 
@@ -64,10 +71,12 @@ def read(path: Path) -> list[Trace]:
     runs = 0
 
     def document(value: Any, line: int) -> None:
+        if isinstance(value, dict) and (value.get("resourceLogs") or value.get("resource_logs")):
+            spans.has_log_records = True
         for resource in _resources(value):
-            place = spans.place(*_process(resource.get("resource")))
+            place = spans.place(*service_of(json_attributes(resource.get("resource"))))
             for name in SCOPES:
-                for scope in _objects(resource.get(name)):
+                for scope in objects_in(resource.get(name)):
                     place_of_run.update(dict.fromkeys(_numbers(scope.get("spans")), place))
 
     with collector_paused():
@@ -83,10 +92,6 @@ def read(path: Path) -> list[Trace]:
     return [spans.trace(path, "OpenTelemetry", NAME)]
 
 
-def _objects(value: Any) -> list[dict[str, Any]]:
-    return [entry for entry in value if isinstance(entry, dict)] if isinstance(value, list) else []
-
-
 def _numbers(value: Any) -> list[int]:
     return [entry for entry in value if type(entry) is int] if isinstance(value, list) else []
 
@@ -97,15 +102,7 @@ def _resources(document: Any) -> Iterable[dict[str, Any]]:
         document = document.get("trace") or document.get("result", document)
     if isinstance(document, dict):
         for name in RESOURCES:
-            yield from _objects(document.get(name))
-
-
-def _process(resource: Any) -> tuple[str, str]:
-    """Returns a resource's service and instance."""
-    named = {}
-    for attribute in _objects(resource.get("attributes")) if isinstance(resource, dict) else ():
-        named[str(attribute.get("key"))] = str(value_of(attribute.get("value")))
-    return service_of(named)
+            yield from objects_in(document.get(name))
 
 
 def _decode(text: bytes) -> Any:
@@ -115,24 +112,6 @@ def _decode(text: bytes) -> Any:
     """
     written = text.decode("utf-8", "replace")
     return written if too_deep(written) else value_of(loads(text))
-
-
-def value_of(value: Any) -> Any:
-    """Converts OTLP's AnyValue to Python: ``{"intValue": "42"}`` gives 42."""
-    if not isinstance(value, dict) or not value:
-        return None
-    kind, inner = next(iter(value.items()))
-    kind = kind.replace("_value", "Value")
-    if kind == "intValue" and isinstance(inner, str):
-        return int(inner) if inner.removeprefix("-").isdecimal() and len(inner) <= 20 else inner
-    if kind == "arrayValue" and isinstance(inner, dict):
-        return [value_of(entry) for entry in _objects(inner.get("values"))]
-    if kind == "kvlistValue" and isinstance(inner, dict):
-        return {
-            str(entry.get("key")): value_of(entry.get("value"))
-            for entry in _objects(inner.get("values"))
-        }
-    return inner
 
 
 FORMAT = Format(

@@ -10,7 +10,6 @@ itself, and parses a file of any size in pieces.
 
 from __future__ import annotations
 
-import base64
 import re
 from collections.abc import Iterator
 from contextlib import closing, suppress
@@ -20,16 +19,22 @@ from typing import IO, TYPE_CHECKING, Any
 import numpy as np
 
 from tracekit.inputs.open.files import open_binary, read_block
+from tracekit.inputs.open.wrappers.otlp_values import (
+    occurs_in,
+    protobuf_attributes,
+    protobuf_value,
+    service_of,
+)
+from tracekit.inputs.open.wrappers.prefixes import OTLP_PROTOBUF
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import Format
 from tracekit.inputs.read.formats.tracing.messages import Field, ProtobufMessages
-from tracekit.inputs.read.formats.tracing.otlp import BATCH, add_spans, occurs_in, service_of
+from tracekit.inputs.read.formats.tracing.otlp import BATCH, add_spans
 from tracekit.inputs.read.formats.tracing.spans import Spans, no_spans
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
-    from opentelemetry.proto.common.v1.common_pb2 import AnyValue
     from opentelemetry.proto.trace.v1.trace_pb2 import ScopeSpans
 
 NAME = "otlp-protobuf"
@@ -47,14 +52,14 @@ DAMAGED = "the protobuf message at this byte is damaged"
 LOSS = "tracekit.spans_lost"
 """The attribute of an empty resource, with which tracekit's receiver notes that it has refused
 spans."""
-_REQUEST = re.compile(rb"(?:[\x00-\x09]...)?\n[\x80-\xff]{0,4}[\x00-\x7f][\n\x12]", re.DOTALL)
 _ATTRIBUTE = re.compile(rb"\n[\x01-\x40][a-z][a-z._]+\x12[\x02-\xff][\x01\n]")
-_IDS = re.compile(rb"\n\x10.{16}\x12\x08|\x12\x08.{8}\n\x10", re.DOTALL)
+_SPAN_ID = rb"\x12\x08(?!\n\x06[ -~]{6})"  # An attribute's value of six characters starts alike.
+_IDS = re.compile(rb"\n\x10.{16}%b|%b.{8}\n\x10" % (_SPAN_ID, _SPAN_ID), re.DOTALL)
 
 
 def can_read(path: Path, head: bytes) -> bool:
     """Whether the file begins like an export request, and a trace id and a span id follow."""
-    if not _REQUEST.match(head):
+    if not re.match(OTLP_PROTOBUF, head):
         return False
     return bool(_IDS.search(head)) or (
         _ATTRIBUTE.search(head) is not None and occurs_in(path, _IDS)
@@ -120,7 +125,7 @@ class _Reader:
         for number, size in self._fields(length):
             if number == RESOURCE:
                 for resource in self._parse(Resource, size):
-                    named = {entry.key: str(_value(entry.value)) for entry in resource.attributes}
+                    named = protobuf_attributes(resource)
                     if LOSS in named:
                         self._skip(
                             self.offset - size,
@@ -147,7 +152,9 @@ class _Reader:
         except DecodeError:
             scope = None
         timed = scope is not None and any(span.start_time_unix_nano for span in scope.spans)
-        if not timed and (others := _count_other_signals(data)):
+        logs, metrics = (0, 0) if timed else _count_other_signals(data)
+        if others := logs + metrics:
+            self.spans.has_log_records |= logs > 0
             self.spans.rejects.total += others
             self.spans.rejects.ignored += others
         elif scope is None:
@@ -215,7 +222,9 @@ class _Reader:
         _, batch = scope.children(Field("spans", SPANS))
         place = np.array(self.owners, np.int64)
         line = np.full(len(batch), -1)
-        add_spans(self.spans, batch, place, line, lambda data: _value(AnyValue.FromString(data)))
+        add_spans(
+            self.spans, batch, place, line, lambda data: protobuf_value(AnyValue.FromString(data))
+        )
         self.waiting = bytearray()
         self.owners = []
 
@@ -230,8 +239,8 @@ def _as_field(number: int, data: bytes) -> bytes:
     return bytes([tag, *low_bytes, last_byte]) + data
 
 
-def _count_other_signals(data: bytes) -> int:
-    """Returns the number of log records or metrics in a scope, or 0 if it is a scope of neither."""
+def _count_other_signals(data: bytes) -> tuple[int, int]:
+    """Returns the numbers of log records and of metrics in a scope."""
     from google.protobuf.message import DecodeError
     from opentelemetry.proto.logs.v1.logs_pb2 import ScopeLogs
     from opentelemetry.proto.metrics.v1.metrics_pb2 import ScopeMetrics
@@ -242,24 +251,12 @@ def _count_other_signals(data: bytes) -> int:
             log.time_unix_nano or log.observed_time_unix_nano or log.body.WhichOneof("value")
             for log in logs
         ):
-            return len(logs)
+            return len(logs), 0
     with suppress(DecodeError):
         metrics = ScopeMetrics.FromString(data).metrics
         if all(metric.name.isprintable() and metric.WhichOneof("data") for metric in metrics):
-            return len(metrics)
-    return 0
-
-
-def _value(value: AnyValue) -> Any:
-    """Converts an AnyValue to Python, with the same result as for OTLP/JSON."""
-    kind = value.WhichOneof("value")
-    if kind == "array_value":
-        return [_value(entry) for entry in value.array_value.values]
-    if kind == "kvlist_value":
-        return {entry.key: _value(entry.value) for entry in value.kvlist_value.values}
-    if kind == "bytes_value":
-        return base64.b64encode(value.bytes_value).decode()
-    return None if kind is None else getattr(value, kind)
+            return 0, len(metrics)
+    return 0, 0
 
 
 FORMAT = Format(

@@ -21,6 +21,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.words import count
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.text import first_line
+from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.parse.times.dates import scale
 from tracekit.inputs.read.accounts.ledger import count_records
@@ -60,6 +61,7 @@ class Spans:
     def __init__(self, rejects: Rejects) -> None:
         self.rejects = rejects
         self.packed = 0
+        self.has_log_records = False
         self.merged = 0  # records that became part of another span
         self.waiting: dict[str, list[Any]] = {name: [] for name in (*TEXTS, *TIMES, *CODES)}
         self.texts: dict[str, list[pa.Array]] = {name: [] for name in TEXTS}
@@ -165,6 +167,8 @@ class Spans:
         account = count_records(
             self.rejects, reader, len(maker.kept) + maker.repeated + self.merged
         )
+        if self.has_log_records:
+            account = replace(account, notes=(f"the file's {UNREAD_LOG_RECORDS}",))
         sign = stated_sampling(trace)
         sampled = [f"only some requests are recorded ({sign})"] if sign else []
         return replace(trace, accounts=(account,), inferred=(*trace.inferred, *sampled))
@@ -355,6 +359,17 @@ class _TraceMaker:
             is_response=np.arange(len(sender) + len(responses)) >= len(sender),
         )
 
+    def _unreceived(self, pairs: _Pairs) -> Int64:
+        """Returns the producers whose message has no consumer, although others of their name do.
+
+        If none of them has one, the consumers probably record no spans.
+        """
+        name = self.text["name"].array[self.kept]
+        consumed = pairs.sender[self.family.kind[pairs.sender] == SpanKind.PRODUCER]
+        is_sent = self.number["failed"][self.kept] <= 0
+        is_open = self.family.unconsumed(pairs.sender)
+        return np.flatnonzero(is_open & is_sent & isin(name, name[consumed]))
+
     def _links(self) -> tuple[Int64, Int64]:
         """Returns the senders and receivers of the messages that links imply."""
         if not self.spans.links or not len(self.kept):
@@ -435,16 +450,18 @@ class _TraceMaker:
         At equal times, ends come before starts.
         """
         spans = len(self.family)
-        sender = pairs.sender
-        receiver = pairs.receiver
+        unreceived = self._unreceived(pairs)
+        sender = np.append(pairs.sender, unreceived)
+        receiver = np.append(pairs.receiver, np.full(len(unreceived), -1))
         requests = np.flatnonzero(~pairs.is_response)
+        all_requests = np.append(requests, np.flatnonzero(receiver < 0))
         responses = np.flatnonzero(pairs.is_response)
 
         # A span's start receives its first request. If it receives none, it sends its first one.
         received_at_start = requests[np.unique(receiver[requests], return_index=True)[1]]
         is_receiver = np.zeros(spans, np.bool_)
         is_receiver[receiver[requests]] = True
-        sendable = requests[~is_receiver[sender[requests]]]
+        sendable = all_requests[~is_receiver[sender[all_requests]]]
         sent_at_start = sendable[np.unique(sender[sendable], return_index=True)[1]]
 
         # These arrays have a slot for the start of each span, and then one for each end.
@@ -463,7 +480,7 @@ class _TraceMaker:
         used = np.concatenate([np.arange(spans), spans + np.flatnonzero(self.end >= 0)])
 
         # The remaining ends of requests become events of their own.
-        sends = np.setdiff1d(requests, sent_at_start, assume_unique=True)
+        sends = np.setdiff1d(all_requests, sent_at_start, assume_unique=True)
         receives = np.setdiff1d(requests, received_at_start, assume_unique=True)
         sizes = [len(sends), len(receives)]
         rows = _Rows(
@@ -509,6 +526,7 @@ class _TraceMaker:
         rows = self._rows(pairs)
         trace = self._assemble(path, format, rows, names, lane)
         sends, receives = (rows.ends_of_messages(kind) for kind in (Kind.SEND, Kind.RECEIVE))
+        sends = sends[: len(receives)]  # Messages that were never received are numbered last.
         backward = receives < sends  # every cycle has such a message, even if times are equal
         if not backward.any():
             return trace

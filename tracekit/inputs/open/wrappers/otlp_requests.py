@@ -1,0 +1,217 @@
+"""Finds the log records in a file of OpenTelemetry's export requests, as JSON or protobuf.
+
+See `opentelemetry-proto <https://github.com/open-telemetry/opentelemetry-proto>`_,
+logs/v1/logs.proto. The same file may have spans and metrics.
+"""
+
+from __future__ import annotations
+
+import io
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import pairwise
+from pathlib import Path
+from typing import IO, Any, NamedTuple
+
+import orjson
+
+from tracekit.inputs.open.files import open_binary, read_block
+from tracekit.inputs.open.text import head_of, read_text
+from tracekit.inputs.open.wrappers.otlp_values import (
+    hexadecimal,
+    json_attributes,
+    objects_in,
+    occurs_in,
+    protobuf_attributes,
+    protobuf_value,
+    value_of,
+)
+from tracekit.inputs.open.wrappers.prefixes import OTLP_JSON, is_otlp_json
+
+JSON_RECORDS = re.compile(rb'"log(?:R|_r)ecords"\s*:')
+SCOPES = ("scopeLogs", "scope_logs", "instrumentationLibraryLogs")
+RESOURCE_TAG = b"\n"
+MAX_RESOURCE = 1 << 28
+"""A greater length in bytes is considered damaged."""
+
+
+class Record(NamedTuple):
+    """A log record. Its time is in ns since 1970, or 0 if it is not known."""
+
+    time: int
+    level: Any
+    severity: Any
+    body: Any
+    event: Any
+    attributes: dict[str, Any]
+    trace: str
+    span: str
+
+
+class Batch(NamedTuple):
+    """What one request has from one resource.
+
+    damage: if it cannot be read, where it is in the file.
+    """
+
+    resource: dict[str, Any]
+    records: list[Record]
+    damage: str = ""
+
+
+def has_records(path: Path) -> bool:
+    """Whether a file that starts like a request has a log record anywhere."""
+    if is_otlp_json(head_of(path)):
+        return occurs_in(path, JSON_RECORDS)
+    return any(batch.records for batch in _read_protobuf(path))
+
+
+def read_batches(path: Path) -> Iterator[Batch]:
+    """Yields the log records in the order of the file."""
+    return _read_json(read_text(path)) if is_otlp_json(head_of(path)) else _read_protobuf(path)
+
+
+# JSON
+
+
+def _read_json(data: bytes) -> Iterator[Batch]:
+    # A string cannot contain the start of a request, because its quotes would be escaped.
+    starts = [match.start() for match in re.finditer(OTLP_JSON, data)]
+    line = 1
+    for start, stop in pairwise([0, *starts, len(data)]):
+        text = data[start:stop]
+        request, rest = _parse_request(text)
+        for logs in objects_in(request.get("resourceLogs") or request.get("resource_logs")):
+            yield _json_batch(logs)
+        if b'{"' in rest or b'":' in rest:
+            yield Batch({}, [], f"line {line}")
+        line += text.count(b"\n")
+
+
+def _parse_request(text: bytes) -> tuple[dict[str, Any], bytes]:
+    """Returns the request with which a text starts, and what could not be parsed."""
+    for end in (len(text), text.find(b"\n") + 1):
+        with suppress(orjson.JSONDecodeError):
+            return orjson.loads(text[:end]), text[end:]
+    return {}, text
+
+
+def _json_batch(logs: dict[str, Any]) -> Batch:
+    scopes = [scope for name in SCOPES for scope in objects_in(logs.get(name))]
+    records = [
+        _json_record(record)
+        for scope in scopes
+        for record in objects_in(scope.get("logRecords") or scope.get("log_records"))
+    ]
+    return Batch(json_attributes(logs.get("resource")), records)
+
+
+def _json_record(record: dict[str, Any]) -> Record:
+    get = record.get
+    time = _as_time(get("timeUnixNano") or get("time_unix_nano"))
+    return Record(
+        time or _as_time(get("observedTimeUnixNano") or get("observed_time_unix_nano")),
+        get("severityText") or get("severity_text"),
+        get("severityNumber") or get("severity_number"),
+        value_of(get("body")),
+        get("eventName") or get("event_name"),
+        json_attributes(record),
+        hexadecimal(str(get("traceId") or get("trace_id") or "")).lower(),
+        hexadecimal(str(get("spanId") or get("span_id") or "")).lower(),
+    )
+
+
+def _as_time(value: Any) -> int:
+    try:
+        time = int(value)
+    except (TypeError, ValueError):
+        return 0
+    return time if 0 < time < 1 << 63 else 0
+
+
+# Protobuf
+
+
+def _read_protobuf(path: Path) -> Iterator[Batch]:
+    number = 1
+    with open_binary(path) as stream:
+        try:
+            for data in _split_resources(stream, path):
+                yield _protobuf_batch(data) or Batch({}, [], f"batch {number}")
+                number += 1
+        except EOFError:
+            yield Batch({}, [], f"from batch {number} on")
+
+
+def _split_resources(stream: IO[bytes], path: Path, may_frame: bool = True) -> Iterator[bytes]:
+    """Yields each resource with its records. Raises EOFError if the next one cannot be found."""
+
+    def take(size: int) -> bytes:
+        if size > MAX_RESOURCE or len(data := read_block(stream, size, path)) < size:
+            raise EOFError
+        return data
+
+    def take_varint() -> int:
+        number = 0
+        for shift in range(0, 35, 7):
+            (byte,) = take(1)
+            number |= (byte & 0x7F) << shift
+            if byte < 0x80:
+                return number
+        raise EOFError
+
+    while first := read_block(stream, 1, path):
+        if first == RESOURCE_TAG:
+            yield take(take_varint())
+        elif may_frame:  # The collector writes the length of each request in four bytes.
+            request = take(int.from_bytes(first + take(3)))
+            yield from _split_resources(io.BytesIO(request), path, may_frame=False)
+        else:
+            raise EOFError
+
+
+def _protobuf_batch(data: bytes) -> Batch | None:
+    """Returns a resource's log records, or None if it is damaged."""
+    from google.protobuf.message import DecodeError
+    from opentelemetry.proto.logs.v1.logs_pb2 import ResourceLogs
+
+    try:
+        logs = ResourceLogs.FromString(data)
+    except DecodeError:
+        return Batch({}, []) if _is_other_signal(data) else None
+    messages = [record for scope in logs.scope_logs for record in scope.log_records]
+
+    # Nothing says which signal a message is, but only a log record has numbers in these fields.
+    has_times = any(one.time_unix_nano or one.observed_time_unix_nano for one in messages)
+    if not has_times and _is_other_signal(data):
+        return Batch({}, [])
+    records = [
+        Record(
+            _as_time(record.time_unix_nano or record.observed_time_unix_nano),
+            record.severity_text,
+            record.severity_number,
+            protobuf_value(record.body),
+            getattr(record, "event_name", ""),  # Older versions of the package lack it.
+            protobuf_attributes(record),
+            record.trace_id.hex(),
+            record.span_id.hex(),
+        )
+        for record in messages
+    ]
+    return Batch(protobuf_attributes(logs.resource), records)
+
+
+def _is_other_signal(data: bytes) -> bool:
+    from google.protobuf.message import DecodeError
+    from opentelemetry.proto.metrics.v1.metrics_pb2 import ResourceMetrics
+    from opentelemetry.proto.trace.v1.trace_pb2 import ResourceSpans
+
+    with suppress(DecodeError):
+        scopes = ResourceSpans.FromString(data).scope_spans
+        if any(span.span_id for scope in scopes for span in scope.spans):
+            return True
+    with suppress(DecodeError):
+        groups = ResourceMetrics.FromString(data).scope_metrics
+        return any(metric.name for group in groups for metric in group.metrics)
+    return False
