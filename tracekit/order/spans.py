@@ -125,17 +125,18 @@ class Family:
         return is_open
 
 
-def name_with_instances(trace: Trace) -> list[str]:
-    """Returns the names of all processes, as ``worker/1 (pod-b)`` if a service has several."""
-    names = list(trace.processes)
-    instance = trace.get("span.instance")
-    if instance is None:
-        return names
-    rows = _first_of(trace.process.astype(np.int64), np.flatnonzero(instance.filled), len(names))
-    return [
-        f"{name} ({instance.at(row)})" if "/" in name and row >= 0 and instance.at(row) else name
+def find_instances(trace: Trace) -> dict[str, str]:
+    """Returns the recorded instance of each numbered process, such as ``worker/1``."""
+    column = trace.get("span.instance")
+    if column is None:
+        return {}
+    names = trace.processes
+    rows = _first_of(trace.process.astype(np.int64), np.flatnonzero(column.filled), len(names))
+    return {
+        name: str(column.at(row))
         for name, row in zip(names, rows.tolist(), strict=True)
-    ]
+        if "/" in name and row >= 0 and column.at(row)
+    }
 
 
 def _first_of(key: Int64, rows: Int64, keys: int) -> Int64:

@@ -6,10 +6,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import order_by
-from tracekit.base.words import clean, count
+from tracekit.base.words import clean, count, shorten
 from tracekit.execution import Execution
 from tracekit.order.real_time import physical_clock
-from tracekit.order.spans import name_with_instances
+from tracekit.order.spans import find_instances
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 
@@ -29,7 +29,11 @@ def overview(execution: Execution, width: int = 100) -> str:
     """
     trace = execution.trace
     processes = len(trace.processes)
-    names = name_with_instances(trace)
+    instances = find_instances(trace)
+    names = [
+        f"{name} ({shorten(instances[name], 24)})" if name in instances else name
+        for name in trace.processes
+    ]
     counts = {
         kind: np.bincount(trace.process[trace.is_kind(kind)], minlength=processes) for kind in Kind
     }

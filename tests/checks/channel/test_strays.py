@@ -11,7 +11,7 @@ import pytest
 from tests.checks.request.test_checks import measured
 from tests.inputs.read.formats.tracing.spans import otlp, span, trace_of
 from tracekit import analyze
-from tracekit.order.spans import name_with_instances
+from tracekit.order.spans import find_instances
 from tracekit.report.measurements import notable
 
 LINES = ["queued {message} => send", "took {message} => receive"]
@@ -73,4 +73,4 @@ def test_the_instance_is_shown_beside_a_numbered_process(tmp_path: Path) -> None
     (tmp_path / "spans.json").write_text("\n".join(map(json.dumps, requests)))
     result = analyze(tmp_path / "spans.json")
     assert result["request.messages"].remark.endswith("b/1:0 (b-2) and b/2:0 (b-1)")
-    assert name_with_instances(result.execution.trace) == ["a", "b/1 (b-2)", "b/2 (b-1)"]
+    assert find_instances(result.execution.trace) == {"b/1": "b-2", "b/2": "b-1"}

@@ -57,7 +57,9 @@ ENCODINGS = {
 }
 BOTH = pytest.mark.parametrize("encoding", ["lines", "protobuf"])
 ONCE = logs(charge(2, "o2"), charge(1, "o1"))
-QUEUED = logs(*(charge(0, order, body={"stringValue": "queued"}) for order in ("o1", "o2")))
+QUEUED = logs(
+    *(charge(0, order, body={"stringValue": "queued"}) for order in ("o1", "o2")), instance="b"
+)
 BOTH_ENDS = [*LINES, "queued => broadcast message={order.id}"]
 AGAIN = logs(charge(3, "o1"))
 
@@ -80,6 +82,7 @@ def test_every_encoding_gives_the_same_lines_in_time_order(tmp_path: Path, encod
     assert not has_log_records(write(tmp_path / "spans", encoding, SPANS))
 
 
+@pytest.mark.slow
 @BOTH
 def test_records_in_a_file_of_spans_are_read_or_mentioned(tmp_path: Path, encoding: str) -> None:
     path = write(tmp_path / "all", encoding, SPANS, ONCE, AGAIN)
@@ -87,6 +90,7 @@ def test_records_in_a_file_of_spans_are_read_or_mentioned(tmp_path: Path, encodi
     assert UNREAD_LOG_RECORDS in read_trace(path).accounts[0].notes[0]
 
 
+@pytest.mark.slow
 @BOTH
 def test_records_in_a_folder_of_spans_are_read_or_mentioned(tmp_path: Path, encoding: str) -> None:
     write(tmp_path / "spans.jsonl", "lines", SPANS)
@@ -95,6 +99,7 @@ def test_records_in_a_folder_of_spans_are_read_or_mentioned(tmp_path: Path, enco
     assert UNREAD_LOG_RECORDS in analyze(tmp_path).execution.trace.notes[0]
 
 
+@pytest.mark.slow
 @BOTH
 def test_a_damaged_batch_prevents_a_pass(tmp_path: Path, encoding: str) -> None:
     path = write(tmp_path / "logs", encoding, QUEUED, ONCE)
@@ -103,6 +108,7 @@ def test_a_damaged_batch_prevents_a_pass(tmp_path: Path, encoding: str) -> None:
     assert analyze(path, lines=BOTH_ENDS).exit_code == 3
 
 
+@pytest.mark.slow
 @BOTH
 def test_rotated_files_are_cited_by_their_own_records(tmp_path: Path, encoding: str) -> None:
     write(tmp_path / "otel.log.1", encoding, ONCE)
@@ -143,6 +149,7 @@ def test_a_structured_body_gives_keys_and_overwrites_none(tmp_path: Path, body: 
     }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("compression", "exit_code"), [("identity", 1), ("zstd", 3)])
 def test_the_receiver_keeps_records_and_notes_refusals(
     tmp_path: Path, compression: str, exit_code: int

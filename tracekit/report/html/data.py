@@ -24,6 +24,7 @@ from tracekit.base import shell
 from tracekit.base.statements import code_of, facts_of
 from tracekit.execution import Execution
 from tracekit.order.matching import Origin
+from tracekit.order.spans import find_instances
 from tracekit.registry import find_check
 from tracekit.report.accounts import describe_accounts, describe_totals
 from tracekit.report.headline import verdict_line, warn_of_stall
@@ -433,6 +434,7 @@ class Report:
         times = columns.times
         data = {
             "processes": list(execution.trace.processes),
+            "instances": list(map(list, find_instances(execution.trace).items())),
             "partial": list(execution.trace.processes[len(self.execution.trace.processes) :]),
             "time": {
                 "label": times.label if times.name else "the order of events",

@@ -37,6 +37,7 @@ export async function openRun(data) {
   const readState = () => (state ??= events.read().then(() => openState(data.state, events)));
   return { events, laneOf, readState, state: null, milestones: null, command, shown, clients: events.clients, partial: data.partial, time: data.time, inferred: data.inferred, show: data.show, faults: data.faults, theme: theme(), findings: data.findings, omitted: data.events.omitted,
     phases: data.phases && (await phasesOf(data.phases, events)), holdings: await Promise.all(data.holdings.map(holdingsOf)), marks,
+    instances: /** @type {Map<string, string>} */ (new Map(data.instances)),
     types: await MessageTypes.open(data.types),
     explanations: await readExplanations(data.explanations) };
 }

@@ -335,8 +335,9 @@ export class Viewport {
   }
 
   #measure() {
-    const { events: { processes }, shown } = this.run;
-    const longest = [...shown, ...this.#storyProcesses].reduce((/** @type {number} */ most, /** @type {number} */ p) => Math.max(most, Math.min(processes[p].length, 18)), 2);
+    const { events: { processes }, shown, instances } = this.run;
+    const letters = (/** @type {string} */ name) => Math.max(name.length, 2 + (instances.get(name) ?? "").length);
+    const longest = [...shown, ...this.#storyProcesses].reduce((/** @type {number} */ most, /** @type {number} */ p) => Math.max(most, Math.min(letters(processes[p]), 18)), 2);
     this.left = 22 + 7.4 * longest;
     this.right = Math.max(this.left + 40, (this.root.clientWidth || 600) - RIGHT);
   }
@@ -427,6 +428,8 @@ export class Viewport {
     for (const lane of lanes) {
       pen.fillStyle = lane.main ? colours.ink : colours.muted;
       if (lane.height >= 11) pen.fillText(shortened(lane.name, 18), 6, lane.middle + 4);
+      const instance = this.run.instances.get(lane.name);
+      if (instance && lane.height >= 28) pen.fillText(`(${shortened(instance, 16)})`, 6, lane.middle + 17);
     }
   }
 
