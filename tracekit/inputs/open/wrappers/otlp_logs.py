@@ -22,11 +22,12 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.words import count
+from tracekit.inputs.open.text import head_of, read_text
 from tracekit.inputs.open.wrappers.lines import Lines
 from tracekit.inputs.open.wrappers.losses import Loss
-from tracekit.inputs.open.wrappers.otlp_requests import Batch, Record, read_batches
+from tracekit.inputs.open.wrappers.otlp_requests import Batch, Record, read_json, read_protobuf
 from tracekit.inputs.open.wrappers.otlp_values import LOGS_LOST, service_of
-from tracekit.inputs.open.wrappers.prefixes import ONLY_LOG_RECORDS
+from tracekit.inputs.open.wrappers.prefixes import ONLY_LOG_RECORDS, OTLP_JSON, is_otlp_json
 from tracekit.inputs.parse.columns import collector_paused
 from tracekit.trace.columns import numbers_of
 
@@ -55,8 +56,10 @@ def read_log_records(path: Path) -> LogRecords:
     losses = []
     seen = set()
     repeated = 0
+    is_json = is_otlp_json(head_of(path))
+    batches = read_json(read_text(path), OTLP_JSON) if is_json else read_protobuf(path)
     with collector_paused():
-        for batch in read_batches(path):
+        for batch in batches:
             # The times of missing records are not known, so they may be the earliest.
             if batch.damage or LOGS_LOST in batch.resource:
                 losses.append(Loss(1, 1, DAMAGED if batch.damage else REFUSED, batch.damage))

@@ -17,19 +17,15 @@ from typing import IO, Any, NamedTuple
 import orjson
 
 from tracekit.inputs.open.files import open_binary, read_block
-from tracekit.inputs.open.text import head_of, read_text
 from tracekit.inputs.open.wrappers.otlp_values import (
     hexadecimal,
     json_attributes,
     objects_in,
-    occurs_in,
     protobuf_attributes,
     protobuf_value,
     value_of,
 )
-from tracekit.inputs.open.wrappers.prefixes import OTLP_JSON, is_otlp_json
 
-JSON_RECORDS = re.compile(rb'"log(?:R|_r)ecords"\s*:')
 SCOPES = ("scopeLogs", "scope_logs", "instrumentationLibraryLogs")
 RESOURCE_TAG = b"\n"
 MAX_RESOURCE = 1 << 28
@@ -60,24 +56,13 @@ class Batch(NamedTuple):
     damage: str = ""
 
 
-def has_records(path: Path) -> bool:
-    """Whether a file that starts like a request has a log record anywhere."""
-    if is_otlp_json(head_of(path)):
-        return occurs_in(path, JSON_RECORDS)
-    return any(batch.records for batch in _read_protobuf(path))
-
-
-def read_batches(path: Path) -> Iterator[Batch]:
-    """Yields the log records in the order of the file."""
-    return _read_json(read_text(path)) if is_otlp_json(head_of(path)) else _read_protobuf(path)
-
-
 # JSON
 
 
-def _read_json(data: bytes) -> Iterator[Batch]:
+def read_json(data: bytes, start_pattern: bytes) -> Iterator[Batch]:
+    """Yields the batches in a text, given an expression for the start of a request."""
     # A string cannot contain the start of a request, because its quotes would be escaped.
-    starts = [match.start() for match in re.finditer(OTLP_JSON, data)]
+    starts = [match.start() for match in re.finditer(start_pattern, data)]
     line = 1
     for start, stop in pairwise([0, *starts, len(data)]):
         text = data[start:stop]
@@ -133,7 +118,8 @@ def _as_time(value: Any) -> int:
 # Protobuf
 
 
-def _read_protobuf(path: Path) -> Iterator[Batch]:
+def read_protobuf(path: Path) -> Iterator[Batch]:
+    """Yields the batches in a file. Those of spans and metrics have no records."""
     number = 1
     with open_binary(path) as stream:
         try:

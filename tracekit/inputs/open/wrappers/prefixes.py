@@ -271,11 +271,15 @@ def is_otlp(head: bytes) -> bool:
 
 def has_log_records(path: Path) -> bool:
     """Whether a file has OpenTelemetry's log records. A file of spans is searched to its end."""
-    if not is_otlp(head_of(path)):
+    head = head_of(path)
+    if not is_otlp(head):
         return False
-    from tracekit.inputs.open.wrappers.otlp_requests import has_records
+    from tracekit.inputs.open.wrappers.otlp_requests import read_protobuf
+    from tracekit.inputs.open.wrappers.otlp_values import occurs_in
 
-    return has_records(path)
+    if is_otlp_json(head):
+        return occurs_in(path, re.compile(rb'"log(?:R|_r)ecords"\s*:'))
+    return any(batch.records for batch in read_protobuf(path))
 
 
 def numbers_log_records(notes: Sequence[str]) -> bool:
