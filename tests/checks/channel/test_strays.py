@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from tests.checks.request.test_checks import measured
 from tests.inputs.read.formats.tracing.spans import otlp, span, trace_of
 from tracekit import analyze
 from tracekit.order.spans import find_instances
@@ -56,7 +55,8 @@ def take(number: int, parent: int, **more: Any) -> dict[str, Any]:
     ([send(3) | {"messaging.batch.message_count": 2}, take(4, 3), take(5, 3)], ""),
 ])  # fmt: skip
 def test_spans(tmp_path: Path, spans: list[dict[str, Any]], remark: str) -> None:
-    assert measured(tmp_path, [send(1), take(2, 1), *spans])["messages"].remark == remark
+    result = analyze(trace_of(tmp_path, [send(1), take(2, 1), *spans]))
+    assert result["request.messages"].remark == remark
 
 
 def test_a_producer_without_a_consumer_counts_as_sent(tmp_path: Path) -> None:

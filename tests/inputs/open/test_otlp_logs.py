@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import gzip
 import json
+from contextlib import closing
+from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
 
@@ -11,7 +13,6 @@ import pytest
 from google.protobuf.json_format import MessageToJson
 
 from tests.inputs.read.formats.tracing.spans import otlp, span
-from tests.record.test_otlp import post
 from tracekit import analyze, read_trace
 from tracekit.inputs.lines.files import LogFiles, open_logs
 from tracekit.inputs.open.wrappers.otlp_logs import read_log_records
@@ -62,6 +63,13 @@ QUEUED = logs(
 )
 BOTH_ENDS = [*LINES, "queued => broadcast message={order.id}"]
 AGAIN = logs(charge(3, "o1"))
+
+
+def post(receiver: Receiver, path: str, request: dict[str, Any], compression: str = "") -> None:
+    headers = {"Content-Type": JSON, "Content-Encoding": compression}
+    with closing(HTTPConnection("127.0.0.1", receiver.server_port)) as connection:
+        connection.request("POST", path, json.dumps(request), headers)
+        connection.getresponse().read()
 
 
 def write(path: Path, encoding: str, *requests: dict[str, Any]) -> Path:
@@ -155,9 +163,9 @@ def test_the_receiver_keeps_records_and_notes_refusals(
     tmp_path: Path, compression: str, exit_code: int
 ) -> None:
     with Receiver(tmp_path / "spans.pb", 0) as receiver:
-        post(receiver, json.dumps(AGAIN), JSON, compression, LOGS)
-        post(receiver, json.dumps(ONCE), path=LOGS)
-        post(receiver, json.dumps(QUEUED), path=LOGS)
-        post(receiver, json.dumps(SPANS))
+        post(receiver, LOGS, AGAIN, compression)
+        post(receiver, LOGS, ONCE)
+        post(receiver, LOGS, QUEUED)
+        post(receiver, TRACES, SPANS)
     assert analyze(tmp_path / "spans-logs.pb", lines=BOTH_ENDS).exit_code == exit_code
     assert analyze(receiver.path).exit_code == 0
