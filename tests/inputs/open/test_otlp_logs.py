@@ -136,6 +136,19 @@ def test_a_batch_that_was_exported_twice_counts_once(tmp_path: Path) -> None:
     assert len(read_log_records(write(tmp_path / "logs", "lines", coarse, coarse)).lines.texts) == 2
 
 
+@pytest.mark.parametrize("form", ["[%s, %s]", "# saved\n%s\n%s", "```json\n%s\n%s\n```\n"])
+def test_requests_may_be_in_an_array_or_pasted(tmp_path: Path, form: str) -> None:
+    (tmp_path / "logs").write_text(form % (json.dumps(ONCE), json.dumps(AGAIN)))
+    trace = read_trace(tmp_path / "logs", lines=LINES)
+    assert (len(trace), trace.set_aside.count) == (3, 0)
+
+
+def test_requests_in_a_wrapper_count_as_unread(tmp_path: Path) -> None:
+    (tmp_path / "logs").write_text(f"otel-1  | {json.dumps(ONCE)}\n")
+    trace = read_trace(tmp_path / "logs", lines=["card charged => event name=charge"])
+    assert "without a wrapper" in trace.set_aside.first[0].reason
+
+
 def test_each_instance_is_a_process(tmp_path: Path) -> None:
     path = write(tmp_path / "logs", "lines", ONCE, logs(charge(3, "o1"), instance="b"))
     assert list(read_trace(path, lines=LINES).processes) == ["billing-a", "billing-b"]

@@ -76,9 +76,10 @@ def read_json(data: bytes, start_pattern: bytes) -> Iterator[Batch]:
 
 def _parse_request(text: bytes) -> tuple[dict[str, Any], bytes]:
     """Returns the request with which a text starts, and what could not be parsed."""
-    for end in (len(text), text.find(b"\n") + 1):
+    without_closing = text.rstrip(b",]` \t\r\n")  # It may be in an array or a code block.
+    for end in (len(without_closing), text.find(b"\n") + 1):
         with suppress(orjson.JSONDecodeError):
-            return orjson.loads(text[:end]), text[end:]
+            return dict(orjson.loads(text[:end])), text[end:]
     return {}, text
 
 

@@ -259,7 +259,8 @@ def is_export(data: bytes) -> bool:
 
 def is_otlp_json(head: bytes) -> bool:
     """Whether a file starts with one of OpenTelemetry's export requests in JSON."""
-    return re.match(rb"\s*" + OTLP_JSON, head[:HEAD].removeprefix(codecs.BOM_UTF8)) is not None
+    preamble = rb"(?:[\s\[]|(?:#|//|```).*\n)*+"
+    return re.match(preamble + OTLP_JSON, head[:HEAD].removeprefix(codecs.BOM_UTF8)) is not None
 
 
 def is_otlp(head: bytes) -> bool:

@@ -58,6 +58,7 @@ from tracekit.trace.trace import WITHHELD, SetAsides
 
 MAX_LAYERS = 5
 MAX_SOURCES = 1000
+WRAPPED_BATCH = "OpenTelemetry's log records are read only from a file without a wrapper"
 
 
 class Unwrapped:
@@ -126,6 +127,12 @@ class Unwrapped:
                 break
             self.removed.append(wrapper.name)
             lines = self._remove(wrapper, lines)
+
+        if b"logRecords" in data:  # A template would see only one record of each line.
+            batches = lines.numbers[matches(lines.texts, r'^\{ ?"resourceLogs"')].tolist()
+            self._losses += [
+                (Loss(line, 1, WRAPPED_BATCH, ""), np.array([line])) for line in batches
+            ]
         return lines
 
     def _remove(self, wrapper: Wrapper, lines: Lines) -> Lines:
