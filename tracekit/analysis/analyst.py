@@ -447,16 +447,12 @@ def check_whole(
 ) -> RunResult:
     """Checks a run as a whole. The result keeps the execution."""
     if settings.per or settings.rule:
-        from tracekit.analysis.ids.check import with_ids
+        from tracekit.analysis.ids.check import check_with_ids
 
-        # A run of plain logs has no events yet, and its ids take the place of a summary.
-        others = (
-            execution
-            if len(execution.trace)
-            else Execution(replace(execution.trace, files=()), execution.options)
+        others = partial(
+            check_whole, settings=replace(settings, per=(), rule=()), progress=progress
         )
-        result = check_whole(others, replace(settings, per=(), rule=()), progress)
-        return with_ids(replace(result, execution=execution), settings, progress)
+        return check_with_ids(execution, settings, progress, others)
 
     result = whole.analyze(
         execution,

@@ -32,6 +32,7 @@ class Log:
     events: each line's row in the trace, or -1.
     end_ns: up to this time, nothing more can have been logged.
     is_torn: whether the last line lacks its line feed.
+    losses: describes what is known to be missing, if anything is.
     """
 
     writer: str
@@ -43,6 +44,7 @@ class Log:
     events: Int64
     end_ns: int
     is_torn: bool = False
+    losses: str = ""
 
     @cached_property
     def is_in_order(self) -> bool:

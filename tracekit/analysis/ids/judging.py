@@ -45,25 +45,18 @@ class Doubt(NamedTuple):
 
 
 class Judge:
-    """Decides one rule.
-
-    gap: why the recording is known to lack something, or None.
-    """
+    """Decides one rule."""
 
     def __init__(
-        self,
-        stories: Stories,
-        rule: Rule,
-        steps: Sequence[StepLines],
-        settings: Settings,
-        gap: Statement | None,
+        self, stories: Stories, rule: Rule, steps: Sequence[StepLines], settings: Settings
     ) -> None:
         self.stories = stories
         self.journal = stories.journal
         self.rule = rule
         self.steps = steps
         self.settings = settings
-        self.gap = gap
+        losses = (Statement(Why.INPUT_SKIPPED, log.losses) for log in self.journal.logs)
+        self.gap = next(filter(None, losses), None)
         self.lines = steps[0].mentions
         self.partners = steps[-1].mentions
         self.findings = Findings(stories, rule, steps)
@@ -167,7 +160,7 @@ class Judge:
         """If most ids have the word in two kinds of line, these probably report one step."""
         ids = self.lines.ids
         rows = self.lines.rows
-        wording = [self.stories.shapes.codes[rows]]
+        wording = [self.stories.find_wordings(rows)]
         if (kind := self.stories.trace.get("span.kind")) is not None:
             wording.append(kind.array[self.journal.events[rows]] + 1)
         is_new = ~_repeats(ids, *wording)

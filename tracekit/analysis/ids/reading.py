@@ -20,6 +20,7 @@ from tracekit.inputs.find.paths import Files, existing
 from tracekit.inputs.lines.files import choose_logs, is_text
 from tracekit.inputs.open.files import size_of
 from tracekit.inputs.open.text import head_of
+from tracekit.inputs.open.wrappers.prefixes import has_log_records
 from tracekit.inputs.recognize.detection import is_declared, own_reader, recognise
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.runs import ALWAYS_RECORDINGS, Inputs
@@ -89,7 +90,13 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
         is_named_like_log = not {".log", ".out", ".err", *ALWAYS_RECORDINGS}.isdisjoint(
             file.suffixes
         )
-        if has_format or is_named_like_log or file in logs or path in files.named:
+        if (
+            has_format
+            or is_named_like_log
+            or has_log_records(file)
+            or file in logs
+            or path in files.named
+        ):
             own[path] = file
             if has_format or config.settings(path).from_ or not is_text(file):
                 formatted.append(path)

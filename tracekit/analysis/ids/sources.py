@@ -22,8 +22,10 @@ from tracekit.inputs.lines.table import LineTable, on_one_clock
 from tracekit.inputs.lines.texts import open_texts
 from tracekit.inputs.lines.times import NEVER
 from tracekit.inputs.open.pieces import Text as TextFile
+from tracekit.inputs.open.wrappers.prefixes import has_log_records
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.formats.tracing.attributes import column_name
+from tracekit.inputs.read.formats.tracing.sampling import stated_sampling
 from tracekit.trace.columns import Column, matching, numbers_of
 from tracekit.trace.trace import Trace
 
@@ -37,16 +39,19 @@ class _File(NamedTuple):
     writer: str
     table: LineTable
     is_torn: bool
+    losses: str
 
 
 def read_journal(trace: Trace, pers: Sequence[Per]) -> Journal:
     """Returns all that a run has logged. Raises TracekitError if a file cannot be read whole."""
     paths = list(filter(is_text, trace.files))
     logs: list[Log] = []
-    if len(trace) and ("span.name" in trace or len(paths) < len(trace.files) or not paths):
+    has_spans = "span.name" in trace
+    is_all_text = 0 < len(paths) == len(trace.files)
+    if len(trace) and (has_spans or not (is_all_text or (paths and trace.run.is_described))):
         logs += _read_events(trace, pers)
         with_events = {Path(account.source).name for account in trace.accounts}
-        paths = [path for path in paths if path.name not in with_events]
+        paths = [path for path in paths if path.name not in with_events or has_log_records(path)]
 
     files = list(_open_files(trace, paths))
     other_ends = [log.end_ns for log in logs if log.is_timed.all()]
@@ -63,21 +68,28 @@ def _open_files(trace: Trace, paths: Sequence[Path]) -> Iterator[_File]:
     writers = name_files(paths, join=True)
     has_runs = any(account.run_bounds for account in trace.accounts)
     for path, name in name_apart(paths).items():
-        # A summary makes do with the start of a damaged file, but a verdict must not.
-        whole_file = TextFile(path)
-        deque(whole_file.pieces(), maxlen=0)
-
-        texts = (
-            {name: LogFiles(trace).own_text(path)}
-            if has_runs
-            else open_texts(path, name, is_whole=True)
-        )
+        torn_line = _find_torn_line(path)
+        if has_runs:
+            texts = {name: LogFiles(trace).own_text(path)}
+        else:
+            texts = open_texts(path, name, is_whole=True)
         for log, text in texts.items():
             table = text.oldest_first().whole()
             writer = writers[str(path)] if log == name else log.removesuffix(f" in {name}")
             if table:
-                is_last = table.numbers[-1] == whole_file.lines
-                yield _File(writer, table, is_last and not whole_file.ends_with_feed)
+                yield _File(writer, table, table.numbers[-1] == torn_line, text.losses)
+
+
+def _find_torn_line(path: Path) -> int | None:
+    """Returns the number of a last line without a line feed.
+
+    Raises TracekitError for a damaged file. A summary makes do with its start, but a verdict cannot.
+    """
+    if has_log_records(path):
+        return None
+    text = TextFile(path)
+    deque(text.pieces(), maxlen=0)
+    return None if text.ends_with_feed else text.lines
 
 
 def _split_by_writer(file: _File, times: Int64, pers: Sequence[Per]) -> Iterator[Log]:
@@ -101,6 +113,7 @@ def _split_by_writer(file: _File, times: Int64, pers: Sequence[Per]) -> Iterator
             parents=np.searchsorted(own, table.heads[own]),
             events=np.full(len(own), -1),
             end_ns=int(times.max() if ends_together else times[own].max()),
+            losses=file.losses,
             is_torn=file.is_torn and own[-1] == len(table) - 1,
         )
 
@@ -158,6 +171,7 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[Log]:
     lines = _numbers(trace, "line", 0)
     # A span is exported when it ends, so one that began shortly before the end may be missing.
     longest = int(_numbers(trace, "span.duration_ns", 0).max())
+    losses = _describe_losses(trace)
     span_ids = _texts(trace, "span.id")
     parent_ids = _texts(trace, "span.parent")
 
@@ -173,8 +187,15 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[Log]:
             is_timed=times[own] != NEVER,
             parents=numbers_of(pc.coalesce(parents, np.arange(len(own)))),
             events=own,
+            losses=losses,
             end_ns=int(times[own].max()) - longest,
         )
+
+
+def _describe_losses(trace: Trace) -> str:
+    if sampling := stated_sampling(trace):
+        return f"the spans are sampled ({sampling})"
+    return trace.set_aside.describe_losses() or trace.set_aside.describe_relevant(bool)
 
 
 def _read_field(trace: Trace, key: str) -> pa.Array:

@@ -21,7 +21,7 @@ from tracekit.inputs.open.newest_first import find_reversed
 from tracekit.inputs.open.pieces import Piece
 from tracekit.inputs.open.pieces import Text as TextFile
 from tracekit.inputs.open.text import head_of
-from tracekit.inputs.open.wrappers.prefixes import is_wrapped
+from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
 from tracekit.inputs.parse.lines import split_lines
 from tracekit.trace.columns import matching
 from tracekit.trace.memory import allowed, shared
@@ -50,6 +50,7 @@ class Text:
     length: the number of its last line, or 0 if that is not known.
     read_ending: like `read`, but faster, since it need only yield the last `ENDING` lines.
     wrapper_times: see `LineTable`.
+    losses: describes the lines that its wrapper shows to be missing, if there are any.
     """
 
     file: str
@@ -58,6 +59,7 @@ class Text:
     read_ending: Callable[[], Iterable[tuple[Int64, pa.Array]]] | None = None
     wrapper_times: Callable[[Int64], pa.Array] | None = None
     is_newest_first: Callable[[], bool] = bool
+    losses: str = ""
 
     @classmethod
     def of_file(cls, path: Path, name: str, length: int = 0) -> Text:
@@ -165,7 +167,8 @@ def open_texts(
     """
     texts = {name: Text.of_file(path, name, length)}
     with suppress(TracekitError, OSError):
-        if is_wrapped(head_of(path)) and (is_whole or size_of(path)[0] <= MAX_UNWRAPPED):
+        fits = is_whole or size_of(path)[0] <= MAX_UNWRAPPED
+        if (is_wrapped(head_of(path)) and fits) or has_log_records(path):
             texts = _unwrap(path, name)
     is_newest_first = cache(partial(_is_newest_first, path))
     return {log: replace(text, is_newest_first=is_newest_first) for log, text in texts.items()}
@@ -220,11 +223,13 @@ def _unwrap(path: Path, name: str) -> dict[str, Text]:
     from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 
     unwrapped = Unwrapped(path)
+    lost = unwrapped.losses_of(unwrapped.sources)
+    losses = lost.describe_losses() or lost.describe_relevant(bool)
     texts = {}
     for source in unwrapped.sources:
         lines = unwrapped.lines.take(unwrapped.rows_of([source]))
         pieces = [(lines.numbers, lines.texts)]
-        text = Text(name, pieces.copy, int(lines.numbers.max(initial=0)))
+        text = Text(name, pieces.copy, int(lines.numbers.max(initial=0)), losses=losses)
         if unwrapped.adds_times:
             text = replace(text, wrapper_times=partial(_take_times, lines))
         if len(unwrapped.sources) == 1:
@@ -244,6 +249,14 @@ def read_pieces(path: Path, last: int | None = None) -> Iterator[tuple[Int64, pa
 
     last: only this many lines at the end are needed, so earlier ones may be left out.
     """
+    with suppress(TracekitError, OSError):
+        if has_log_records(path):
+            from tracekit.inputs.open.wrappers.otlp_logs import read_log_records
+
+            records = read_log_records(path).lines
+            if len(records.numbers):
+                yield records.numbers, records.texts
+            return
     pieces = _readable_pieces(path)
     if last is not None:
         pieces = _near_end(pieces, last)
