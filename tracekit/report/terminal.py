@@ -204,7 +204,7 @@ def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: boo
         *_finding_blocks(result, style, width, verbose, brief),
         _ids_block(result, width, verbose),
     ]
-    requests = _waterfalls(result, width, style)
+    requests = [] if result.ids and not verbose else _waterfalls(result, width, style)
     assumptions = assumptions_block(result, verbose, width)
 
     if verbose:
