@@ -111,6 +111,8 @@ class Cause:
 
 CUT_UNCHECKED = "cut not checked"
 """Ends the remark about snapshots whose log shows no cut."""
+PER = "per"
+"""The fact of a monitor's violation that gives the value of each field in its `per`."""
 PARTS_OF_SUM = "parts of the sum"
 """A violation with this fact blames no event. Its events are some of that many parts."""
 
@@ -139,6 +141,8 @@ class Violation:
     cause: what the servers did, if the recording shows it.
     broken_assumption: a sentence that names what the protocol needs for this rule and the run did
         not give it.
+    other_lines: the last few other log lines with the id that a monitor's `per` names, each as its
+        ``file:line`` and its text.
     """
 
     anomaly: str
@@ -153,6 +157,7 @@ class Violation:
     unless: str = field(default="", kw_only=True)
     cause: Cause | None = field(default=None, kw_only=True, compare=False)
     broken_assumption: str = field(default="", kw_only=True)
+    other_lines: tuple[tuple[str, str], ...] = field(default=(), kw_only=True, compare=False)
 
     @property
     def steps(self) -> tuple[Step, ...]:
@@ -340,6 +345,7 @@ def codes_json(statements: tuple[str, ...]) -> list[str]:
 
 def violation_json(violation: Violation) -> dict[str, Any]:
     """A violation's part of the JSON contract."""
+    lines = [{"source": source, "logged": logged} for source, logged in violation.other_lines]
     return {
         "anomaly": violation.anomaly,
         "summary": violation.summary,
@@ -353,6 +359,7 @@ def violation_json(violation: Violation) -> dict[str, Any]:
         "moment": None if violation.moment is None else dict(violation.moment),
         "broken_assumption": violation.broken_assumption,
         "cause": _cause_json(violation.cause, violation.story) if violation.cause else None,
+        **({"other_lines": lines} if lines else {}),
     }
 
 

@@ -12,6 +12,7 @@ from tracekit.base.arrays import unique
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.inputs.lines.files import LogFiles
+from tracekit.inputs.read.drafts.witnesses.jobs import doubt_overlap
 from tracekit.inputs.read.drafts.witnesses.lines import WitnessLine, reread
 from tracekit.inputs.read.drafts.witnesses.misreadings import Witness, misreadings
 from tracekit.inputs.read.language.mapping import UNSAVED, MappingFile
@@ -111,7 +112,8 @@ def _sift_by_lines(
     for violation, some, shape in zip(result.violations, witnesses, shapes, strict=True):
         if shape in doubted:
             continue
-        if reason := _lost_line(violation, texts, trace) or absences.doubt(violation, some):
+        reason = _lost_line(violation, texts, trace) or doubt_overlap(violation, texts, trace)
+        if reason := reason or absences.doubt(violation, some):
             first_reason = first_reason or clean(reason)
         else:
             plain.append(violation)

@@ -27,7 +27,7 @@ from tracekit.execution import Execution, Interrupted, Options
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import check_names
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.accounts import DRAFTED
+from tracekit.trace.accounts import DRAFTED, without_unread_fields
 from tracekit.trace.guesses import Guess
 from tracekit.trace.memory import is_lack_of_memory
 from tracekit.trace.packed import MIN_PACKED
@@ -126,6 +126,8 @@ def conclude(
 
         results = [suspect_description(result, execution.trace) for result in results]
     accounts = note_unclaimed(request, execution, results)
+    if request.monitors:
+        accounts = tuple(map(without_unread_fields, accounts))
     if OUTCOME_WORD in execution.trace:
         from tracekit.analysis.outcomes import note_outcomes
 

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping, Sequence
+import re
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import Any
@@ -17,7 +18,10 @@ from tracekit.history.models.values import decoded, frozen
 from tracekit.history.operations import Outcome
 from tracekit.trace.columns import ListColumn, texts_of
 from tracekit.trace.schema import KINDS, Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import RECORD_KEY, Trace
+
+LITERAL = re.compile(r"-?(?:0|[1-9]\d*)(?:\.\d+)?|true|false|null|[\[{].*")
+"""The values of a record that are not strings. ``007`` and ``12e4`` may be ids."""
 
 
 class NotRecorded(AttributeError):
@@ -53,15 +57,16 @@ class Pattern:
         )
         return " ".join([" or ".join(self.names) or "*", *fields])
 
+    def fits(self, name: str) -> bool:
+        """Whether a name matches."""
+        return not self.names or any(name == own or fnmatchcase(name, own) for own in self.names)
+
     def named(self, trace: Trace) -> Bool:
         """Shape (n,): the rows that have one of the names."""
         matches = np.full(len(trace), not self.names)
         for column in (trace.get("name"), trace.get("f")):
             if column is not None and column.texts is not None:
-                fits = [
-                    any(text == n or fnmatchcase(text, n) for n in self.names)
-                    for text in texts_of(column)
-                ]
+                fits = map(self.fits, texts_of(column))
                 matches |= np.array([*fits, False])[column.array] & column.filled
         return matches
 
@@ -76,6 +81,7 @@ class EventTable:
     first, last: shape (k,): the rows at which each event begins and ends. They differ for
         operations.
     kind: shape (k,): each event's `Kind`; for an operation, how it ended.
+    order_unlinked: gives the result of `Event.precedes` for processes that nothing links.
     """
 
     def __init__(self, execution: Execution, patterns: Sequence[Pattern]) -> None:
@@ -96,6 +102,24 @@ class EventTable:
         self.last = last[kept]
         self.kind = kind[kept]
         self._columns: dict[str, list[Any]] = {}
+        self._links: dict[tuple[int, int], bool] = {}
+        self.order_unlinked: Callable[[Event, Event], bool] = lambda first, second: False
+
+    def are_linked(self, one: int, other: int) -> bool:
+        """Whether the recording could order some events of two processes."""
+        if (one, other) not in self._links:
+            self._links[one, other] = self._hears(one, other) or self._hears(other, one)
+        return self._links[one, other]
+
+    def _hears(self, receiver: int, sender: int) -> bool:
+        """Whether one process hears from another, or vector clocks would show it if it did."""
+        clocks = self.trace.lists("vclock")
+        rows_at = self.execution.program_order.of_process
+        if clocks is not None and all(clocks.filled[rows_at(p)].any() for p in (receiver, sender)):
+            return True
+        order = self.execution.happens_before
+        last = order.ordered[receiver] - 1
+        return bool(last >= order.starts[receiver] and order.vectors[last, sender] > 0)
 
     def matching(self, pattern: Pattern) -> list[int]:
         """The numbers of the events that match a pattern, which must be one of the table's."""
@@ -152,7 +176,17 @@ class EventTable:
                 values[i] = (
                     UNKNOWN if field == "answer" and self.kind[i] == Kind.INFO else recorded[i]
                 )
-        return values
+        return self._fill_from_records(values, field)
+
+    def _fill_from_records(self, values: list[Any], key: str) -> list[Any]:
+        """Gives the events that lack a field the key of that name in their lines."""
+        if RECORD_KEY + key not in self.trace:
+            return values
+        texts = self._values(RECORD_KEY + key, self.first)
+        if any(isinstance(value, str) for value in values):  # "7" and 7 would be two ids.
+            return _either(values, texts)
+        parsed = [decoded(text) if text and LITERAL.fullmatch(text) else text for text in texts]
+        return _either(values, parsed)
 
     def _full_name(self, field: str) -> str:
         """Expands a short field name: ``raft.term`` for ``term``."""
@@ -217,24 +251,26 @@ class Event:
         return default if value is None else value
 
     def precedes(self, other: Event) -> bool:
-        """Whether this event happens before the other, by program order and messages. O(1)."""
-        if self._process == other._process:
-            return self._end < other._start
-        order = self._table.execution.happens_before
-        if other._receive < 0:
-            return False
-        return bool(order.vectors.item(other._receive, self._process) > self._end)
+        """Whether this event happens before the other, by program order and messages. O(1).
+
+        It is false if nothing links their processes, and a verdict that rests on that is unknown.
+        """
+        if self._process == other._process or self._table.are_linked(self._process, other._process):
+            return happens_before(self, other)
+        return self._table.order_unlinked(self, other)
 
     def __getitem__(self, field: str) -> Any:
         value = self._table.column(field)[self._number]
         # nil is a value.
         if value is None and not (field in ("argument", "answer", "value") and is_operation(self)):
-            recorded = {
-                name.rpartition(".")[2]: name for name in self._table.trace.fields(rows_of(self)[1])
-            }
+            trace = self._table.trace
+            names = [name.removeprefix(RECORD_KEY) for name in trace.fields(rows_of(self)[1])]
+            recorded = {name.rpartition(".")[2]: name for name in names}
             near = "".join(
                 f" (did you mean {recorded[name]}?)" for name in nearest(field, recorded, 1)
             )
+            if not near and trace.run.is_described:
+                near = f" (if its line has that key, add {field}={{{field}}} after the verb)"
             raise NotRecorded(f"{field} is not recorded at {self}{near}")
         return value
 
@@ -248,6 +284,16 @@ class Event:
 
     def __repr__(self) -> str:
         return self._table.trace.event(rows_of(self)[1])
+
+
+def happens_before(first: Event, second: Event) -> bool:
+    """Whether program order and the recorded messages put one event before another."""
+    if first._process == second._process:
+        return first._end < second._start
+    if second._receive < 0:
+        return False
+    vectors = first._table.execution.happens_before.vectors
+    return bool(vectors.item(second._receive, first._process) > first._end)
 
 
 def rows_of(event: Event) -> tuple[int, int]:
@@ -271,6 +317,12 @@ def select(execution: Execution, patterns: Sequence[Pattern]) -> dict[Event, lis
         for number in table.matching(pattern):
             fitting.setdefault(number, []).append(which)
     return {event: fitting[event._number] for event in table.events(list(fitting))}
+
+
+def identify(event: Event, per: str | Sequence[str]) -> dict[str, str]:
+    """Returns the fields that the events of a group share, as strings."""
+    fields = [per] if isinstance(per, str) else per
+    return {field: str(event[field]) for field in fields}
 
 
 def partition(events: Sequence[Event], per: str | Sequence[str]) -> dict[str, list[Event]]:

@@ -14,10 +14,10 @@ from tracekit.base.statements import Link, Statement
 from tracekit.base.words import count
 from tracekit.checks.rules.witness import violation
 from tracekit.execution import Execution
-from tracekit.monitors.events import Event, rows_of
+from tracekit.monitors.events import Event, identify, rows_of
 from tracekit.monitors.rules import Broken
 from tracekit.monitors.search import Refusal, Search, Trail
-from tracekit.results import Edge, Violation
+from tracekit.results import PER, Edge, Violation
 
 # How much is shown: the last events of a prefix, states, the last members of a collection, and
 # characters.
@@ -27,10 +27,15 @@ MAX_MEMBERS = 6
 MAX_CHARACTERS = 80
 
 
-def describe_broken(execution: Execution, statement: str, broken: Broken) -> Violation:
+def describe_broken(
+    execution: Execution, statement: str, per: str | Sequence[str], broken: Broken
+) -> Violation:
     """The user's reason, followed by the user's statement of the rule."""
     summary = " ".join(map(_sentence, filter(None, (broken.reason, statement))))
-    return violation(execution, "rule-broken", summary, _rows(execution, broken.events), facts={})
+    facts = {PER: identify(broken.events[-1], per)} if per else {}
+    return violation(
+        execution, "rule-broken", summary, _rows(execution, broken.events), facts=facts
+    )
 
 
 def describe_dead_end(execution: Execution, part: str, search: Search) -> Violation:
@@ -69,6 +74,8 @@ def describe_dead_end(execution: Execution, part: str, search: Search) -> Violat
             for refusal in refusals[:MAX_STATES]
         ],
     }
+    if per := refusals[0].state._per:
+        facts[PER] = identify(event, per)
     picture = _table(event, refusals)
     dead_end = violation(
         execution, "no-behaviour", summary, rows, facts=facts, ties=(), moment=picture

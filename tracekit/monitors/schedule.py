@@ -13,7 +13,7 @@ import numpy as np
 from tracekit.checks.rules.real_time import RealTime
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
-from tracekit.monitors.events import Event, is_operation, rows_of
+from tracekit.monitors.events import Event, happens_before, is_operation, rows_of
 
 Window = tuple[float, float]
 """The earliest and the latest time at which an event may have taken effect, inclusive."""
@@ -73,7 +73,7 @@ class Schedule:
             number = numbers[event]
             own = heads.setdefault(event["process"], [])
             later = next(
-                (h for h in own if h < self.certain and event.precedes(self.events[h])), None
+                (h for h in own if h < self.certain and happens_before(event, self.events[h])), None
             )
             if later is not None:
                 own.remove(later)
@@ -90,7 +90,7 @@ class Schedule:
     def ready(self, cut: Cut, number: int) -> bool:
         """Whether everything that happens before an event is done. O(chains)."""
         event = self.events[number]
-        return not any(self.events[other].precedes(event) for other in cut)
+        return not any(happens_before(self.events[other], event) for other in cut)
 
     def after(self, cut: Cut, number: int) -> Cut:
         """The cut after one more event."""

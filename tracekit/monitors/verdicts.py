@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
-from itertools import islice
 from typing import Any
 
 from tracekit.base.plugins import describe_failure
@@ -19,12 +18,13 @@ from tracekit.execution import Budget, Execution, Options
 from tracekit.history.models.alarm import OutOfTime, time_limit
 from tracekit.monitors.events import Event, NotRecorded, Pattern, is_operation, partition, select
 from tracekit.monitors.explanation import describe_broken, describe_dead_end
+from tracekit.monitors.misspellings import Misspellings, list_names
 from tracekit.monitors.rules import Broken, Rule
 from tracekit.monitors.schedule import ANY_TIME, Schedule, Window, recorded_windows
 from tracekit.monitors.search import Search
 from tracekit.monitors.specification import Specification
+from tracekit.monitors.unlinked import ADVICE, Questions
 from tracekit.results import CheckResult, Violation
-from tracekit.trace.columns import texts_of
 
 Monitor = Rule | type[Specification]
 
@@ -52,21 +52,36 @@ class Findings:
         }
         self.result = replace(self.result, **longer)
 
-    def add_violation(self, describe: Callable[[], Violation], certain: bool = False) -> None:
-        """Counts a violation, or only suspects it if events may be missing.
+    def add_violation(
+        self,
+        describe: Callable[[], Violation],
+        certain: bool = False,
+        doubt: Statement | None = None,
+    ) -> None:
+        """Counts a violation, or only suspects it if it is in doubt or events may be missing.
 
         Only the first few are described.
         """
-        if certain or not self.missing:
+        if not certain:
+            doubt = doubt or self.missing
+        if not doubt:
             self.result = replace(self.result, violations_total=self.result.violations_total + 1)
             if len(self.result.violations) < self.listed:
                 self.note(violations=[describe()])
         elif not self.result.suspected:
             violation = describe()
-            why = self.missing.reworded(f"But {self.missing}, which may explain it.").after_finding(
+            why = doubt.reworded(f"But {doubt}, which may explain it.").after_finding(
                 violation.summary
             )
             self.note(suspected=[violation], reasons=[why])
+
+    def block_pass(self, misspelled: Statement | None, unlinked: Statement | None) -> None:
+        """Notes the reasons why the monitor may have missed a violation."""
+        for doubt in filter(None, (misspelled, unlinked)):
+            if not any(doubt in reason for reason in self.result.reasons):
+                self.note(reasons=[doubt])
+        if unlinked and not self.result.violations:
+            self.note(tried=[ADVICE])
 
 
 def as_check(name: str, monitor: Monitor) -> Check:
@@ -140,14 +155,48 @@ def as_check(name: str, monitor: Monitor) -> Check:
 def _apply(execution: Execution, rule: Rule, events: list[Event], findings: Findings) -> None:
     windows, _ = recorded_windows(execution, events)
     findings.result = replace(findings.result, method="your rule")
-    for part in partition(events, rule.per).values():
-        timed, contradiction = Schedule(part, windows).order()
-        for broken in rule.function(timed if contradiction is None else part):
-            if not isinstance(broken, Broken):
-                raise TypeError(f'it yields {broken!r}: yield Broken("why", event)')
-            findings.add_violation(
-                partial(describe_broken, execution, _statement(rule), broken), broken.certain
-            )
+    names = Misspellings(execution, [rule.pattern], [rule.function], rule.per)
+    questions = Questions(events[0])
+
+    def add(label: str, broken: Broken, doubt: Statement | None = None) -> None:
+        if not broken.certain:
+            doubt = doubt or names.doubt_group(label)
+        describe = partial(describe_broken, execution, _statement(rule), rule.per, broken)
+        findings.add_violation(describe, broken.certain, doubt)
+
+    groups = partition(events, rule.per)
+    doubts: dict[str, Statement] = {}
+    suspects: dict[str, list[Broken]] = {}
+    try:
+        for label, part in groups.items():
+            timed, contradiction = Schedule(part, windows).order()
+            groups[label] = timed if contradiction is None else part
+            questions.doubt = None
+            for broken in _run(rule, groups[label]):
+                if questions.doubt:
+                    doubts[label] = questions.doubt
+                    suspects.setdefault(label, []).append(broken)
+                else:
+                    add(label, broken)
+            if questions.doubt:
+                doubts[label] = questions.doubt
+    except NotRecorded as error:
+        findings.note(reasons=[Statement(Why.FIELD_MISSING, str(error))])
+
+    # This comes last, since a rule may remember the groups that it has seen.
+    for label, own in suspects.items():
+        confirmed = questions.confirm(rule, groups[label], own)
+        for broken in own:
+            add(label, broken, None if broken in confirmed else doubts[label])
+    first_doubt = next((doubts[label] for label in (*suspects, *doubts)), None)
+    findings.block_pass(names.doubt, first_doubt)
+
+
+def _run(rule: Rule, events: Sequence[Event]) -> Iterator[Broken]:
+    for broken in rule.function(list(events)):
+        if not isinstance(broken, Broken):
+            raise TypeError(f'it yields {broken!r}: yield Broken("why", event)')
+        yield broken
 
 
 def _validate(
@@ -181,6 +230,10 @@ def _validate(
         text = f"{name}: {listed(unused)} never happened (no event matches)"
         findings.note(rests_on=[Statement(Assumed.COVERAGE, text)])
 
+    patterns = [pattern for pattern, _ in specification._actions]
+    names = Misspellings(execution, patterns, declared, specification._per)
+    questions = Questions(next(iter(actions)))
+    unlinked = None
     was_compared: dict[str, bool] = {}
     for label, events in partition(list(actions), specification._per).items():
         search = Search(Schedule(events, windows), actions, budget)
@@ -194,15 +247,19 @@ def _validate(
             findings.note(reasons=[reason], tried=["--skew, or wider windows"])
             return
 
+        questions.doubt = None
         conforms = search.run(specification)
+        unlinked = unlinked or questions.doubt
         for column, is_recorded in search.compared.items():
             was_compared[column] = is_recorded or was_compared.get(column, False)
         if conforms is None:
             _give_up(execution, label, search, findings)
             return
         if not conforms:
-            findings.add_violation(partial(describe_dead_end, execution, label, search))
+            describe = partial(describe_dead_end, execution, label, search)
+            findings.add_violation(describe, doubt=questions.doubt or names.doubt_group(label))
 
+    findings.block_pass(names.doubt, unlinked)
     absent = [column for column, is_recorded in was_compared.items() if not is_recorded]
     if absent and findings.result:
         text = f"recorded() names {listed(absent)}, which none of its events records"
@@ -251,13 +308,7 @@ def _begin(execution: Execution, events: Sequence[Event]) -> Findings:
 
 
 def _describe_no_match(execution: Execution, patterns: Sequence[Pattern]) -> str:
-    columns = (execution.trace.get("name"), execution.trace.get("f"))
-    names = [
-        text
-        for c in columns
-        if c is not None and c.texts is not None
-        for text in islice(texts_of(c), 1000)
-    ]
+    names = list_names(execution.trace)[:1000]
     near = dict.fromkeys(
         n for pattern in patterns for name in pattern.names for n in nearest(name, names, 1)
     )

@@ -10,7 +10,7 @@ import textwrap
 from collections.abc import Callable, Container, Iterable
 
 from tracekit.base.words import clean, wrapped
-from tracekit.results import PARTS_OF_SUM, Step, Verdict, Violation
+from tracekit.results import PARTS_OF_SUM, PER, Verdict, Violation
 from tracekit.trace.runner_tests import RunnerTest, name_with_verdict
 
 Style = Callable[[str, str], str]
@@ -60,6 +60,8 @@ def finding(violation: Violation, width: int = 100, style: Style = plain) -> lis
         lines += ["", *_parts(violation, width, style)]
     elif violation.events:
         lines += ["", *_steps(violation, width, style)]
+    if violation.other_lines:
+        lines += ["", *_other_lines(violation, width, style)]
     lines += [""] if violation.argument else []
     for first, *more in (wrapped(clean(sentence), width - 4) for sentence in violation.argument):
         lines += [f"  {first}", *(f"    {line}" for line in more)]
@@ -70,6 +72,16 @@ def finding(violation: Violation, width: int = 100, style: Style = plain) -> lis
     return lines
 
 
+def _other_lines(violation: Violation, width: int, style: Style) -> list[str]:
+    """Quotes the lines that have the same id as the steps."""
+    ids = " and ".join(violation.facts[PER].values())
+    lines = wrapped(clean(f"The last other lines with {ids}:"), width)
+    for source, logged in violation.other_lines:
+        quoted = _quotation(f"{source}  {logged}", width - 2)
+        lines += [f"  {style(line, 'dim')}" for line in quoted]
+    return lines
+
+
 def _parts(violation: Violation, width: int, style: Style) -> list[str]:
     """Lists the parts of a wrong sum, without numbers or blame."""
     lines = ["The sum does not show which part is wrong:"]
@@ -77,7 +89,7 @@ def _parts(violation: Violation, width: int, style: Style) -> list[str]:
         source = f"   ({step.source})" if step.source else ""
         first, *more = wrapped(clean(f"{step.event}  {step.text}{source}"), width - 4)
         lines += [f"  + {first}", *(f"    {line}" for line in more)]
-        lines += [f"    {style(line, 'dim')}" for line in _quotation(step, width - 4)]
+        lines += [f"    {style(line, 'dim')}" for line in _quotation(step.logged, width - 4)]
     if others := violation.facts[PARTS_OF_SUM] - len(violation.steps):
         lines.append(f"  + {others:,} more")
     return lines
@@ -120,14 +132,16 @@ def _steps(violation: Violation, width: int, style: Style) -> list[str]:
             lines += [" " * indent + line for line in more]
             if link:
                 lines.append(" " * (indent + 2) + style(link, "dim"))
-        lines += [" " * margin + style(line, "dim") for line in _quotation(step, width - margin)]
+        lines += [
+            " " * margin + style(line, "dim") for line in _quotation(step.logged, width - margin)
+        ]
     return lines
 
 
-def _quotation(step: Step, width: int) -> list[str]:
-    """The step's line of the log. One that is too long for two lines loses its end."""
+def _quotation(logged: str | None, width: int) -> list[str]:
+    """A line of the log. One that is too long for two lines loses its end."""
     lines = textwrap.wrap(
-        clean(step.logged or ""),
+        clean(logged or ""),
         max(width - 2, 20),
         break_on_hyphens=False,
         max_lines=2,

@@ -14,6 +14,8 @@ from tracekit.base.statements import facts_of
 # The reader in the account of a log that was read with a draft, and of one that nothing could read.
 DRAFTED = "drafted"
 UNREAD = "an unknown format"
+NO_CHECK_READS = "no check reads "
+"""Begins the note on the marked values that only a monitor can read."""
 NEAR = "the line nearly matches a template"
 NOT_DECODED = "the line cannot be decoded; convert the log to UTF-8"
 GLUED = "templates match two parts of the line"
@@ -210,6 +212,12 @@ def about_whole_run(statements: Iterable[str], accounts: Sequence[Account]) -> t
         )
 
     return tuple(filter(stands, statements))
+
+
+def without_unread_fields(account: Account) -> Account:
+    """Drops the note that no check reads some fields, for a run whose monitors may read any."""
+    notes = tuple(note for note in account.notes if not note.startswith(NO_CHECK_READS))
+    return replace(account, notes=notes)
 
 
 def joint_accounts(accounts: Sequence[Account]) -> tuple[Account, ...]:

@@ -49,6 +49,8 @@ RUN_SEQ = "tracekit.seq"
 
 VALUE_SPELLING = "value_spelling"
 """The column with the values that a log spells with a zero fraction, such as ``1.0``."""
+RECORD_KEY = "record:"
+"""Begins the name of a column that keeps a key of described lines for monitors, as strings."""
 OUTCOME_WORD = "tracekit.outcome"
 """The column with the log's word for how a call ended, and its meaning (`tracekit.base.outcomes`)."""
 MAY_BE_TORN = "may_be_torn"

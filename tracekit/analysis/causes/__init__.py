@@ -14,6 +14,7 @@ This runs after the checks, and only if there is a violation. It never changes a
     nearby_faults.py  the faults of a server before and after its response
     responders.py     the servers and faults of lost writes, queues, locks and transactions
     common.py         what many violations share
+    same_id.py        the other lines with the id of a monitor's violation
     stored.py         a cause as an excerpt keeps it
 
 For drawing a run, with or without a violation:
@@ -33,7 +34,7 @@ from tracekit.analysis.causes.stored import with_stored_cause
 from tracekit.base.immutable import amend
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles
-from tracekit.results import CheckResult, Violation, WitnessEvent
+from tracekit.results import PER, CheckResult, Violation, WitnessEvent
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.span import SPAN_ID
@@ -90,7 +91,7 @@ def quote(checks: Sequence[CheckResult], trace: Trace) -> tuple[CheckResult, ...
         cause = one.cause and replace(one.cause, events=with_lines(one.cause.events))
         return replace(one, events=with_lines(one.events), cause=cause)
 
-    return tuple(
+    checks = tuple(
         amend(
             check,
             violations=tuple(map(quoted, check.violations)),
@@ -98,6 +99,11 @@ def quote(checks: Sequence[CheckResult], trace: Trace) -> tuple[CheckResult, ...
         )
         for check in checks
     )
+    if any(PER in one.facts for one in violations):
+        from tracekit.analysis.causes.same_id import with_other_lines
+
+        return tuple(with_other_lines(check, trace) for check in checks)
+    return checks
 
 
 def with_server_events(execution: Execution, checks: Iterable[CheckResult]) -> Execution:

@@ -18,7 +18,7 @@ from tracekit.order.reordering import has_fact
 from tracekit.trace.guesses import SETTLED, Guess, in_every_reading
 from tracekit.trace.join import has_line_order
 from tracekit.trace.schema import FIELD
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import RECORD_KEY, Trace
 from tracekit.vocabulary import find_field
 
 READ_IN_FULL = {"tracekit-jsonl", "tracekit-csv", "parquet", "jepsen-edn"}
@@ -66,7 +66,7 @@ def _gather(log: Trace, file: Path | None = None) -> Evidence | None:
 def _may_hold_times(log: Trace, name: str) -> bool:
     """Whether a column that no check reads is named like a time, or starts with a date."""
     column = log.get(name)
-    if name in FIELD or not column:
+    if name in FIELD or name.startswith(RECORD_KEY) or not column:
         return False
     is_date = re.fullmatch(rf"{SINCE_1970}|.{{6,30}}{CLOCK}.{{0,20}}", str(column.at(0)))
     return bool(is_date or re.fullmatch(NAME, name)) and not find_field(name)

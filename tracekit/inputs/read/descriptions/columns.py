@@ -30,6 +30,7 @@ from tracekit.trace.columns import matching
 
 COLUMN_NAME = re.compile(r"(?:[A-Za-z_@#][A-Za-z_@.()/-]*(?: [A-Za-z_()/-]+){0,3}\d?)?")
 OBJECT = r'(?P<object>\{\s*".*\})'
+MAX_KEYS = 64
 NULL = "null"
 NIL = r"^[<(]?(?:nil|null|NULL|None|undefined)[>)]?$"
 """Matches how programming languages print that there is no value. A word such as ``none`` may be a
@@ -98,6 +99,16 @@ class Columns:
             for name, own in _from_json(objects.fill_null("{}"), names).items()
         }
 
+    def list_keys(self, rows: Int64) -> list[str]:
+        """Returns the names that some rows may have values for."""
+        names = []
+        if self.header is not None:
+            text = self.log.texts[self.header].as_py()
+            names = _cells(text, text)
+        texts = self.log.texts_at(rows)
+        names += [*_list_json_keys(texts), *_list_pair_keys(texts)]
+        return list(filter(str.isidentifier, dict.fromkeys(names)))[:MAX_KEYS]
+
     def exists(self, name: str) -> bool:
         """Whether the header or any line has a column."""
         if self.table is not None and letters_of(name) in map(letters_of, self.table.names()):
@@ -123,6 +134,21 @@ def as_strings(values: Values) -> Values:
 
 def _cells(text: str, header: str) -> list[str]:
     return [cell.strip() for cell in cells_of(text, max(DELIMITERS, key=header.count))]
+
+
+def _list_json_keys(texts: pa.Array) -> list[str]:
+    """Returns the strings that a colon follows, at any depth."""
+    pieces = pc.split_pattern(texts, '"').flatten()
+    is_after_key = pc.starts_with(pc.ascii_ltrim_whitespace(pieces[1:]), ":")
+    return list(pieces[:-1].filter(is_after_key).unique().to_pylist())
+
+
+def _list_pair_keys(texts: pa.Array) -> list[str]:
+    """Returns the words that an equals sign follows."""
+    words = pc.ascii_split_whitespace(texts.filter(pc.match_substring(texts, "="))).flatten()
+    pairs = words.filter(pc.match_substring(words, "="))
+    starts = pc.list_element(pc.split_pattern(pairs, "=", max_splits=1), 0).unique()
+    return list(pc.replace_substring_regex(starts, r"^.*\W", "").unique().to_pylist())
 
 
 def _from_json(objects: pa.Array, names: Collection[str]) -> dict[str, Values]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import cached_property
 
 import numpy as np
@@ -24,6 +25,7 @@ from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import COUNTER, REFERENCE, Clause, Line
 from tracekit.inputs.read.language.verbs import HEADER, NEW_RUN
 from tracekit.trace.guesses import ANY_FIELD, PASS, VIOLATION, Alternative, Guess
+from tracekit.trace.trace import RECORD_KEY
 
 
 @immutable
@@ -142,6 +144,17 @@ class Fields:
             for clause in some.line.clauses:
                 if clause.is_event and len(some.rows):
                     yield Batch(some.line, clause, some.rows, self._of_clause(some, clause))
+
+    def with_other_keys(self, batch: Batch) -> Batch:
+        """Adds the other keys of a plain event's records, since a monitor may read any of them."""
+        if batch.clause.name != "event":
+            return batch
+        keys = [key for key in self.columns.list_keys(batch.rows) if key not in batch.fields]
+        columns = Columns(self.log, keys).at(batch.rows, keys)
+        others = {
+            RECORD_KEY + key: values for key, values in columns.items() if values.present.any()
+        }
+        return replace(batch, fields={**batch.fields, **others})
 
     def doubt_headers(self, run: int) -> Iterator[Guess]:
         """Yields a guess for the lines of a run that follow the header of another process."""

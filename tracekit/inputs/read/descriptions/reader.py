@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import pairwise
@@ -36,7 +36,7 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
 )
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers, UnmatchedLines
 from tracekit.inputs.read.descriptions.events import Translator, select
-from tracekit.inputs.read.descriptions.fields import Fields
+from tracekit.inputs.read.descriptions.fields import Batch, Fields
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.descriptions.matching import Matcher, Matches, merge_matches
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
@@ -118,7 +118,13 @@ def _read(
     batches = list(fields.batches(matches))
     line_times = find_line_times(columns, description, matches, batches, mapping.zone)
     translator = Translator(log, description, line_times, mapping.zone)
-    events = translator.translate(batches)
+
+    def translate(some: Iterable[Batch]) -> Events:
+        if not mapping.drafted:
+            some = map(fields.with_other_keys, some)
+        return translator.translate(list(some))
+
+    events = translate(batches)
     output = RunnerOutput(log)
     if not (description.has(NEW_RUN) or mapping.layout.is_joined):
         counts_lines = COUNTER in description.references
@@ -128,7 +134,7 @@ def _read(
         if len(starts):
             fields.runs = np.searchsorted(starts, log.numbers, "right")
             if counts_lines:  # Each run counts from 1.
-                events = translator.translate(list(fields.batches(matches)))
+                events = translate(fields.batches(matches))
     if not mapping.drafted:  # This names the value that is not a number.
         mistyped = list(fields.batches(leftovers.mistyped))
         Translator(log, description, None, mapping.zone).translate(mistyped)

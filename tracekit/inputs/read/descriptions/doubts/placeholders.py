@@ -13,6 +13,7 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Clause, Line
 from tracekit.inputs.read.mappings.guessing import Guesses
+from tracekit.trace.accounts import NO_CHECK_READS
 from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
@@ -30,7 +31,7 @@ def describe_unread(description: Description) -> Iterator[str]:
     """Yields a note on the marked values that become no field, if there are any."""
     names = dict.fromkeys(name for _, _, name in _find_unread(description))
     if names:
-        yield f"no check reads {listed([f'`{name}`' for name in names], 'or')}"
+        yield NO_CHECK_READS + listed([f"`{name}`" for name in names], "or")
 
 
 def doubt_long_names(description: Description, guesses: Guesses) -> Iterator[Guess]:

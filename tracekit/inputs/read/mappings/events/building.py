@@ -29,7 +29,7 @@ from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, m
 from tracekit.trace.join import index_from_line_order
 from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.schema import FIELD, Type
-from tracekit.trace.trace import OUTCOME_WORD, Trace
+from tracekit.trace.trace import OUTCOME_WORD, RECORD_KEY, Trace
 from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields
 
@@ -121,7 +121,8 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
 
     The strings are JSON for `value`, and for keys of mixed types.
     """
-    wanted = Type.TEXT if target == OUTCOME_WORD else type_of(target)
+    is_as_written = target == OUTCOME_WORD or target.startswith(RECORD_KEY)
+    wanted = Type.TEXT if is_as_written else type_of(target)
     if wanted is Type.NUMBER:
         numbers = values.distinct
         if not isinstance(numbers, pa.Int64Array):
