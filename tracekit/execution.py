@@ -31,7 +31,7 @@ from tracekit.trace.assemble import fits
 from tracekit.trace.excerpt import Mark, mark_of
 from tracekit.trace.memory import ShortageError
 from tracekit.trace.schema import Kind
-from tracekit.trace.trace import Trace
+from tracekit.trace.trace import Trace, without_record_keys
 from tracekit.vocabulary import describe, find_field
 
 if TYPE_CHECKING:
@@ -206,6 +206,8 @@ class Execution:
         if self.excerpt is not None:
             trace = self.excerpt.applied(trace)
             self.options = _with_options_of(self.excerpt, self.options)
+        if not self.options.monitors:
+            trace = without_record_keys(trace)
         model = self.options.model or trace.run.model
         named = model if isinstance(model, str) else ""
         trace = recorded = settle_values(drop_empty_columns(trace), model)

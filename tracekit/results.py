@@ -345,7 +345,7 @@ def codes_json(statements: tuple[str, ...]) -> list[str]:
 
 def violation_json(violation: Violation) -> dict[str, Any]:
     """A violation's part of the JSON contract."""
-    lines = [{"source": source, "logged": logged} for source, logged in violation.other_lines]
+    lines = [{"source": source, "text": text} for source, text in violation.other_lines]
     return {
         "anomaly": violation.anomaly,
         "summary": violation.summary,

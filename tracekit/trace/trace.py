@@ -630,6 +630,12 @@ DECLARATIONS = (
 """Fields that a process records once, and that hold until it records them again."""
 
 
+def without_record_keys(trace: Trace) -> Trace:
+    """Drops the columns that only monitors read. Nobody chose them, and they may hold secrets."""
+    kept = {name: one for name, one in trace.columns.items() if not name.startswith(RECORD_KEY)}
+    return trace if len(kept) == len(trace.columns) else replace(trace, columns=kept)
+
+
 def having(trace: Trace, *names: str) -> NDArray[np.bool_]:
     """The rows with a value in any of these columns."""
     chosen = np.zeros(len(trace), np.bool_)

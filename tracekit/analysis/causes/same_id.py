@@ -13,6 +13,7 @@ import numpy as np
 
 from tracekit.base.immutable import amend
 from tracekit.inputs.lines.files import LogFiles, as_quoted
+from tracekit.inputs.lines.records import message_first
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.recognize.mentions import is_searchable
 from tracekit.results import PER, CheckResult, Violation
@@ -75,7 +76,8 @@ def _add_lines(violation: Violation, tables: Sequence[LineTable]) -> Violation:
         times = np.maximum.accumulate(last.times.utc).tolist() if len(last) else []
         for at, time in enumerate(times):
             if last.place(at) not in shown:
-                lines.append((time, last.place(at), as_quoted(last.texts[at].as_py())))
+                line = last.texts[at].as_py()
+                lines.append((time, last.place(at), as_quoted(message_first(line) or line)))
     lines.sort(key=lambda line: line[0])
     quoted = tuple((place, text) for _, place, text in lines[-MAX_LINES:])
     return replace(violation, other_lines=quoted)

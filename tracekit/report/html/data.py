@@ -57,6 +57,7 @@ from tracekit.trace.guesses import guesses_among
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.runner_tests import name_with_verdict
 from tracekit.trace.schema import Kind
+from tracekit.trace.trace import without_record_keys
 
 if TYPE_CHECKING:
     from tracekit.analysis.causes.around import Nearby
@@ -99,7 +100,10 @@ class Report:
         compared: tuple[Divergence, int] | None = None,
     ) -> None:
         self.result = result
-        self.execution = execution
+        shown = without_record_keys(execution.trace)
+        self.execution = (
+            execution if shown is execution.trace else Execution(shown, execution.options)
+        )
         self.prefix = prefix
         self.compared = compared
         path = result.trace.path or "TRACE"

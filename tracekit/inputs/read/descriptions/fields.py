@@ -146,8 +146,8 @@ class Fields:
                     yield Batch(some.line, clause, some.rows, self._of_clause(some, clause))
 
     def with_other_keys(self, batch: Batch) -> Batch:
-        """Adds the other keys of a plain event's records, since a monitor may read any of them."""
-        if batch.clause.name != "event":
+        """Adds the other keys of a named event's records, since a monitor may read any of them."""
+        if batch.clause.name != "event" or "name" not in batch.fields:
             return batch
         keys = [key for key in self.columns.list_keys(batch.rows) if key not in batch.fields]
         columns = Columns(self.log, keys).at(batch.rows, keys)
