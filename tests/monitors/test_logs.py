@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.analysis.parts.forcing import force_parts
+from tests.monitors.runs import command
 from tracekit import analyze
 from tracekit.monitors import Broken, rule
 from tracekit.report.html.data import Report
@@ -62,3 +64,13 @@ def test_a_finding_quotes_only_lines_with_its_id(tmp_path: Path, order: str, oth
     (violation,) = result.violations
     assert violation.other_lines == (("depot.log:1", f"no stock for order {order}."),)
     assert "no check reads" not in str(result.to_json())
+
+
+@pytest.mark.slow
+def test_a_run_in_parts_keeps_the_keys(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    force_parts(monkeypatch, 10)
+    log = "".join(f"charged order={number % 39} amount=6\n" for number in range(40))
+    (tmp_path / "rules.py").write_text(f"from {__name__} import within_limit\n")
+    (tmp_path / "a.log").write_text(log)
+    monkeypatch.chdir(tmp_path)
+    assert command("analyze a.log --line 'charged => event name=charged' --monitor rules.py") == 1

@@ -26,13 +26,17 @@ ADVICE = (
 class Questions:
     """Responds to `Event.precedes` for the unlinked events of one monitor.
 
-    doubt: names the first such question since it was last set to None.
+    doubt: names the first such question about the current group of events.
     """
 
     def __init__(self, any_event: Event) -> None:
         self.doubt: Statement | None = None
         self._table = any_event._table
         self._table.order_unlinked = self._note
+
+    def start_group(self) -> None:
+        """Forgets the questions about the previous group."""
+        self.doubt = None
 
     def _note(self, first: Event, second: Event) -> bool:
         self.doubt = self.doubt or Statement(

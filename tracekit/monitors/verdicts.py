@@ -171,7 +171,7 @@ def _apply(execution: Execution, rule: Rule, events: list[Event], findings: Find
         for label, part in groups.items():
             timed, contradiction = Schedule(part, windows).order()
             groups[label] = timed if contradiction is None else part
-            questions.doubt = None
+            questions.start_group()
             for broken in _run(rule, groups[label]):
                 if questions.doubt:
                     doubts[label] = questions.doubt
@@ -247,7 +247,7 @@ def _validate(
             findings.note(reasons=[reason], tried=["--skew, or wider windows"])
             return
 
-        questions.doubt = None
+        questions.start_group()
         conforms = search.run(specification)
         unlinked = unlinked or questions.doubt
         for column, is_recorded in search.compared.items():
