@@ -49,6 +49,8 @@ RUN_SEQ = "tracekit.seq"
 
 VALUE_SPELLING = "value_spelling"
 """The column with the values that a log spells with a zero fraction, such as ``1.0``."""
+RECORD_KEY = "record:"
+"""Begins the name of a column that keeps a key of described lines for monitors, as strings."""
 OUTCOME_WORD = "tracekit.outcome"
 """The column with the log's word for how a call ended, and its meaning (`tracekit.base.outcomes`)."""
 MAY_BE_TORN = "may_be_torn"
@@ -626,6 +628,12 @@ DECLARATIONS = (
     "snapshot.total",
 )
 """Fields that a process records once, and that hold until it records them again."""
+
+
+def without_record_keys(trace: Trace) -> Trace:
+    """Drops the columns that only monitors read. Nobody chose them, and they may hold secrets."""
+    kept = {name: one for name, one in trace.columns.items() if not name.startswith(RECORD_KEY)}
+    return trace if len(kept) == len(trace.columns) else replace(trace, columns=kept)
 
 
 def having(trace: Trace, *names: str) -> NDArray[np.bool_]:
