@@ -49,12 +49,16 @@ def waterfall(r: Requests, root: int) -> Violation:
             "depth": depths[span],
             "start": share.start - start,
             "end": share.end - start,
+            "took": spans[span].end - spans[span].start,
             "own": share.own,
             "failed": bool(r.failed[span]),
             "working": _working(share, callees, shares[root]),
         }
         bars.append(bar)
 
+    subject = r.name(root)
+    if len(chain) > 1:
+        subject += " and the work that it started"
     return Violation(
         "slow-request",
         _summarize(r, root, len(spans), async_end=took if len(chain) > 1 else None),
@@ -62,7 +66,7 @@ def waterfall(r: Requests, root: int) -> Violation:
         facts={"trace": r.text("span.trace", root)},
         moment={
             "picture": "waterfall",
-            "title": f"{r.name(root)}: {duration(took)}",
+            "title": f"{subject}: {duration(took)}",
             "took": took,
             "spans": bars,
             "others": len(depths) - len(shown),

@@ -9,6 +9,7 @@ import { inTurns } from "./packing.js";
 /** @typedef {import("./events.js").Events} Events @typedef {(event: number) => boolean} Test */
 
 const RELATIONS = { before: "past", after: "future", concurrent: "concurrent" };
+const NOT_ATTRIBUTES = ["source", "line", "message", "time_ns"];
 
 /**
  * The numbers of the matching events, in ascending order.
@@ -67,5 +68,18 @@ async function testOf(events, part) {
     if (!known.has(value)) known.set(value, value.toLowerCase().replace(/_/g, " ").includes(text));
     return Boolean(known.get(value));
   };
-  return (event) => has(events.descriptions.get(event)) || fields.some((field) => has(field.at(event)));
+  const isInSpan = testOfSpans(events, part);
+  return (event) => has(events.descriptions.get(event)) || fields.some((field) => has(field.at(event))) || isInSpan(event);
+}
+
+/**
+ * Tests a span's ids and attributes for a whole word, so that `job-9` finds `/jobs/job-9` but not `job-90`.
+ * @param {Events} events @param {string} word @returns {Test}
+ */
+function testOfSpans(events, word) {
+  if (!events.fields.has("span.name")) return () => false;
+  const escaped = word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+  const pattern = new RegExp(`(?<![a-z0-9])${escaped}(?![a-z0-9])`, "i");
+  const fields = [...events.fields.values()].filter(({ name }) => !NOT_ATTRIBUTES.includes(name));
+  return (event) => fields.some((field) => pattern.test(field.at(event) ?? ""));
 }

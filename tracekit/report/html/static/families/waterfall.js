@@ -7,7 +7,7 @@ import { el, fitted, plural, svg, timeText, traced } from "../dom.js";
 import { legend } from "../legend.js";
 
 /**
- * @typedef {{event: string, name: string, depth: number, start: number, end: number, own: number, working: number[][], failed: boolean}} Span
+ * @typedef {{event: string, name: string, depth: number, start: number, end: number, took: number, own: number, working: number[][], failed: boolean}} Span
  * @typedef {{title: string, took: number, spans: Span[], others: number}} Moment
  */
 
@@ -16,7 +16,9 @@ const [ROW, BAR, TOP, COLUMN] = [30, 16, 22, 66];
 /** @param {Moment} moment @param {import("../badge.js").Story & {width: number, theme: any, choose: (event: string) => void}} data */
 export function draw({ title, took, spans, others }, data) {
   const { width, theme, choose } = data;
-  const [left, right] = [Math.min(340, width * 0.36), width - 2 * COLUMN - 8];
+  const columns = chooseColumns(spans);
+  const columnEnd = (/** @type {number} */ column) => width - 4 - COLUMN * (columns.length - 1 - column);
+  const [left, right] = [Math.min(340, width * 0.36), width - columns.length * COLUMN - 8];
   const x = (/** @type {number} */ time) => left + ((right - left) * time) / Math.max(took, 1);
   const most = spans.reduce((a, b) => (b.own > a.own ? b : a));
   const duration = (/** @type {number} */ ns) => timeText(Number(ns.toPrecision(3)), "ns");
@@ -29,7 +31,7 @@ export function draw({ title, took, spans, others }, data) {
       svg("title", {}, span.name),
       svg("text", { x: indent, y: middle + 4 }, fitted(span.name, left - indent - 4, font)),
       box(span.start, span.end, ""), span.working.map(([start, end]) => box(start, end, "own")),
-      [span.end - span.start, span.own].map((ns, column) => svg("text", { x: width - 4 - COLUMN * (1 - column), y: middle + 4, "text-anchor": "end" }, ns ? duration(ns) : "–")));
+      columns.map(({ times }) => times[k]).map((ns, column) => svg("text", { x: columnEnd(column), y: middle + 4, "text-anchor": "end" }, ns ? duration(ns) : "–")));
   };
   const ticks = d3.ticks(0, took, Math.max(1, Math.floor((right - left) / 120)));
   const height = TOP + ROW * spans.length + 4;
@@ -38,8 +40,17 @@ export function draw({ title, took, spans, others }, data) {
     svg("svg", { width, height, class: "operations" },
       ticks.map((/** @type {number} */ tick) => svg("g", { class: "tick" }, svg("line", { x1: x(tick), x2: x(tick), y1: TOP - 4, y2: height }),
         svg("text", { x: x(tick), y: 12, "text-anchor": "middle" }, timeText(tick, "ns", ticks[1] - ticks[0], took)))),
-      ["total", "self"].map((name, column) => svg("text", { class: "name", x: width - 4 - COLUMN * (1 - column), y: 12, "text-anchor": "end" }, name)),
+      columns.map(({ name }, column) => svg("text", { class: "name", x: columnEnd(column), y: 12, "text-anchor": "end" }, name)),
       spans.map(row),
       spans.map((span, k) => badgeAt(data, span.event, BADGE_WIDTH / 2, TOP + ROW * (k + 0.5)))),
     legend(["own", spans.length > 1 && "waiting"]));
+}
+
+/** A span may be on the path for only a part of its time, such as until it has queued a job. @param {Span[]} spans */
+function chooseColumns(spans) {
+  const total = { name: "total", times: spans.map((span) => span.took) };
+  const onPath = { name: "on path", times: spans.map((span) => span.end - span.start) };
+  const own = { name: "self", times: spans.map((span) => span.own) };
+  const leavesPath = spans.some((span, k) => span.took !== onPath.times[k]);
+  return leavesPath ? [total, onPath, own] : [total, own];
 }
