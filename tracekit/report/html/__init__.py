@@ -13,6 +13,7 @@ diagram:
   that range, and ``minimap.js`` draws the whole run.
 - ``arrows.py`` gives each message a type, which ``static/messages.js`` draws and ``legend.js``
   filters.
+- ``ids.py`` packs the lines of each order or job, which ``static/families/id.js`` draws.
 - ``servers.py`` draws the outages and the state of each server.
 - ``snapshots.py`` lists the snapshots with their ledgers.
 - ``stall.py`` says where progress stopped, and ``log_summary.py`` what the logs say.

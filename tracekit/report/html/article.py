@@ -52,6 +52,13 @@ class Article:
         return self.violation or next(iter(self.check.suspected), None)
 
     @property
+    def subject(self) -> str:
+        """The id that the finding of a ``--rule`` is about. For other articles it is empty."""
+        if self.story is None or not self.check.check.startswith("rule."):
+            return ""
+        return str(self.story.facts.get("id", ""))
+
+    @property
     def rule(self) -> str:
         """What the check verifies, as far as this run let it."""
         if part := checked_part(self.check):
@@ -84,7 +91,7 @@ class Article:
             if step.rival:
                 roles.append("rival")
             else:
-                roles.append("" if step.event in witness else "cause")
+                roles.append("" if step.event in witness or self.subject else "cause")
         named = [k for k, step in enumerate(steps) if step.event == self.story.culprit]
         # Other pictures blame nothing.
         if named and self.check.verdict in (Verdict.VIOLATED, Verdict.UNKNOWN):

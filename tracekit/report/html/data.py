@@ -40,6 +40,7 @@ from tracekit.report.html.holdings import holdings
 from tracekit.report.html.leaders import leaders_picture
 from tracekit.report.html.lines import OriginalLines
 from tracekit.report.html.lines_privacy import (
+    choose_id_lines,
     find_guessed_events,
     may_quote_logs,
     withhold_examples,
@@ -60,8 +61,10 @@ from tracekit.trace.schema import Kind
 
 if TYPE_CHECKING:
     from tracekit.analysis.causes.around import Nearby
+    from tracekit.analysis.ids.model import IdGroup
     from tracekit.analysis.stall import Outage
     from tracekit.report.divergence import Divergence
+    from tracekit.report.html.ids import IdPages
     from tracekit.report.html.log_summary import Section
 
 SIZE = 12_000_000
@@ -72,6 +75,7 @@ AMPLE_EVENT_SIZE = 24
 MIN_EVENTS = 2_000
 """A page holds at least this many events, whatever its size limit."""
 MAX_PROCESSES = 40
+MAX_GROUPS = 60
 REQUESTS = {"request.failures": "first failed request", "request.time": "slowest request"}
 EVENT = re.compile(r"(?<![^\s(])([^\s(]+:\d+)\b")
 ORDER = (Verdict.VIOLATED, Verdict.UNKNOWN, Verdict.HOLDS, Verdict.NOT_APPLICABLE)
@@ -157,6 +161,27 @@ class Report:
 
         shows_text = may_quote_logs(self.result, self.execution.trace, self.which_lines)
         return list_sections(self.result.log_summary, shows_text)
+
+    @property
+    def id_groups(self) -> Sequence[IdGroup]:
+        """The groups of ids. If there are too many, these are the largest and the smallest."""
+        groups = self.result.ids.groups if self.result.ids else ()
+        if len(groups) <= MAX_GROUPS:
+            return groups
+        half = MAX_GROUPS // 2
+        return groups[:half] + groups[-half:]
+
+    @cached_property
+    def id_pages(self) -> IdPages | None:
+        """The lines of each id, if the analysis followed any ids and kept their lines."""
+        ids = self.result.ids
+        if ids is None or ids.stories is None or not ids.total:
+            return None
+        from tracekit.report.html.ids import IdPages
+
+        articles = [article for article in self.articles if article.subject]
+        may_quote = choose_id_lines(self.execution, self.which_lines)
+        return IdPages(ids, self.id_groups, articles, may_quote)
 
     @property
     def warning(self) -> str:
@@ -455,6 +480,8 @@ class Report:
             "show": shell.command("show", *self.arguments),
             "quoted": _quoted_events(execution.trace.processes),
         }
+        if self.id_pages:
+            data["ids"] = self.id_pages.pack(size // 4)
 
         # The events and the log's lines share the room that is left.
         room_for_events = size - len(str(data)) - self.lines.reserve(size)
@@ -469,6 +496,9 @@ class Report:
             article.id: _finding(self.snapshots.with_cut(article), columns)
             for article in self.articles
         }
+        if self.id_pages:
+            for name, picture in self.id_pages.pictures.items():
+                findings[name]["moment"] = picture
         for name, nearby in self.surroundings.items():
             marks = [{"event": columns.of(one.event), "label": plain(one.label)} for one in nearby]
             findings[name]["around"] = [mark for mark in marks if mark["event"] is not None]

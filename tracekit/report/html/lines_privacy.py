@@ -9,7 +9,7 @@ logs that could not be judged.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import TypeVar
 
@@ -78,6 +78,17 @@ def may_quote_logs(result: RunResult, trace: Trace, choice: str) -> bool:
     if choice != "used":
         return choice == "all"
     return result.verdict is Verdict.UNKNOWN and not _user_ignores_lines(trace)
+
+
+def choose_id_lines(execution: Execution, choice: str) -> Callable[[str], bool]:
+    """Returns a test of whether the page may quote a line with an id, given its event's name.
+
+    Such a line counts as used, unless it gave no event and the user may have ignored it.
+    """
+    if choice == "used" and _user_ignores_lines(execution.trace):
+        numbering = execution.derive(Numbering)
+        return lambda event: numbering.row_of(event) is not None
+    return lambda event: choice != "none"
 
 
 def _user_ignores_lines(trace: Trace) -> bool:

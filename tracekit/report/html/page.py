@@ -22,7 +22,7 @@ from markupsafe import Markup
 
 from tracekit.analysis.result import RunResult
 from tracekit.base.statements import facts_of
-from tracekit.base.words import as_sentence, duration
+from tracekit.base.words import as_sentence, count, duration
 from tracekit.execution import Execution
 from tracekit.inputs.find.paths import relative
 from tracekit.report.html.cached import CompiledTemplates, compress_script
@@ -179,6 +179,7 @@ def load_template(name: str) -> jinja2.Template:
     environment.filters |= {
         "paragraphs": _paragraphs,
         "code_spans": _code_spans,
+        "counted": count,
         "fact": _format_fact,
         "heading": _heading,
         "without_finding": _without_finding,

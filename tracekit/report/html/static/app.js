@@ -56,7 +56,8 @@ export async function start(pictures) {
       const outcome = await reports[k].search(field.value);
       if (outcome !== null) status.textContent = visible(outcome);
     };
-    const example = reports[k].lines ? "any text" : "n1 vote";
+    let example = reports[k].lines ? "any text" : "n1 vote";
+    if (data.runs[k].ids) example = "an id";
     const field = /** @type {HTMLInputElement} */ (el("input", { type: "search", placeholder: `find: ${example}, term=2, before(n1:27)`, "aria-label": "Find events", spellcheck: "false",
       oninput: () => {
         if (!field.value) search();

@@ -59,7 +59,7 @@ export function fitStory(article) {
 
 /** Scrolls a pane, but not the page, until an element is in sight. @param {Element | null | undefined} element */
 export function scrollToElement(element) {
-  const pane = element?.closest(".side, .moment");
+  const pane = element?.closest(".side, .moment, .scrolls");
   if (!element || !pane) return;
   const excess = element.getBoundingClientRect().bottom - pane.getBoundingClientRect().bottom;
   pane.scrollTop += Math.max(0, Math.ceil(excess));

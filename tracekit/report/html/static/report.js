@@ -10,6 +10,7 @@ import { button, el, number, patchChildren, plural } from "./dom.js";
 import { EventSet } from "./event_set.js";
 import { chooseView, findEntryInQuestion, fitStory, scrollToElement } from "./first_screen.js";
 import { Frame } from "./frame.js";
+import { markId } from "./ids.js";
 import { LaneLegend } from "./legend.js";
 import { LinesPane } from "./lines.js";
 import { firstInView, listing } from "./listing.js";
@@ -54,6 +55,8 @@ export class Report {
   lines = null;
   /** The events that the log lists. */
   listed = "";
+  /** The order or job that the article of ids shows, if that is open. */
+  shownId = "";
 
   /** @param {any} data @param {HTMLElement} root @param {Record<string, (moment: any, data: any) => Node>} pictures @param {() => void} changed
    * @param {number} served how many consecutive events the server provides; 0 without a server */
@@ -67,6 +70,7 @@ export class Report {
     /** The findings that n and p cycle through: violations first, starting with those of required checks. */
     this.turns = this.articles.filter((article) => article.dataset.turn !== undefined);
     this.article = this.articles[0];
+    this.idsArticle = this.articles.find((article) => article.dataset.check === "ids");
     this.details = el("aside", { class: "record", "aria-label": "Event" });
     this.why = el("section", { class: "allowed", "aria-live": "polite" });
     this.log = el("section", { class: "listing" });
@@ -250,6 +254,11 @@ export class Report {
   #show(view) {
     const { run, viewport } = /** @type {any} */ (this);
     this.finding = run.findings[this.article.id] || { steps: [], culprit: -1, moment: null, verdict: "" };
+    this.shownId = run.ids && this.article === this.idsArticle ? view.get("id") || run.ids.first : "";
+    if (this.shownId) {
+      this.finding = run.ids.asFinding(this.shownId, run.events);
+      markId(this.article, this.shownId);
+    }
     viewport.setStory(this.finding.steps, this.finding.verdict === "unknown" ? run.theme.unknown : run.theme.violated);
     viewport.nearby = this.finding.around ?? [];
     viewport.served = this.finding.server === undefined ? null : { step: this.finding.steps[this.finding.culprit], server: this.finding.server };
@@ -320,6 +329,7 @@ export class Report {
       return finding.steps.filter((/** @type {any} */ each) => each.event === event || each.event === run.events.partner.get(event));
     };
     const data = { step, stepsAt, proven: finding.verdict !== "unknown", ...this.frame.measureRoom(), phase: run.theme.phase, theme: run.theme, time: run.time, events: run.events,
+      ids: run.ids,
       isUnfolded: this.viewport?.isUnfolded,
       drawFoldButton: (/** @type {number} */ count) => this.#drawFoldButton(count),
       choose: (/** @type {string} */ name) => this.navigation.pick(name),
@@ -429,6 +439,12 @@ export class Report {
     const { run, viewport } = /** @type {any} */ (this);
     if (!run) return "";
     const { events } = run;
+    const story = run.ids?.stories.get(query.trim());
+    if (story) {
+      await this.search(""); // clears the earlier matches
+      location.hash = `#${this.idsArticle?.id}?id=${encodeURIComponent(story.id)}`;
+      return `an id with ${plural(story.total, "line")}`;
+    }
     this.latestQuery = query;
     const [inEvents, inLines = { lines: 0, events: [] }] = await Promise.all([find(events, query), this.lines?.search(query)]);
     if (inLines.lines) await pause(); // listing the lines was long enough for one task
@@ -463,6 +479,7 @@ export class Report {
     const { run, viewport } = /** @type {any} */ (this);
     const view = new URLSearchParams();
     if (!run || !viewport || !this.finding) return view;
+    if (this.shownId) view.set("id", this.shownId);
     this.navigation.save(view);
     if (this.frame.view !== this.frame.usual) view.set("tab", this.frame.view);
     this.dock.save(view);

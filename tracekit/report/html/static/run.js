@@ -4,6 +4,7 @@
 import { readExplanations } from "./allowed.js";
 import { MessageTypes } from "./arrows.js";
 import { Events, FAULT } from "./events.js";
+import { Ids } from "./ids.js";
 import { integers, pause } from "./packing.js";
 import { openState } from "./state.js";
 import { theme } from "./theme.js";
@@ -37,6 +38,7 @@ export async function openRun(data) {
   const readState = () => (state ??= events.read().then(() => openState(data.state, events)));
   return { events, laneOf, readState, state: null, milestones: null, command, shown, clients: events.clients, partial: data.partial, time: data.time, inferred: data.inferred, show: data.show, faults: data.faults, theme: theme(), findings: data.findings, omitted: data.events.omitted,
     phases: data.phases && (await phasesOf(data.phases, events)), holdings: await Promise.all(data.holdings.map(holdingsOf)), marks,
+    ids: data.ids && (await Ids.open(data.ids)),
     types: await MessageTypes.open(data.types),
     explanations: await readExplanations(data.explanations) };
 }

@@ -68,16 +68,17 @@ async function testOf(events, part) {
     if (!known.has(value)) known.set(value, value.toLowerCase().replace(/_/g, " ").includes(text));
     return Boolean(known.get(value));
   };
-  const isInSpan = testOfSpans(events, part);
-  return (event) => has(events.descriptions.get(event)) || fields.some((field) => has(field.at(event))) || isInSpan(event);
+  const hasId = testOfIds(events, part);
+  return (event) => has(events.descriptions.get(event)) || fields.some((field) => has(field.at(event))) || hasId(event);
 }
 
 /**
  * Tests a span's ids and attributes for a whole word, so that `job-9` finds `/jobs/job-9` but not `job-90`.
+ * Other events have at most the field `id`.
  * @param {Events} events @param {string} word @returns {Test}
  */
-function testOfSpans(events, word) {
-  if (!events.fields.has("span.name")) return () => false;
+function testOfIds(events, word) {
+  if (!events.fields.has("span.name")) return (event) => events.value("id", event) === word;
   const escaped = word.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
   const pattern = new RegExp(`(?<![a-z0-9])${escaped}(?![a-z0-9])`, "i");
   const fields = [...events.fields.values()].filter(({ name }) => !NOT_ATTRIBUTES.includes(name));
