@@ -34,6 +34,7 @@ nav:
   - Guides:
       - guides/raft-lab.md
       - guides/cluster-down.md
+      - guides/orders.md
       - guides/json-logs.md
       - guides/pandas.md
       - guides/what-to-log.md

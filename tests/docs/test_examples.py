@@ -17,6 +17,7 @@ OWN_TEST = {
     "docs/development/testing.md": "tests/docs/test_testing_page.py",
     "docs/getting-started/installation.md": "tests/docs/test_setup_pages.py",
     "docs/guides/databases.md": "tests/record/test_databases.py",
+    "docs/guides/orders.md": "tests/docs/test_orders_page.py",
     "docs/guides/plugins.md": "tests/monitors/test_plugins.py",
     "docs/guides/pytest.md": "tests/testing/test_plugin.py",
     "docs/guides/real-systems.md": "tests/record/test_command.py",
