@@ -68,7 +68,8 @@ def list_from_the_top(places, names):
 
 def test_every_kind_of_picture_is_tested_here():
     kinds = {path.stem for path in Path(html.__file__).parent.glob("static/families/*.js")}
-    assert kinds - set(SAMPLE_OF) == {"stall", "beginning"}
+    # No sample has ids, so test_ids.py checks their first screen.
+    assert kinds - set(SAMPLE_OF) == {"stall", "beginning", "id"}
 
 
 @pytest.mark.sweep(quick=2)

@@ -53,13 +53,17 @@ def read_stories(page: Path) -> dict[str, Any]:
 def test_a_finding_opens_on_its_id_and_leads_to_the_others(
     tab: Tab, tmp_path: Path, options: tuple[str, ...]
 ) -> None:
-    tab.open(write_page(tmp_path, *ONCE, *options))
+    tab.open(write_page(tmp_path, *ONCE, *options, polls=3))
     tab.drawn("rule.charged-at-most-once/1")
     tab.says(".one-id figcaption", "ord-11")
     tab.says(".one-id tr.wrong", MARKUP)
     lanes = tab.page.locator(".one-id .name title")
     assert lanes.all_text_contents() == ["shop", "worker1", "worker2"]
-    assert tab.page.locator(".one-id .step.wrong").all_text_contents() == ["2", "3"]
+    assert tab.page.locator(".one-id .step.wrong").all_text_contents() == ["2", "6"]
+    tab.says(".one-id .operation", "3 × polled")
+    for mark in tab.page.locator(".one-id .step").all():
+        box = mark.bounding_box()
+        assert 0 < box["x"] < 1000 and 0 < box["y"] < 600, "it is on the first screen"
 
     tab.page.get_by_role("searchbox").fill("ord-3")
     tab.page.keyboard.press("Enter")

@@ -31,7 +31,7 @@ export function chooseView(finding, frame, article) {
   const isOnlyMeasured = "verdict" in article.dataset && !("turn" in article.dataset);
   if (isOnlyMeasured) return frame.findView("details");
   const showsServers = finding.moment?.picture === "leaders" && "rows" in finding.moment;
-  if (showsServers) return frame.findView("picture");
+  if (showsServers || finding.moment?.picture === "id") return frame.findView("picture");
   const hasMarks = finding.around?.some((mark) => mark.label);
   if (hasMarks || !frame.hasSteps(findKeySteps(finding))) return "lanes";
   return frame.findView("picture");

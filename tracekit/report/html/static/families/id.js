@@ -30,15 +30,28 @@ export function draw({ id, steps, wrong = [] }, data) {
     const number = steps ? steps.indexOf(line.event) + 1 : line.number;
     return { ...line, number, sign: String(number || "·"), wrong: wrong.includes(line.event) };
   });
-  const notes = [`${plural(story.total, "line")}, not to scale.`];
+  const notes = [`has ${plural(story.total, "line")}. The lanes are not to scale.`];
   if (marks.some(({ time }) => time === null)) notes.push("Without times, the order between logs is unknown.");
   if (marks.length < story.total) notes.push(`This report leaves out ${plural(story.total - marks.length, "line")} in the middle.`);
   if (marks.some(({ text }) => text === null)) notes.push("--report-lines all shows the text of every line.");
   return el("figure", frame,
     el("figcaption", {}, traced(id), el("span", {}, notes.join(" "))),
     !steps && omission,
-    drawLanes(marks, data),
+    drawLanes(foldRepeats(marks), data),
     el("table", {}, marks.map(listLine)));
+}
+
+/** Gives one mark to a step that a writer repeats, unless it breaks the rule. @param {Mark[]} marks */
+function foldRepeats(marks) {
+  /** @type {Mark[][]} */
+  const runs = [];
+  marks.forEach((mark, k) => {
+    const previous = marks[k - 1];
+    const isRepeat = previous?.writer === mark.writer && previous.step === mark.step;
+    if (isRepeat && !mark.wrong && !previous.wrong) runs[runs.length - 1].push(mark);
+    else runs.push([mark]);
+  });
+  return runs.map((run) => (run.length > 1 ? { ...run[0], step: `${run.length} × ${run[0].step}` } : run[0]));
 }
 
 /** The names stay in sight while a long story scrolls. @param {Mark[]} marks @param {Data} data */
@@ -55,7 +68,7 @@ function drawLanes(marks, { width, theme, choose }) {
 
   // Labels alternate above and below the lane, so each has the width of two columns.
   const drawMark = (/** @type {Mark} */ mark, /** @type {number} */ k) => [
-    svg("g", { class: mark.wrong ? "operation wrong" : "operation", onclick: () => choose(mark.event) },
+    svg("g", { class: mark.wrong ? "operation wrong" : "operation", "data-step": mark.number, onclick: () => choose(mark.event) },
       svg("title", {}, mark.text ?? mark.step),
       svg("circle", { cx: x(k), cy: y(mark.writer), r: 8 }),
       svg("text", { x: x(k), y: y(mark.writer) + (k % 2 ? 23 : -15), "text-anchor": "middle" }, fitted(mark.step, 2 * column - 8, `700 12px ${theme.sans}`))),
