@@ -111,6 +111,33 @@ class Family:
         """For each span, its process's first span for the same request, and its depth below it."""
         return roots(np.where(self.is_remote, -1, self.caused_by))
 
+    def unconsumed(self, senders: Int64) -> Bool:
+        """Returns which spans are producers whose message nobody received.
+
+        senders: the spans from which a message was received. Two libraries may each record the
+            same send, one span within the other.
+        """
+        is_producer = self.kind == SpanKind.PRODUCER
+        is_inner = is_producer[self.caused_by] & ~self.is_remote
+        outermost, _ = roots(np.where(is_inner & is_producer, self.caused_by, -1))
+        is_open: Bool = is_producer & (outermost == np.arange(len(self)))
+        is_open[outermost[senders]] = False
+        return is_open
+
+
+def find_instances(trace: Trace) -> dict[str, str]:
+    """Returns the recorded instance of each numbered process, such as ``worker/1``."""
+    column = trace.get("span.instance")
+    if column is None:
+        return {}
+    names = trace.processes
+    rows = _first_of(trace.process.astype(np.int64), np.flatnonzero(column.filled), len(names))
+    return {
+        name: str(column.at(row))
+        for name, row in zip(names, rows.tolist(), strict=True)
+        if "/" in name and row >= 0 and column.at(row)
+    }
+
 
 def _first_of(key: Int64, rows: Int64, keys: int) -> Int64:
     """The first row of each key, or -1."""

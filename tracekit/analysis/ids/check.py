@@ -20,78 +20,88 @@ from tracekit.analysis.ids.stories import Stories
 from tracekit.analysis.ids.suggesting import SAMPLED_LINES, suggest_per
 from tracekit.analysis.result import RunResult
 from tracekit.base import shell
-from tracekit.checks.rules.gaps import Gaps
 from tracekit.errors import TracekitError
 from tracekit.execution import Execution
+from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS
 from tracekit.inputs.settings import Settings
+from tracekit.trace.trace import Trace
 
 MIN_REPEATED = 3
 
 
-def with_ids(result: RunResult, settings: Settings, progress: whole.Progress | None) -> RunResult:
-    """Adds the ids and the rules to the result of the other checks.
+def check_with_ids(
+    execution: Execution,
+    settings: Settings,
+    progress: whole.Progress | None,
+    check_others: Callable[[Execution], RunResult],
+) -> RunResult:
+    """Runs the other checks, and adds the ids and the rules to their result.
 
     Raises TracekitError TK333 for a wrong option, and TK206 if the logs seem to be several runs.
     """
     started = time.perf_counter()
-    execution = result.require_execution()
     require_per(settings)
     rules = name_rules(settings.rule)
-    pers = list(map(parse_per, settings.per))
     if progress:
         progress("ids", 0, len(rules) + 1)
-    owners = Owners(read_journal(execution.trace, pers), pers)
-    stories = Stories(owners, execution.trace)
-    if settings.join is None:
-        _refuse_several_runs(stories)
+    stories = _read_stories(execution.trace, settings)
+    if len(execution.trace):
+        result = _with_accounts(check_others(execution), stories)
+    else:
+        # Without files, nothing summarizes the logs. The groups do that better.
+        result = check_others(Execution(replace(execution.trace, files=()), execution.options))
+        of_lines = Execution(stories.trace, execution.options)
+        summary = whole.summarize(stories.trace, result.trace.digest)
+        result = replace(result, trace=summary, execution=of_lines, rests_on=())
 
     find_lines = cache(partial(StepLines, stories))
-    gap = (
-        execution.derive(Gaps).skipped(lambda field: True)
-        if (stories.journal.events >= 0).any()
-        else None
-    )
     checks = list(result.checks)
-    matches = []
+    assumptions = list(result.rests_on)
+    all_steps = []
     for done, (name, rule) in enumerate(rules.items(), 1):
         if progress:
             progress(name, done, len(rules) + 1)
         steps = [find_lines(step, is_counted=rule.form is Form.AT_MOST_ONCE) for step in rule.steps]
-        check = Judge(stories, rule, steps, settings, gap).decide()
+        check = Judge(stories, rule, steps, settings).decide()
         checks.append(replace(check, check=name, required=True, position=len(checks)))
-        matches += [step.describe() for step in steps]
+        assumptions += check.rests_on
+        all_steps += steps
 
-    notes = list(owners.idle)
-    if not len(owners.names) and (
-        better := suggest_per(owners.journal.texts[:SAMPLED_LINES].to_pylist())
-    ):
-        notes.append(f"try {shell.quoted('--per', better)}")
-    assumptions = (one for check in checks for one in check.rests_on)
-    summary = whole.summarize(stories.trace, result.trace.digest)
     return replace(
         result,
-        trace=replace(
-            summary,
-            accounts=(*result.trace.accounts, *summary.accounts[len(result.trace.accounts) :]),
-        ),
         checks=tuple(checks),
-        rests_on=tuple(
-            dict.fromkeys([*(result.rests_on if len(execution.trace) else ()), *assumptions])
-        ),
+        rests_on=tuple(dict.fromkeys(assumptions)),
         asked=result.asked.union(rules),
-        ids=IdSummary(
-            settings.per,
-            len(owners.names),
-            stories.groups,
-            tuple(dict.fromkeys(matches)),
-            tuple(notes),
-            stories,
-        ),
-        execution=execution
-        if len(execution.trace)
-        else Execution(stories.trace, execution.options),
-        seconds=result.seconds + time.perf_counter() - started,
+        ids=_summarize_ids(stories, settings.per, all_steps),
+        seconds=time.perf_counter() - started,
     )
+
+
+def _read_stories(trace: Trace, settings: Settings) -> Stories:
+    pers = list(map(parse_per, settings.per))
+    stories = Stories(Owners(read_journal(trace, pers), pers), trace)
+    if settings.join is None:
+        _refuse_several_runs(stories)
+    return stories
+
+
+def _with_accounts(result: RunResult, stories: Stories) -> RunResult:
+    """Says that the logs beside the spans were read too."""
+    accounts = []
+    for account in (*result.trace.accounts, *stories.accounts):
+        notes = tuple(note for note in account.notes if UNREAD_LOG_RECORDS not in note)
+        accounts.append(replace(account, notes=notes))
+    return replace(result, trace=replace(result.trace, accounts=tuple(accounts)))
+
+
+def _summarize_ids(stories: Stories, per: tuple[str, ...], steps: list[StepLines]) -> IdSummary:
+    notes = list(stories.owners.idle)
+    if not len(stories.names):
+        sample = stories.journal.texts[:SAMPLED_LINES].to_pylist()
+        if better := suggest_per(sample):
+            notes.append(f"try {shell.quoted('--per', better)}")
+    matches = tuple(dict.fromkeys(step.describe() for step in steps))
+    return IdSummary(per, len(stories.names), stories.groups, matches, tuple(notes), stories)
 
 
 def _refuse_several_runs(stories: Stories) -> None:

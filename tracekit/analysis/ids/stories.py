@@ -23,7 +23,7 @@ from tracekit.inputs.lines.known_words import mask_words
 from tracekit.inputs.lines.shapes import find_shapes
 from tracekit.inputs.lines.times import NEVER
 from tracekit.inputs.parse.columns import coded
-from tracekit.inputs.parse.values import Values
+from tracekit.inputs.parse.values import Codes, Values
 from tracekit.trace.accounts import Account
 from tracekit.trace.assemble import file_order
 from tracekit.trace.columns import Column, matching
@@ -55,6 +55,7 @@ class Stories:
     ----------
     names, mentions: see `Owners`.
     trace: the run. If it had no events, each line with an id has become one.
+    accounts: those of the logs that no format has read.
     """
 
     def __init__(self, owners: Owners, trace: Trace) -> None:
@@ -63,12 +64,13 @@ class Stories:
         self.names = owners.names
         self.mentions = owners.mentions
         self.trace = trace
+        self.accounts = self._count_lines(trace)
         self._events = self.journal.events.copy()
         if not len(trace):
             rows = np.flatnonzero(owners.count_ids())
             self._events[rows] = np.arange(len(rows))
             self.trace = self._make_events(rows)
-        self.trace = replace(self.trace, accounts=(*trace.accounts, *self._count_lines(trace)))
+            self.trace = replace(self.trace, accounts=(*trace.accounts, *self.accounts))
 
     @cached_property
     def _masked(self) -> pa.Array:
@@ -79,6 +81,11 @@ class Stories:
     def shapes(self) -> Values:
         """The shape of each row."""
         return find_shapes(self._masked)
+
+    def find_wordings(self, rows: Int64) -> Codes:
+        """Returns the shapes of some rows, without even the ``ord`` of ``ord-17``."""
+        names = self.names.filter(matching(self.names, "^[A-Za-z]"))
+        return find_shapes(mask_words(self._masked.take(rows), names)).codes
 
     @cached_property
     def steps(self) -> Values:
@@ -180,7 +187,6 @@ class Stories:
         )
 
     def _count_lines(self, trace: Trace) -> list[Account]:
-        """Returns an account of each text log that no format has read."""
         journal = self.journal
         with_id = np.bincount(journal.log[self.owners.count_ids() > 0], minlength=len(journal.logs))
         known = {account.source for account in trace.accounts}

@@ -46,6 +46,7 @@ from tracekit.inputs.open.wrappers.prefixes import (
     OWN_TIME,
     SAMPLE,
     Wrapper,
+    has_log_records,
     is_export,
     is_pasted,
     wrapper_of,
@@ -57,6 +58,7 @@ from tracekit.trace.trace import WITHHELD, SetAsides
 
 MAX_LAYERS = 5
 MAX_SOURCES = 1000
+WRAPPED_BATCH = "OpenTelemetry's log records are read only from a file without a wrapper"
 
 
 class Unwrapped:
@@ -73,7 +75,38 @@ class Unwrapped:
         self.path = path
         # each with some lines of its sources, if they are known
         self._losses: list[tuple[Loss, Int64 | None]] = []
-        data = _read_text(path, encoding)
+        self.removed: list[str] = []
+        if has_log_records(path):
+            from tracekit.inputs.open.wrappers.otlp_logs import read_log_records
+
+            lines, losses, self._note = read_log_records(path)
+            self._losses += [(loss, None) for loss in losses]
+        else:
+            lines = self._remove_all(_read_text(path, encoding))
+            self._note = f"removed from each line: {listed(self.removed)}"
+
+        self.lines = lines
+        named = (
+            pc.fill_null_backward(pc.fill_null_forward(lines.sources))
+            .fill_null("")
+            .dictionary_encode()
+        )
+        self.sources: list[str] = _as_file_names(named.dictionary.to_pylist()) or [""]
+
+        # the containers of several hosts may all be called db-1
+        if len(self.sources) == 1 and path.name != "stdin":
+            self.sources = [""]
+        self.source_codes = numbers_of(named.indices)
+        if len(self.sources) > MAX_SOURCES:
+            raise TracekitError(
+                "TK201",
+                f"the file has lines from more than {MAX_SOURCES:,} containers or programs",
+                at=str(path),
+                help="keep only the lines from your system, for example with grep",
+            )
+
+    def _remove_all(self, data: bytes) -> Lines:
+        """Splits a text into lines, and removes one wrapper after another."""
         self.removed = ["colours"] if has_escapes(data) else []
         if is_pasted(data):
             data = data.replace(NO_BREAK_SPACE.encode(), b" ")
@@ -95,25 +128,12 @@ class Unwrapped:
             self.removed.append(wrapper.name)
             lines = self._remove(wrapper, lines)
 
-        self.lines = lines
-        named = (
-            pc.fill_null_backward(pc.fill_null_forward(lines.sources))
-            .fill_null("")
-            .dictionary_encode()
-        )
-        self.sources: list[str] = _as_file_names(named.dictionary.to_pylist()) or [""]
-
-        # the containers of several hosts may all be called db-1
-        if len(self.sources) == 1 and path.name != "stdin":
-            self.sources = [""]
-        self.source_codes = numbers_of(named.indices)
-        if len(self.sources) > MAX_SOURCES:
-            raise TracekitError(
-                "TK201",
-                f"the file has lines from more than {MAX_SOURCES:,} containers or programs",
-                at=str(path),
-                help="keep only the lines from your system, for example with grep",
-            )
+        if b"logRecords" in data:  # A template would see only one record of each line.
+            batches = lines.numbers[matches(lines.texts, r'^\{ ?"resourceLogs"')].tolist()
+            self._losses += [
+                (Loss(line, 1, WRAPPED_BATCH, ""), np.array([line])) for line in batches
+            ]
+        return lines
 
     def _remove(self, wrapper: Wrapper, lines: Lines) -> Lines:
         """Removes one wrapper, joins the lines that it cut, and notes those that it lost."""
@@ -175,7 +195,7 @@ class Unwrapped:
             [self.path.name],
             np.zeros(len(texts), np.int64),
             lines.numbers,
-            f"removed from each line: {listed(self.removed)}",
+            self._note,
             is_unwrapped=True,
         )
         text = joined_lines(texts)
