@@ -63,7 +63,7 @@ def check_with_ids(
         if progress:
             progress(name, done, len(rules) + 1)
         steps = [find_lines(step, is_counted=rule.form is Form.AT_MOST_ONCE) for step in rule.steps]
-        check = Judge(stories, rule, steps, settings).decide()
+        check = Judge(stories, rule, steps, settings, execution.options).decide()
         checks.append(replace(check, check=name, required=True, position=len(checks)))
         assumptions += check.rests_on
         all_steps += steps

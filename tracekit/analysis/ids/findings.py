@@ -16,7 +16,6 @@ from tracekit.analysis.ids.stories import Stories
 from tracekit.base.arrays import Int64
 from tracekit.base.statements import Statement
 from tracekit.base.words import count, duration, listed, time_of_day
-from tracekit.execution import Options
 from tracekit.results import Cause, CheckResult, Violation, WitnessEvent
 
 ANOMALY = "rule-broken"
@@ -25,9 +24,10 @@ NAMED_WRITERS = 3
 
 
 class Findings:
-    """Collects the result of one rule. It counts one violation per id."""
+    """Collects the result of one rule. It counts one violation per id, and describes `most`."""
 
-    def __init__(self, stories: Stories, rule: Rule, steps: Sequence[StepLines]) -> None:
+    def __init__(self, stories: Stories, rule: Rule, steps: Sequence[StepLines], most: int) -> None:
+        self.most = max(most, 1)
         self.stories = stories
         self.journal = stories.journal
         self.rule = rule
@@ -59,10 +59,10 @@ class Findings:
         """Adds the lines at which the rule only seems broken."""
         if suspected := self._describe_all(lines.firsts):
             self.note(suspected=suspected)
-            self.block_pass(why.reworded(f"{suspected[0].summary} But {why}."), advice)
+            self.block_pass(why.reworded(f"But {why}.").after_finding(suspected[0].summary), advice)
 
     def _describe_all(self, lines: Mentions) -> list[Violation]:
-        described = range(min(len(lines), Options.listed))
+        described = range(min(len(lines), self.most))
         violations = [self._describe(lines.ids[at], lines.rows[at]) for at in described]
         if len(lines) > 1:
             others = list_ids(self.stories.name_some(lines.ids)[1:], len(lines) - 1)

@@ -21,6 +21,7 @@ from tracekit.analysis.ids.stories import Stories
 from tracekit.base.arrays import Bool, combine_codes, isin, order_by
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, shorten_within
+from tracekit.execution import Options
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.settings import Settings
 from tracekit.results import CheckResult
@@ -48,7 +49,12 @@ class Judge:
     """Decides one rule."""
 
     def __init__(
-        self, stories: Stories, rule: Rule, steps: Sequence[StepLines], settings: Settings
+        self,
+        stories: Stories,
+        rule: Rule,
+        steps: Sequence[StepLines],
+        settings: Settings,
+        options: Options,
     ) -> None:
         self.stories = stories
         self.journal = stories.journal
@@ -59,7 +65,8 @@ class Judge:
         self.gap = next(filter(None, losses), None)
         self.lines = steps[0].mentions
         self.partners = steps[-1].mentions
-        self.findings = Findings(stories, rule, steps)
+        self.findings = Findings(stories, rule, steps, options.listed)
+        self.skew_ns = options.skew_ns
 
     def decide(self) -> CheckResult:
         """Returns the rule's verdict, with its evidence."""
@@ -113,7 +120,7 @@ class Judge:
         if self.rule.form in (Form.NEVER, Form.NEVER_BOTH):
             return isin(self.lines.ids, self.partners.ids), []
 
-        order = Order(self.journal, self.lines, self.partners, self.settings)
+        order = Order(self.journal, self.lines, self.partners, self.skew_ns, self.settings.order)
         self.findings.note(rests_on=order.assumptions)
         if self.rule.form is Form.ONLY_AFTER:
             is_broken = ~order.has_earlier()

@@ -21,7 +21,6 @@ from tracekit.analysis.ids.owners import ROW_BITS, Mentions
 from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import duration, long_duration
-from tracekit.inputs.settings import Settings
 from tracekit.trace.columns import numbers_of
 
 ZONE_STEP_NS = 1800 * 10**9
@@ -37,12 +36,18 @@ class Order:
     """
 
     def __init__(
-        self, journal: Journal, lines: Mentions, partners: Mentions, settings: Settings
+        self,
+        journal: Journal,
+        lines: Mentions,
+        partners: Mentions,
+        skew_ns: int,
+        declared: str | None,
     ) -> None:
+        """declared: the value of ``--order``."""
         self.journal = journal
         self.lines = lines
         self.partners = partners
-        self._skew_ns = settings.options.skew_ns
+        self._skew_ns = skew_ns
         rows = np.append(lines.rows, partners.rows)
         self._logs = [journal.logs[number] for number in unique(journal.log[rows])]
         self._resolution_ns = max(log.resolution_ns for log in self._logs)
@@ -50,7 +55,7 @@ class Order:
 
         # A strand is the lines of one id whose order is exact.
         is_in_order = journal.spread([log.is_in_order for log in journal.logs])[rows] > 0
-        is_in_order &= settings.order != "times"
+        is_in_order &= declared != "times"
         self._is_exact = len(self._logs) == 1 and is_in_order.all()
         log = np.where(is_in_order, journal.log[rows], len(journal.logs) + rows)
         _, strands = factorize(np.append(lines.ids, partners.ids) << ROW_BITS | log)

@@ -13,7 +13,6 @@ from typing import NamedTuple
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
-from numpy.typing import NDArray
 
 from tracekit.analysis.ids.labels import label_shapes
 from tracekit.analysis.ids.model import NAMED_IDS, REPEATED, IdGroup
@@ -34,6 +33,7 @@ UNUSUAL_SHARE = 1 / 3
 """A group is unusual if it has at most this share of the largest one's ids."""
 MAX_GROUPS = 1000
 """The last of this many groups takes all the other ids."""
+ORDERING_SAMPLE = 30
 READER = "plain lines"
 
 
@@ -121,32 +121,27 @@ class Stories:
         groups: list[IdGroup] = []
         for members in np.split(order_by(self.group), np.cumsum(sizes))[:-1]:
             is_rest = len(groups) == MAX_GROUPS - 1
-            steps = ("other steps",) if is_rest else self._list_steps(members[0])
+            steps = ("other steps",) if is_rest else self._list_steps(members[:ORDERING_SAMPLE])
             is_unusual = bool(len(members) <= UNUSUAL_SHARE * sizes[0])
             groups.append(IdGroup(len(members), steps, self.name_some(members), is_unusual))
         return tuple(groups)
 
-    @cached_property
-    def _usual_positions(self) -> NDArray[np.float64]:
-        """For each step, how many lines of its id precede it on average."""
-        ids = self.mentions.ids
-        positions = np.arange(len(ids)) - np.searchsorted(ids, ids)
-        codes = self.steps.codes[self.mentions.rows]
-        return np.bincount(codes, positions) / np.maximum(np.bincount(codes), 1)
-
-    def _list_steps(self, number: int) -> tuple[str, ...]:
-        codes = self.steps.codes[self.mentions.rows_of(number)]
-        codes = codes[np.argsort(self._usual_positions[codes], kind="stable")]
-        counts = Counter(self.steps.distinct.take(codes).to_pylist())
-        return tuple(step + REPEATED if times > 1 else step for step, times in counts.items())
+    def _list_steps(self, examples: Int64) -> tuple[str, ...]:
+        """Returns the steps that some ids share, in the order in which they usually first occur."""
+        positions: Counter[int] = Counter()
+        for number in examples:
+            own = self.steps.codes[self.mentions.rows_of(number)]
+            codes, firsts, sizes = np.unique(own, return_index=True, return_counts=True)
+            positions.update(dict(zip(codes.tolist(), firsts.tolist(), strict=True)))
+        repeated = set(codes[sizes > 1].tolist())
+        return tuple(
+            self.steps.distinct[code].as_py() + (REPEATED if code in repeated else "")
+            for code in sorted(positions, key=positions.__getitem__)
+        )
 
     def name_some(self, numbers: Int64) -> tuple[str, ...]:
         """Returns the names of the first few of some ids."""
         return tuple(self.names.take(numbers[:NAMED_IDS]).to_pylist())
-
-    def lines_of(self, number: int) -> list[StoryLine]:
-        """Returns the lines of one id, in order."""
-        return [self.line_at(row) for row in self.mentions.rows_of(number).tolist()]
 
     def line_at(self, row: int) -> StoryLine:
         """Returns one row of the journal."""
