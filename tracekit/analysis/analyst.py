@@ -449,10 +449,9 @@ def check_whole(
     if settings.per or settings.rule:
         from tracekit.analysis.ids.check import check_with_ids
 
-        others = partial(
-            check_whole, settings=replace(settings, per=(), rule=()), progress=progress
+        return check_with_ids(
+            execution, settings, progress, partial(check_whole, progress=progress)
         )
-        return check_with_ids(execution, settings, progress, others)
 
     result = whole.analyze(
         execution,

@@ -128,7 +128,8 @@ def validate_settings(settings: Settings) -> None:
     """Finds mistakes before any recording is read. Raises TracekitError TK3xx."""
     monitors = monitor_checks(settings.options)
     for pattern in settings.check:
-        select_checks(pattern, monitors)
+        if not pattern.startswith("rule."):  # The rule may come from other settings.
+            select_checks(pattern, monitors)
     if settings.expect:
         expected(settings.expect, check_names())
     if settings.model and isinstance(settings.model, str):

@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from tracekit.analysis.draft_absences import WITHOUT_ORIGIN, WITHOUT_STEP, Absences
-from tracekit.base.arrays import unique
+from tracekit.base.arrays import combine_codes, factorize, unique
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.inputs.lines.files import LogFiles
@@ -23,6 +23,7 @@ from tracekit.trace.trace import Trace
 
 MANY = 20
 """With fewer comparisons, a real fault may well spoil most of them."""
+COUNT_REPEATS = 4
 MAX_WITNESSES = 8
 """Only the last events of a longer violation are read again."""
 MAX_PREFIX = 6
@@ -123,12 +124,23 @@ def _sift_by_lines(
 def _too_often(result: CheckResult, trace: Trace) -> str:
     """A fault seldom breaks a rule most of the time, and a wrong guess usually does."""
     comparisons = max(result.examined.values(), default=0)
+    if _takes_count_for_id(result, trace):
+        return "the supposed ids have only a few values, so they are more likely counts"
     index = trace.get("smr.index")
     if result.check == "smr.slot-agreement" and index is not None:  # It fails once per index.
         comparisons = max(len(unique(index.array[index.filled])), result.violations_total)
     if comparisons < MANY or 2 * result.violations_total <= comparisons:
         return ""
     return f"as drafted, {result.violations_total:,} of {comparisons:,} comparisons fail"
+
+
+def _takes_count_for_id(result: CheckResult, trace: Trace) -> bool:
+    """Whether each process is given the same ids again and again, as by ``allocated vcpus: 1``."""
+    values = trace.get("value")
+    if values is None or not any(one.startswith("model: unique-ids") for one in result.rests_on):
+        return False
+    pairs = combine_codes(trace.process[values.filled], factorize(values.array[values.filled])[1])
+    return len(pairs) >= COUNT_REPEATS * max(len(unique(pairs)), 1)
 
 
 def _starts_over(result: CheckResult, trace: Trace) -> str:

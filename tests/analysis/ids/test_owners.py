@@ -113,7 +113,7 @@ def test_a_span_has_the_id_of_its_parent():
     assert outcome({"spans.json": json.dumps(spans)}, "charge at most once", per="order.id") == "8"
 
 
-@pytest.mark.parametrize("size", [30, pytest.param(30_000, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("size", [30, pytest.param(70_000, marks=pytest.mark.slow)])
 def test_known_words_are_found_as_an_expression_finds_them(size):
     rng = random.Random(size)
     words = ["a-1-b", "a-11", "b:a", "a-1", "b1"]

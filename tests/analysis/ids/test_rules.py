@@ -49,6 +49,9 @@ def test_a_missing_step_needs_a_deadline_or_complete_logs(more, rule, expected, 
     (f"9 ERROR o-1 raised / {TRACEBACK}", ONCE, "holds"),
     (f"9 ERROR o-1 raised / {TRACEBACK}", "never KeyError", "o-1"),
     (r'9 o-1 {"stack": "Error\n    at charged (a.js:3)"}', ONCE, "holds"),
+    ("9 o-1 will be charged", ONCE, "holds"),
+    ("9 o-1 failed=0", "never failed", "holds"),
+    ("9 o-1 PaymentFailed", "never failed", "unknown"),
     ("9 mailed o-1", "never failed", "holds"),
     ("9 canceled o-1", "never cancelled", "unknown"),
     ("9 payment_failed o-1", "never failed", "unknown"),
@@ -91,6 +94,22 @@ def test_a_deadline_must_pass_in_every_log_that_has_the_step():
 def test_the_order_between_logs_allows_for_their_clocks(worker, skew, expected):
     logs = {"web.log": "501 queued o-1", "worker.log": worker}
     assert outcome(logs, "charged only after queued", complete=True, skew=skew) == expected
+
+
+def test_no_deadline_passes_before_a_log_begins():
+    web = "1 queued o-1 / 3001 queued o-2 / 3602 queued o-3"
+    logs = {"web.log": web, "worker.log": "3501 charged o-2 / 9001 idle"}
+    assert outcome(logs, f"{THEN} within 1s") == "o-3"
+
+
+def test_dates_without_a_year_keep_their_order():
+    web = {"web.log": "Dec 31 23:59:58 queued o-1"}
+    assert outcome(web | {"w.log": "Jan  1 00:00:01 charged o-1"}, f"{THEN} within 5s") == "holds"
+    assert outcome(web | {"w.log": "Jan  2 20:10:01 charged o-1"}, THEN) == "holds"
+
+
+def test_a_rule_can_be_named_like_any_check():
+    assert outcome(HEALTHY, ONCE, check="rule.*") == "holds"
 
 
 def test_concatenated_logs_are_ordered_by_their_times():

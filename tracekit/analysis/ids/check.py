@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fnmatch
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -34,7 +35,7 @@ def check_with_ids(
     execution: Execution,
     settings: Settings,
     progress: whole.Progress | None,
-    check_others: Callable[[Execution], RunResult],
+    check_others: Callable[[Execution, Settings], RunResult],
 ) -> RunResult:
     """Runs the other checks, and adds the ids and the rules to their result.
 
@@ -46,11 +47,18 @@ def check_with_ids(
     if progress:
         progress("ids", 0, len(rules) + 1)
     stories = _read_stories(execution.trace, settings)
+    patterns = tuple(
+        pattern
+        for pattern in settings.check
+        if not (pattern.startswith("rule.") and fnmatch.filter(rules, pattern))
+    )
+    others = replace(settings, per=(), rule=(), check=patterns)
     if len(execution.trace):
-        result = _with_accounts(check_others(execution), stories)
+        result = _with_accounts(check_others(execution, others), stories)
     else:
         # Without files, nothing summarizes the logs. The groups do that better.
-        result = check_others(Execution(replace(execution.trace, files=()), execution.options))
+        without_files = Execution(replace(execution.trace, files=()), execution.options)
+        result = check_others(without_files, others)
         of_lines = Execution(stories.trace, execution.options)
         summary = whole.summarize(stories.trace, result.trace.digest)
         result = replace(result, trace=summary, execution=of_lines, rests_on=())

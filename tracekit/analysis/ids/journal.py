@@ -128,6 +128,12 @@ class Journal:
         return continues
 
     @cached_property
+    def torn_rows(self) -> Int64:
+        """The last lines that lack their line feeds."""
+        last = self.spread([len(log.table) - 1 if log.is_torn else -1 for log in self.logs])
+        return np.flatnonzero(self.position == last)
+
+    @cached_property
     def numbers(self) -> Int64:
         """The number of each row's line in its file."""
         return np.abs(self._gather([log.table.numbers for log in self.logs]))

@@ -32,6 +32,7 @@ USUAL_SHARE = 3 / 4
 MIN_USUAL = 3
 """A wording is usual if this share of a step's ids have it, and at least this many."""
 COMPLETE = "--complete, if the logs have every line of the run"
+END_LINE = "end that file with a line feed, if its last id is not cut off"
 ANOTHER_PER = (
     "another --per that finds an id in such lines, or a longer phrase that leaves them out"
 )
@@ -104,7 +105,8 @@ class Judge:
         if len(step.strays):
             lines = count(len(step.strays), "line")
             text = f"{step.name} is in {lines} without a known id, such as {self._cite(step.strays[0])}"
-            block_pass(Statement(Why.FIELD_MISSING, text), ANOTHER_PER)
+            is_torn = step.strays[0] in self.journal.torn_rows
+            block_pass(Statement(Why.FIELD_MISSING, text), END_LINE if is_torn else ANOTHER_PER)
         elif not (step.mentions or may_match_nothing or step.near_spellings):
             text = (
                 f"{step.name} matches no line, so it may be misspelled, or its log may be missing"
@@ -219,6 +221,9 @@ class Judge:
             text = f"a log with {self.steps[-1].name} ends before the deadline"
             why = order.obstacle or Statement(Why.NOT_SETTLED, text)
             yield Doubt(~order.is_covered(self.rule.within_ns), why, COMPLETE)
+            text = f"a log with {self.steps[-1].name} begins only after that"
+            is_older = order.may_precede_logs(self.rule.within_ns, self.stories.mentions)
+            yield Doubt(is_older, Statement(Why.EVENTS_MISSING, text), COMPLETE)
 
     def _doubt_start(self) -> Iterator[Doubt]:
         """A step that comes too late is a violation, unless it may be the retry of an unlogged one."""

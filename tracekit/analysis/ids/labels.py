@@ -23,7 +23,7 @@ _LEVEL = "TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|CRITICAL|FATAL"
 _PREPOSITION = "as|at|by|for|from|in|into|of|on|to|via|with|after"
 _MESSAGES = [
     rf'(?i)(?:^|[\s"]){key}(?:": ?|=)(?P<text>"(?:[^"\\]|\\.)*"|\w+)'
-    for key in (*MESSAGE_KEYS, "body", "step", "action")
+    for key in (*MESSAGE_KEYS, "@mt", "body", "step", "action")
 ]
 _OUTCOME = r'\b(?:status|state|result|outcome)(?:": ?|=)"?(?P<text>[\pL_]+)\b'
 _TAGS = (
@@ -38,6 +38,8 @@ _WITHOUT_HEADER = {
 _TO_PLAIN_WORDS = {
     r"^.*\b(GET|PUT|POST|PATCH|DELETE) /.*": r"\1",
     r"\[[^\[\]]*\]|\([^()]*\)|\{.*\}|\"[^\"]*\"|\B'[^']*'": "#",
+    r"(\d):([A-Za-z][a-z]+ )": r"\1 \2",
+    r"(ed|Error|Exception): ": r"\1 ",
     r"\S*(?:[\d#=/@\\]|\w[.:]\w)\S*": "#",
     r"# (?:[KMG]i?B|ms|seconds?|bytes)\b": "#",
     r"^(?:[^\pL]|\S+: )*(\pL)": r"\1",

@@ -21,8 +21,10 @@ from tracekit.analysis.ids.owners import ROW_BITS, Mentions
 from tracekit.base.arrays import Bool, Int64, factorize, isin, unique
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import duration, long_duration
+from tracekit.inputs.lines.times import NEVER
 from tracekit.trace.columns import numbers_of
 
+MIN_MISSED = 3
 ZONE_STEP_NS = 1800 * 10**9
 ZONE_MARGIN_NS = 60 * 10**9
 
@@ -113,6 +115,28 @@ class Order:
                 ends[log.writer] = max(ends[log.writer], log.end_ns)
         is_covered: Bool = self._times + after_ns + self.slack_ns < min(ends.values())
         return is_covered & (not self.obstacle)
+
+    def may_precede_logs(self, within_ns: int, mentions: Mentions) -> Bool:
+        """Returns which lines may have partners in the part of a log that was rotated away.
+
+        Such a log begins after the first deadline, or after several lines of which it serves none.
+        An id that another log has taken up is not meant, since a worker that replaces a killed one
+        begins late too.
+        """
+        journal = self.journal
+        starts = np.full(len(journal.writers), NEVER)
+        np.minimum.at(starts, journal.writer, journal.times)
+        served = self.partners[isin(self.partners.ids, self.lines.ids)]
+        asked = self._times[np.searchsorted(self.lines.ids, served.ids)]
+        np.minimum.at(starts, journal.writer[served.rows], asked)
+
+        writers = unique(journal.writer[self.partners.rows])
+        missed = np.searchsorted(np.sort(self._times), starts[writers] - self.slack_ns)
+        is_late = starts[writers] > self._times.min() + within_ns + self.slack_ns
+        is_late |= missed >= MIN_MISSED
+        taken_up = mentions.ids[isin(journal.writer[mentions.rows], writers[~is_late])]
+        is_older: Bool = self._times < starts[writers[is_late]].max(initial=0)
+        return is_older & ~isin(self.lines.ids, np.append(taken_up, self.partners.ids))
 
     @cached_property
     def untimed(self) -> Statement | None:

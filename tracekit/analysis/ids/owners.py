@@ -24,6 +24,7 @@ from tracekit.inputs.parse.values import Values
 from tracekit.trace.columns import matching, numbers_of
 
 _PLAIN_NUMBER = r"^-?\d+(?:\.\d+)?$"
+MAX_TORN = 200
 ROW_BITS = 32
 
 
@@ -176,9 +177,8 @@ def _find_ids(journal: Journal, per: Per) -> tuple[pa.Array, Mentions]:
 def _find_torn_rows(journal: Journal, values: pa.Array) -> list[int]:
     """Returns the last lines that may be cut off inside an id, as ``ord-1`` may be ``ord-17``."""
     torn = []
-    for number, log in enumerate(journal.logs):
-        ending = re.search(r"[\w-]{1,200}$", log.texts[-1].as_py()[-200:]) if log.is_torn else None
+    for row in journal.torn_rows.tolist():
+        ending = re.search(r"[\w-]+$", journal.messages[row].as_py()[-MAX_TORN:])
         if ending and matching(values, rf"\b{ending[0]}.").any():
-            is_last = (journal.log == number) & (journal.position == len(log.table) - 1)
-            torn.append(int(is_last.argmax()))
+            torn.append(row)
     return torn

@@ -17,9 +17,9 @@ from tracekit.base.words import count
 from tracekit.trace.columns import matching
 
 SHOWN_WORDINGS = 3
-_NEGATION = r"(?i:\bnot|\bnever|\bcannot|n't)(?: (?:be|been|yet))* "
+_NEGATION = r"(?i:\bnot|\bnever|\bcannot|n't|\bwill be|\bto be|\bto get)(?: (?:be|been|yet))* "
 _DONE_BEFORE = r"(?i:\balready)(?: been)? "
-_IS_FALSE = r"""(?:["']: ?|=)(?:(?i:false|null|none|nil)\b|""|<nil>)"""
+_IS_FALSE = r"""(?:["']: ?|=)(?:(?i:false|null|none|nil)\b|0(?:$|[\s,;}])|""|<nil>)"""
 _FRAME = r"""\\n(?: +File (?:[^\\"]|\\[^n]|\\n {4})*|(?: +|\\t)at [^\\"]*)"""
 """Matches the program's code in a stack trace that is a JSON string."""
 
@@ -130,7 +130,9 @@ def _find_near_spelling(stories: Stories, phrase: str) -> str:
     if not choices:
         return ""
     words = r"[\W_]*".join(choices)
-    expression = rf"(?i)(?:^|[^\pL\w])(?P<near>(?:\w*_)?{words}(?:_\w*)?)(?:$|[^\pL\w])"
+    in_camel_case = rf"(?-i:\w*{re.escape(phrase.title().replace(' ', ''))}(?:[A-Z]\w*)?)"
+    in_snake_case = rf"(?:\w*_)?{words}(?:_\w*)?"
+    expression = rf"(?i)(?:^|[^\pL\w])(?P<near>{in_snake_case}|{in_camel_case})(?:$|[^\pL\w])"
     lines = stories.journal.messages
     rows = np.flatnonzero(matching(lines, expression))
     return str(pc.extract_regex(lines.take(rows[:1]), expression)[0]["near"]) if len(rows) else ""

@@ -21,6 +21,7 @@ _WORD = re.compile(r"(?<![\w.-])(?=[\w-]*\d)\w+(?:-\w+)*(?![\w-]|[.:]\d)")
 _KEY = re.compile(r"""([A-Za-z_][\w.-]*)(?:["']: ?|=)["']?$""")
 _LABEL = re.compile(r"(?<![\w-])[A-Za-z][A-Za-z_.]+[^\w{}\\.]{1,3}$")
 _NAMES_NUMBER = re.compile(r"(?i:(?:\b|_)(?:id|order|job|task))\b|[a-z]I[dD]\b")
+_CLOSING = {"[": "]", "(": ")", "<": ">"}
 _MEASURE = re.compile(r"\d+[A-Za-zµ]{1,3}|0x\w+|\d{4}-\d\d-\d\d.*")
 
 
@@ -60,8 +61,8 @@ def _find_candidates(line: str) -> Iterator[tuple[str, str]]:
         if key := _KEY.search(before):
             per = key[1]
         elif label := _LABEL.search(before):
-            per = f"{label[0]}{{id}}"
+            per = f"{label[0]}{{id}}{_CLOSING.get(label[0][-1], '')}"
         if not is_number:
             yield per, value
-        elif _NAMES_NUMBER.search(per.removesuffix("{id}")):
+        elif _NAMES_NUMBER.search(per.partition("{id}")[0]):
             yield per, f"{per} {value}"

@@ -9,7 +9,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64
-from tracekit.inputs.parse.regex.captures import bytes_of
+from tracekit.inputs.parse.regex.captures import by_slices, bytes_of
 from tracekit.kernels.engine import kernels
 from tracekit.kernels.whole_words import IN_KNOWN, IN_WORD, STARTS_KNOWN
 
@@ -37,12 +37,16 @@ def find_known_words(lines: pa.Array, words: pa.Array) -> Occurrences:
     flags[letters[bounds[:-1]]] |= STARTS_KNOWN
     has_length = (np.bincount(np.diff(bounds)) > 0).astype(np.uint8)
 
-    total = 2 * len(lines)
-    while True:
-        hits = np.empty((total, 3), np.int64)
-        total = run.find_words(*bytes_of(lines), letters, bounds, slots, flags, has_length, hits)
-        if total <= len(hits):
-            return Occurrences(*hits[:total].T)
+    def search(part: pa.Array) -> Int64:
+        total = 2 * len(part)
+        while True:
+            hits = np.empty((total, 3), np.int64)
+            total = run.find_words(*bytes_of(part), letters, bounds, slots, flags, has_length, hits)
+            if total <= len(hits):
+                hits[:total, 0] += part.offset - lines.offset
+                return hits[:total]
+
+    return Occurrences(*np.concatenate(by_slices(search, lines)).T)
 
 
 def mask_words(lines: pa.Array, words: pa.Array) -> pa.Array:

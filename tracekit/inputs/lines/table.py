@@ -15,6 +15,7 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import cached_property
+from itertools import compress
 
 import numpy as np
 import pyarrow as pa
@@ -28,6 +29,7 @@ from tracekit.inputs.lines.stacks import find_heads
 from tracekit.inputs.lines.times import (
     FIRST_REAL_DATE,
     NEVER,
+    NO_DATE,
     LineTimes,
     in_order,
     read_times,
@@ -145,10 +147,24 @@ def on_one_clock(tables: Sequence[LineTable], other_ends: Sequence[int] = ()) ->
         [in_order(table.times.local * table.is_head) for table in tables],
     ]
     times = min(readings, key=lambda logs: np.ptp(list_ends(logs)))
+    times = _pass_new_year(times)
     end = max(list_ends(times))
+
+    # Logs with days but no year keep their distance.
+    lacks_only_year = [0 < table.times.utc.max() < NO_DATE for table in tables]
+    last_day = max((int(own[-1]) for own in compress(times, lacks_only_year)), default=0)
     aligned = []
-    for own in times:
-        lacks_year = own[-1] < FIRST_REAL_DATE
-        shift = nearest_multiple(end - int(own[-1]), DAY) if lacks_year else 0
-        aligned.append(own + shift if own[-1] else own + NEVER)
+    for own, has_days in zip(times, lacks_only_year, strict=True):
+        own_end = last_day if has_days else int(own[-1])
+        shift = nearest_multiple(end - own_end, DAY) if own_end < FIRST_REAL_DATE else 0
+        aligned.append(own + shift if own_end else own + NEVER)
     return aligned
+
+
+def _pass_new_year(logs: list[Int64]) -> list[Int64]:
+    """If some dates without a year are in December, puts those of January after them."""
+    year = 366 * DAY
+    month = 31 * DAY
+    if not any(((NO_DATE - month <= own) & (own < NO_DATE)).any() for own in logs):
+        return logs
+    return [own + year * ((own > 0) & (own < NO_DATE - year + month)) for own in logs]

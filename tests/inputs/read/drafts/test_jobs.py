@@ -40,3 +40,10 @@ def test_a_received_task_is_not_a_lock(tmp_path: Path) -> None:
     result = analyze(write_logs(tmp_path, line, "received", []))
     assert result.verdict == "unknown"
     assert not any(check.check.startswith("lock.") for check in result.checks)
+
+
+@pytest.mark.parametrize(("period", "verdict"), [(2, "unknown"), (11, "violated")])
+def test_a_count_is_not_an_id_that_was_issued_twice(tmp_path: Path, period, verdict) -> None:
+    lines = (f"2026-04-07 10:00:{n:02} INFO n1 allocated id {n % period}\n" for n in range(12))
+    (tmp_path / "a.log").write_text("".join(lines))
+    assert analyze(tmp_path / "a.log").verdict == verdict
