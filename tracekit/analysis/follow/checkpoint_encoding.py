@@ -27,7 +27,7 @@ from tracekit.analysis.parts.scratch import from_tables, to_table
 from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.parts.traffic import SentIds
 from tracekit.base.statements import Statement
-from tracekit.results import CheckResult
+from tracekit.results import CheckResult, Violation
 from tracekit.trace.accounts import Account, Shape, TemplateUse
 from tracekit.trace.guesses import Guess
 from tracekit.trace.run import Run
@@ -42,6 +42,7 @@ ADDED_FIELDS: Mapping[type[Any], tuple[str, ...]] = {
     Shape: ("likeness", "breaks_at"),
     TemplateUse: ("tails",),
     Run: ("spelling_matters",),
+    Violation: ("other_lines",),
 }
 """The fields that older checkpoints lack. Their defaults must say that nothing is known."""
 
