@@ -126,7 +126,7 @@ class Judge:
         self.findings.note(rests_on=order.assumptions)
         if self.rule.form is Form.ONLY_AFTER:
             is_broken = ~order.has_earlier()
-            return is_broken, [*self._doubt_absence(order, is_broken), *self._doubt_start()]
+            return is_broken, [*self._doubt_absence(order, is_broken), *self._doubt_start(order)]
         if self.rule.within_ns is not None and order.untimed:
             self.findings.block_pass(order.untimed)
         is_broken = ~order.has_later(self.rule.within_ns)
@@ -225,21 +225,25 @@ class Judge:
             is_older = order.may_precede_logs(self.rule.within_ns, self.stories.mentions)
             yield Doubt(is_older, Statement(Why.EVENTS_MISSING, text), COMPLETE)
 
-    def _doubt_start(self) -> Iterator[Doubt]:
+    def _doubt_start(self, order: Order) -> Iterator[Doubt]:
         """A step that comes too late is a violation, unless it may be the retry of an unlogged one."""
         if self.settings.complete:
             return
-        is_late = isin(self.lines.ids, self.partners.ids) & self._is_start_logged()[self.lines.ids]
+        is_late = (
+            isin(self.lines.ids, self.partners.ids) & self._is_start_logged(order)[self.lines.ids]
+        )
         why = Statement(Why.EVENTS_MISSING, "the logs may lack that step")
         yield Doubt(~is_late, why, COMPLETE)
 
-    def _is_start_logged(self) -> Bool:
+    def _is_start_logged(self, order: Order) -> Bool:
         """Which ids begin with another step, as most do, or later than any id lasts."""
         firsts = self.stories.mentions.firsts.rows
         opening = self.stories.shapes.codes[firsts]
         begins_as_usual = (opening == np.bincount(opening).argmax()) & ~isin(
             firsts, self.lines.rows
         )
+        if len(self.journal.logs) > 1:  # A worker may log before the producer does.
+            begins_as_usual &= self.journal.times[firsts] > self.journal.times[0] + order.slack_ns
         longest = (self.stories.mentions.lasts.rows - firsts).max()
         is_logged: Bool = begins_as_usual | (firsts - firsts.min() > longest)
         return is_logged
