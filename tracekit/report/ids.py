@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from tracekit.analysis.ids.model import REPEATED, IdGroup, IdSummary, list_ids
+from tracekit.analysis.ids.model import IdSummary, list_ids
+from tracekit.analysis.ids.stories import REPEATED, IdGroup
 from tracekit.base.words import clean, count, wrapped
 from tracekit.report.finding import LABEL, labelled_block
 

@@ -47,6 +47,22 @@ def test_a_second_id_has_numbers_of_its_own():
     assert outcome(log, ONCE, per=["order", "job"]) == "2"
 
 
+def test_equal_numbers_do_not_link_two_keys():
+    assert outcome("queued order=1 / charged job=1", THEN, per=["order", "job"]) == "unknown"
+
+
+@pytest.mark.parametrize("indent", [None, 2])
+def test_a_json_array_is_read_record_by_record(indent):
+    records = [{"msg": "charged", "job": job} for job in (7, 8, 8.0)]
+    assert outcome(json.dumps(records, indent=indent), ONCE, per="job") == "8"
+    for text in (
+        json.dumps({"events": records}, indent=indent),
+        json.dumps(records, indent=indent)[:-9],
+    ):
+        with pytest.raises(tracekit.TracekitError, match="one record per line"):
+            outcome(text, ONCE, per="job")
+
+
 def test_a_line_with_two_ids_merges_neither():
     log = "queued o-1 as task t1 / queued o-2 as task t2 / t1 packs o-1 with o-2 / t1 charged"
     assert outcome(log, THEN, per=TWO_IDS, complete=True) == "o-2"

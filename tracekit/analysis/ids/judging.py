@@ -146,10 +146,8 @@ class Judge:
             is_repeated &= ~is_copy
         elif self.settings.repeats is None and is_copy.any():
             # With coarse times, a step that really happens twice gives equal lines too.
-            is_precise = (
-                self.journal.spread([log.resolution_ns <= MILLISECOND for log in self.journal.logs])
-                > 0
-            )
+            resolutions = self.journal.spread([log.resolution_ns for log in self.journal.logs])
+            is_precise = resolutions <= MILLISECOND
             is_suspicious = (is_precise & self.journal.is_timed)[self.lines.rows]
             is_suspicious |= self._find_copies(self.stories.mentions).mean() >= 1 / 2
             why = Statement(Why.AMBIGUOUS, "the lines are identical, so one may be a copy")
@@ -239,9 +237,8 @@ class Judge:
         """Which ids begin with another step, as most do, or later than any id lasts."""
         firsts = self.stories.mentions.firsts.rows
         opening = self.stories.shapes.codes[firsts]
-        begins_as_usual = (opening == np.bincount(opening).argmax()) & ~isin(
-            firsts, self.lines.rows
-        )
+        begins_as_usual = opening == np.bincount(opening).argmax()
+        begins_as_usual &= ~isin(firsts, self.lines.rows)
         if len(self.journal.logs) > 1:  # A worker may log before the producer does.
             begins_as_usual &= self.journal.times[firsts] > self.journal.times[0] + order.slack_ns
         longest = (self.stories.mentions.lasts.rows - firsts).max()

@@ -4,42 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import field
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from tracekit.analysis.ids.stories import IdGroup, Stories
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import listed
-
-if TYPE_CHECKING:
-    from tracekit.analysis.ids.stories import Stories
-
-NAMED_IDS = 10
-REPEATED = " (repeated)"
-
-
-@immutable_value
-class IdGroup:
-    """The ids that have the same steps, in whatever order.
-
-    Attributes
-    ----------
-    steps: in their usual order. One that occurs more than once ends in ``(repeated)``.
-    ids: the first `NAMED_IDS`.
-    is_unusual: whether the group is small. That is a lead, and never a verdict.
-    """
-
-    count: int
-    steps: tuple[str, ...]
-    ids: tuple[str, ...]
-    is_unusual: bool
-
-    def to_json(self) -> dict[str, Any]:
-        """Its part of the JSON contract."""
-        return {
-            "count": self.count,
-            "steps": list(self.steps),
-            "ids": list(self.ids),
-            "unusual": self.is_unusual,
-        }
 
 
 @immutable_value

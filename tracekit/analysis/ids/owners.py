@@ -120,7 +120,7 @@ class Owners:
         is_linking = self.count_ids()[aliases.rows] > 0
         owner = numbers_of(pc.index_in(names, self.names).fill_null(-1)).astype(np.int64)
 
-        # If no line has both, this is another place of the same ids, such as plain numbers need.
+        # If no line has both, a template is another place of the same ids, such as plain numbers need.
         if is_linking.any():
             beside = self._find_sole_ids()[aliases.rows]
             links = Mentions.of(aliases.ids[beside >= 0], beside[beside >= 0])
@@ -129,7 +129,8 @@ class Owners:
             owner[np.bincount(links.ids, minlength=len(names)) > 1] = -1
         elif not len(names):
             self.idle.append(_describe_unmatched(per))
-        elif (owner < 0).all():
+        elif (owner < 0).all() or per.is_key:  # Job 7 need not be about order 7.
+            owner[:] = -1
             self.idle.append(f"no line links the ids of '{per.text}' to those of an earlier --per")
 
         linked = aliases[~is_linking & (owner[aliases.ids] >= 0)]

@@ -108,6 +108,7 @@ def _parse_key(key: str) -> Per:
 def _split_lists(rows: Int64, values: pa.Array) -> tuple[Int64, pa.Array]:
     members = pc.split_pattern(values, ",")
     bare = pc.ascii_trim(members.flatten(), " \\\"'[]()<>{}")
+    bare = pc.replace_substring_regex(bare, r"^(\d+)\.0$", r"\1")  # as pandas writes 7
     return rows[numbers_of(pc.list_parent_indices(members))], bare
 
 

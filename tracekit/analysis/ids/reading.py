@@ -27,6 +27,7 @@ from tracekit.inputs.whole.runs import ALWAYS_RECORDINGS, Inputs
 from tracekit.trace.parquet import MAGIC
 from tracekit.trace.trace import Trace
 
+LOG_SUFFIXES = {".log", ".out", ".err", *ALWAYS_RECORDINGS}
 MAX_BYTES = 2 * 10**9
 BYTES_PER_BYTE = 7
 """About this much memory is needed for each byte of a log."""
@@ -87,16 +88,7 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
     formatted = []
     for path, file in files.paths.items():
         has_format = _has_format(file)
-        is_named_like_log = not {".log", ".out", ".err", *ALWAYS_RECORDINGS}.isdisjoint(
-            file.suffixes
-        )
-        if (
-            has_format
-            or is_named_like_log
-            or has_log_records(file)
-            or file in logs
-            or path in files.named
-        ):
+        if has_format or file in logs or path in files.named or _is_surely_log(file):
             own[path] = file
             if has_format or config.settings(path).from_ or not is_text(file):
                 formatted.append(path)
@@ -119,6 +111,10 @@ def _read_run(files: Files, config: Config, room: int, read_whole: Gather) -> In
         replace(run, files=tuple(own.values()), notes=notes): tuple(own) for run in inputs.runs
     }
     return inputs
+
+
+def _is_surely_log(file: Path) -> bool:
+    return not LOG_SUFFIXES.isdisjoint(file.suffixes) or has_log_records(file)
 
 
 def _has_format(file: Path) -> bool:

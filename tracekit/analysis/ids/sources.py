@@ -12,6 +12,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.analysis.ids.documents import split_records
 from tracekit.analysis.ids.journal import Journal, Log, is_in_order
 from tracekit.analysis.ids.per import Per, parse_per, spell_key
 from tracekit.base.arrays import Int64, combine_codes, order_by
@@ -74,7 +75,7 @@ def _open_files(trace: Trace, paths: Sequence[Path]) -> Iterator[_File]:
         else:
             texts = open_texts(path, name, is_whole=True)
         for log, text in texts.items():
-            table = text.oldest_first().whole()
+            table = split_records(text.oldest_first().whole())
             writer = writers[str(path)] if log == name else log.removesuffix(f" in {name}")
             if table:
                 yield _File(writer, table, table.numbers[-1] == torn_line, text.losses)

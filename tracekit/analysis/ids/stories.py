@@ -8,16 +8,16 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import replace
 from functools import cached_property
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.analysis.ids.labels import label_shapes
-from tracekit.analysis.ids.model import NAMED_IDS, REPEATED, IdGroup
 from tracekit.analysis.ids.owners import Owners
 from tracekit.base.arrays import Int64, factorize, inverse_permutation, order_by
+from tracekit.base.immutable import immutable_value
 from tracekit.inputs.lines.known_words import mask_words
 from tracekit.inputs.lines.shapes import find_shapes
 from tracekit.inputs.lines.times import NEVER
@@ -29,12 +29,40 @@ from tracekit.trace.columns import Column, matching
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
+NAMED_IDS = 10
+REPEATED = " (repeated)"
 UNUSUAL_SHARE = 1 / 3
 """A group is unusual if it has at most this share of the largest one's ids."""
 MAX_GROUPS = 1000
 """The last of this many groups takes all the other ids."""
 ORDERING_SAMPLE = 30
 READER = "plain lines"
+
+
+@immutable_value
+class IdGroup:
+    """The ids that have the same steps, in whatever order.
+
+    Attributes
+    ----------
+    steps: in their usual order. One that occurs more than once ends in ``(repeated)``.
+    ids: the first `NAMED_IDS`.
+    is_unusual: whether the group is small. That is a lead, and never a verdict.
+    """
+
+    count: int
+    steps: tuple[str, ...]
+    ids: tuple[str, ...]
+    is_unusual: bool
+
+    def to_json(self) -> dict[str, Any]:
+        """Its part of the JSON contract."""
+        return {
+            "count": self.count,
+            "steps": list(self.steps),
+            "ids": list(self.ids),
+            "unusual": self.is_unusual,
+        }
 
 
 class StoryLine(NamedTuple):

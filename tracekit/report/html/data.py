@@ -63,7 +63,7 @@ from tracekit.trace.trace import without_record_keys
 
 if TYPE_CHECKING:
     from tracekit.analysis.causes.around import Nearby
-    from tracekit.analysis.ids.model import IdGroup
+    from tracekit.analysis.ids.stories import IdGroup
     from tracekit.analysis.stall import Outage
     from tracekit.report.divergence import Divergence
     from tracekit.report.html.ids import IdPages

@@ -11,7 +11,8 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.analysis.ids.model import IdGroup, IdSummary
+from tracekit.analysis.ids.model import IdSummary
+from tracekit.analysis.ids.stories import IdGroup
 from tracekit.base.arrays import Int64, order_by
 from tracekit.report.html.article import Article
 from tracekit.report.html.packing import compress, shorten
