@@ -35,11 +35,11 @@ def test_only_an_attempt_that_ends_can_overlap(tmp_path: Path, line, rest, verdi
     assert analyze(write_logs(tmp_path, line, "started", rest)).verdict == verdict
 
 
-def test_a_received_task_is_not_a_lock(tmp_path: Path) -> None:
+def test_a_task_that_is_received_again_is_accused_only_if_both_attempts_end(tmp_path: Path) -> None:
     line = "[2026-04-07 10:00:%02d,000: INFO/MainProcess] Task shop.charge[2d9c3b9%d] %s\n"
     result = analyze(write_logs(tmp_path, line, "received", []))
     assert result.verdict == "unknown"
-    assert not any(check.check.startswith("lock.") for check in result.checks)
+    assert analyze(write_logs(tmp_path, line, "received", [(20, 2, "finished")])).exit_code == 1
 
 
 @pytest.mark.parametrize(("period", "verdict"), [(2, "unknown"), (11, "violated")])
