@@ -96,6 +96,12 @@ def test_the_order_between_logs_allows_for_their_clocks(worker, skew, expected):
     assert outcome(logs, "charged only after queued", complete=True, skew=skew) == expected
 
 
+def test_a_worker_may_be_cut_off_before_its_first_step():
+    logs = {"web.log": "1 queued o-1 / 2 queued o-2", "w1.log": "3 charged o-1 / 5001 idle"}
+    assert outcome(logs | {"w2.log": "1 ready"}, f"{THEN} within 1s") == "unknown"
+    assert outcome(logs | {"w2.log": "1 ready / 5001 idle"}, f"{THEN} within 1s") == "o-2"
+
+
 def test_no_deadline_passes_before_a_log_begins():
     web = "1 queued o-1 / 3001 queued o-2 / 3602 queued o-3"
     logs = {"web.log": web, "worker.log": "3501 charged o-2 / 9001 idle"}

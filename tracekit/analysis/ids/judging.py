@@ -216,7 +216,7 @@ class Judge:
             advice = f"{COMPLETE}; or end the rule with a deadline, such as within 30s"
             yield Doubt(np.ones(len(self.lines), np.bool_), why, advice)
         else:
-            text = f"a log with {self.steps[-1].name} ends before the deadline"
+            text = f"a log that may have {self.steps[-1].name} ends before the deadline"
             why = order.obstacle or Statement(Why.NOT_SETTLED, text)
             yield Doubt(~order.is_covered(self.rule.within_ns), why, COMPLETE)
             text = f"a log with {self.steps[-1].name} begins only after that"

@@ -10,6 +10,7 @@ order. As the journal is sorted by time, each question is a count within a range
 
 from __future__ import annotations
 
+import re
 from functools import cached_property
 
 import numpy as np
@@ -105,16 +106,27 @@ class Order:
         return is_close
 
     def is_covered(self, after_ns: int) -> Bool:
-        """Returns for which lines every log with a partner goes on for more than some time."""
+        """Returns for which lines every log that may have a partner goes on for some time."""
         journal = self.journal
-        ends = dict.fromkeys(
-            (journal.writers[code] for code in unique(journal.writer[self.partners.rows])), 0
-        )
+        ends = dict.fromkeys(self._list_workers(), 0)
         for log in journal.logs:
             if log.writer in ends:
                 ends[log.writer] = max(ends[log.writer], log.end_ns)
         is_covered: Bool = self._times + after_ns + self.slack_ns < min(ends.values())
         return is_covered & (not self.obstacle)
+
+    def _list_workers(self) -> list[str]:
+        """Returns the writers of partners and their namesakes, which may be cut off before any."""
+        journal = self.journal
+        services = [re.sub(r"\d+", "", name) for name in journal.writers]
+        serving = set(unique(journal.writer[self.partners.rows]).tolist())
+        only_asking = set(unique(journal.writer[self.lines.rows]).tolist()) - serving
+        wanted = {services[code] for code in serving}
+        return [
+            name
+            for code, name in enumerate(journal.writers)
+            if services[code] in wanted and code not in only_asking
+        ]
 
     def may_precede_logs(self, within_ns: int, mentions: Mentions) -> Bool:
         """Returns which lines may have partners in the part of a log that was rotated away.
