@@ -139,7 +139,7 @@ def render_fruitless_draft(result: RunResult, style: Style, width: int) -> str:
 def outline(result: RunResult) -> str:
     """The result in at most five lines: the verdict, and the first checks that do not hold."""
     result = narrow_to_decided(result)
-    failed = _failed_checks(result)
+    failed = failed_checks(result)
     first = (
         f"Result {result.verdict.upper()}: {verdict_line(result)}, "
         f"{count(result.trace.events, 'event')}"
@@ -157,7 +157,7 @@ def headline(result: RunResult) -> str:
     """The result in one line."""
     failures = (
         clean(f"{c.check} is {c.verdict}: {gist(c)}")
-        for c in _failed_checks(narrow_to_decided(result))
+        for c in failed_checks(narrow_to_decided(result))
     )
     return next(failures, verdict_line(result))
 
@@ -169,7 +169,8 @@ def gist(check: CheckResult) -> str:
     return next(iter(check.reasons), check.remark)
 
 
-def _failed_checks(result: RunResult) -> list[CheckResult]:
+def failed_checks(result: RunResult) -> list[CheckResult]:
+    """The required checks that are violated, causes first, and then the undecided ones."""
     required = causes_first(result.required)
     return [
         c
