@@ -53,6 +53,7 @@ def analyze(
     options: Options | None = None,
     command: str = "",
     progress: Progress | None = None,
+    brief: bool = False,
 ) -> RunResult:
     """Checks one run. The required checks decide the verdict, and the others are only shown.
 
@@ -64,6 +65,9 @@ def analyze(
     expect: a consistency model. It and all weaker ones are required, and no other model is.
     everything: also run the checks that `check` or `expect` leaves out, and the expensive ones.
     progress: called before each check with its name, the number of checks done, and their total.
+    brief: the run will be counted but not explained, so skip optional models, and minimize and draw
+        no more than is needed. The required verdicts stay the same, and so do the first violation's
+        check, anomaly and culprit. `everything` overrides it.
 
     Raises
     ------
@@ -82,9 +86,9 @@ def analyze(
     hashing = (
         Task(lambda: execution.trace.digest) if len(execution.trace) >= MIN_HASHED_APART else None
     )
-    results, not_checked = _judge(request, execution, progress)
+    results, not_checked = _judge(request, execution, progress, brief=brief)
     results = weigh(
-        results, execution, lambda other, only: _judge(request, other, progress, only)[0]
+        results, execution, lambda other, only: _judge(request, other, progress, only, brief)[0]
     )
     digest = hashing.result() if hashing else execution.trace.digest
     result = conclude(request, execution, results, not_checked, digest)
@@ -166,6 +170,7 @@ def _judge(
     execution: Execution,
     progress: Progress | None,
     only: Collection[str] | None = None,
+    brief: bool = False,
 ) -> tuple[list[CheckResult], tuple[str, ...]]:
     """Runs the checks on one reading of the run.
 
@@ -181,6 +186,9 @@ def _judge(
     allowance = effort.Allowance.of_run(request.everything)
     # Whether a drafted log's violation is believed depends on its witness, so none is cut short.
     is_drafted = any(account.reader == DRAFTED for account in execution.trace.accounts)
+    if brief and not is_drafted and not request.everything:
+        # If several checks are violated, their witnesses decide which comes first.
+        allowance = effort.Allowance(floor_s=0.0, share=0.0, needs_witness=len(required) > 1)
     with nullcontext() if is_drafted else allowance.in_force():
         by_name, skipped = run_checks(
             chosen, execution, required, request.asked, allowance, progress

@@ -45,16 +45,19 @@ nothing."""
 class Allowance:
     """The work that all optional checks, remarks and witnesses of one analysis may take together.
 
-    It is `SHARE` of the required work, and at least the floor. Work is the estimate of `seconds`,
+    It is a share of the required work, and at least the floor. Work is the estimate of `seconds`,
     plus the steps of the searches that run within `in_force`.
 
     Attributes
     ----------
     cut_short: the remarks and witnesses for which it was not enough.
+    needs_witness: whether a check's first witness is minimized and drawn, whatever is left.
     """
 
-    def __init__(self, floor_s: float) -> None:
+    def __init__(self, floor_s: float, share: float = SHARE, needs_witness: bool = True) -> None:
         self.cut_short: list[str] = []
+        self.needs_witness = needs_witness
+        self._share = share
         self._floor_s = floor_s
         self._required_s = 0.0
         self._spent_s = 0.0
@@ -72,7 +75,7 @@ class Allowance:
     def left(self, part: float = 1.0) -> float:
         """The seconds that remain of a part of the allowance."""
         required_s = self._required_s + self._searched_s() - self._searched_optionally_s
-        return max(part * max(self._floor_s, SHARE * required_s) - self._spent_s, 0.0)
+        return max(part * max(self._floor_s, self._share * required_s) - self._spent_s, 0.0)
 
     def _searched_s(self) -> float:
         return sum(budget.steps for budget in self._searches) / STEPS_PER_SECOND

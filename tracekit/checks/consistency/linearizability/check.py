@@ -16,7 +16,7 @@ from tracekit.base.statements import Assumed, Statement, Why, facts_of
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.consistency.client_check import client_check
 from tracekit.checks.consistency.durability import converging
-from tracekit.checks.consistency.effort import OptionalSearches
+from tracekit.checks.consistency.effort import OptionalSearches, allowance_in_force
 from tracekit.checks.consistency.examined import FINER_TIMES, why_no_real_time, why_no_response
 from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
 from tracekit.checks.consistency.history import GIVE_SKEW, History, history_of, unordered_calls
@@ -386,18 +386,20 @@ def _violations(
     keys = sorted(
         findings.broken, key=lambda key: (operations.end[findings.broken[key].breaks], key)
     )
+    needs_witness = allowance_in_force().needs_witness
     firsts: dict[int, Violation] = {}
     for key in keys[: options.listed]:
         # The first violation is the answer that the user waits for, so it is not optional.
+        is_awaited = needs_witness and not firsts
         broken = findings.broken[key]
-        is_optional = bool(firsts) and broken.knows_culprit
+        is_optional = not is_awaited and broken.knows_culprit
         with witnesses.next() if is_optional else nullcontext(witness_budget) as budget:
             violation = broken.describe(budget)
 
         picture = None
-        if not firsts:
+        if is_awaited:
             picture = _draw(judgement.at(key), key, violation, Budget(PICTURE_BUDGET_S))
-        elif len(firsts) < MAX_PICTURES:
+        elif needs_witness and len(firsts) < MAX_PICTURES:
             with pictures.next(PICTURE_BUDGET_S) as budget:
                 picture = _draw(judgement.at(key), key, violation, budget)
 
