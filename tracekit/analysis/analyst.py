@@ -31,7 +31,7 @@ from tracekit.inputs.find.paths import Files
 from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.one_file import Reader, read_file
 from tracekit.inputs.whole.runs import Inputs, read_runs
-from tracekit.inputs.whole.workers import share
+from tracekit.inputs.whole.workers import count_tasks, share
 from tracekit.registry import has_plugins
 from tracekit.results import Verdict
 from tracekit.trace.accounts import has_other_lines
@@ -50,6 +50,8 @@ NOT_UNDERSTOOD = ("TK201", "TK210", "TK212", "TK231", "TK233")
 """The errors for logs whose lines could be read, but did not make a run."""
 MIN_SPLIT = 50_000
 """A run with fewer events is not worth splitting, whatever it is estimated to need."""
+MIN_BRIEF = 20
+"""With fewer runs, checking them briefly saves less than it costs to check some of them again."""
 LARGE_PROSE = 1 << 27
 PROSE_MEMORY = 10**9
 """A log of prose with `LARGE_PROSE` bytes is first tried in parts, in this much memory."""
@@ -104,16 +106,21 @@ class Analyst:
     ----------
     progress: is told about the work on large runs.
     for_report: give each result an execution to draw. For a large run, that is one of its parts.
+    explains_few: of many runs, only a few will be explained. `check_all` may then leave out what
+        decides no verdict, and `complete` adds it.
     unread_summary: what the logs say that `read` could not understand.
     """
 
     resources: Resources = field(default_factory=Resources)
     progress: Progress = lambda what, done, total: None
     for_report: bool = False
+    explains_few: bool = field(default=False, kw_only=True)
     unread_summary: LogSummary | None = field(default=None, init=False)
     _files: Files = field(default_factory=Files)
     _unused: Sequence[UnusedTemplate] = ()
     _undecided: dict[Trace, RunResult] = field(default_factory=dict)
+    _traces: dict[tuple[str, ...], Trace] = field(default_factory=dict)
+    _brief: set[Trace] = field(default_factory=set)
     _stack: ExitStack = field(default_factory=ExitStack)
 
     def __enter__(self) -> Self:
@@ -272,6 +279,25 @@ class Analyst:
             yield from held_back
         yield from results
 
+    def find_trace(self, paths: Sequence[str], result: RunResult) -> Trace | None:
+        """Returns which of several runs a result of `check_all` is about, unless it joins some."""
+        return self._traces.get(_identify(paths, result))
+
+    def complete(self, config: Config, paths: Sequence[str], result: RunResult) -> RunResult:
+        """Returns a result of `check_all` with all that `explains_few` has left out."""
+        trace = self.find_trace(paths, result)
+        if trace is None or trace not in self._brief:
+            return result
+        gave_up = any(has_code(check.reasons, Why.BUDGET) for check in result.required)
+        if gave_up and not result.violations:
+            return result  # The search would use up its budget again, and there is no witness.
+        self._brief.remove(trace)
+        with suppress(KeyboardInterrupt):
+            [(_, full)] = self._check_each({trace: paths}, config, result.command, None, bool)
+            if isinstance(full, RunResult) and full.verdict is result.verdict:
+                return replace(full, notes=result.notes, execution=None)
+        return result
+
     def _check_series(
         self,
         runs: Mapping[Trace, Sequence[str]],
@@ -280,9 +306,8 @@ class Analyst:
         progress: whole.Progress | None,
         is_stopped: Callable[[], bool],
     ) -> Iterator[tuple[Sequence[str], RunResult | TracekitError]]:
-        results = self._check_each(runs, config, command, progress, is_stopped)
         if len(runs) < 2 or config.has_ids:
-            yield from results
+            yield from self._check_each(runs, config, command, progress, is_stopped)
             return
         from tracekit.analysis.continuations import Continuations, series_of_runs
 
@@ -291,7 +316,11 @@ class Analyst:
         continuations = Continuations(
             {}, config, partial(self._check_joined, config, command, is_stopped)
         )
-        for paths, result in results:
+        if self.explains_few and len(runs) >= MIN_BRIEF and "_large" not in vars(self):
+            # The result of a run in a series depends on the others, so it cannot be made again.
+            alone = (trace for trace, paths in runs.items() if waiting.isdisjoint(paths))
+            self._brief = {trace for trace in alone if len(trace) < MIN_SPLIT}
+        for paths, result in self._check_each(runs, config, command, progress, is_stopped):
             if waiting.isdisjoint(paths):
                 yield paths, result
             elif isinstance(result, TracekitError) or self.for_report:
@@ -333,6 +362,7 @@ class Analyst:
         )
         traces = list(runs)
         settings = [config.settings(*paths) for paths in runs.values()]
+        stage = f"checking {len(traces):,} runs"
 
         def check_here(number: int) -> RunResult:
             trace = traces[number]
@@ -342,15 +372,15 @@ class Analyst:
             return self._check(trace, own, own.options, progress)
 
         def check_in_worker(number: int) -> RunResult:
-            result = check_whole(
-                Execution(traces[number], settings[number].options), settings[number], None
-            )
+            trace = traces[number]
+            own = settings[number]
+            result = check_whole(Execution(trace, own.options), own, None, trace in self._brief)
             if any(map(ran_out_of_memory, result.checks)):
                 raise MemoryError  # The command as a whole may have enough.
             return replace(result, execution=None)
 
         def show_waiting(number: int) -> None:
-            self.progress(f"checking {len(traces):,} runs", number, len(traces))
+            self.progress(stage, number, len(traces))
 
         shared_results: dict[object, Any] = {}
         with share(
@@ -364,6 +394,7 @@ class Analyst:
                         result = workers.result(
                             number, partial(check_here, number), partial(show_waiting, number)
                         )
+                    count_tasks(stage, number + 1, len(traces))
                 except TracekitError as error:
                     yield paths, error
                 except KeyboardInterrupt:
@@ -373,6 +404,8 @@ class Analyst:
                     yield paths, replace(whole.unchecked(trace), command=command)
                 else:
                     result = weigh_unused(result, self._unused, declares_all(trace))
+                    if len(runs) > 1:
+                        self._traces[_identify(paths, result)] = trace
                     rests_on = (*result.rests_on, *config.describe(*paths))
                     yield paths, replace(result, command=command, rests_on=rests_on)
 
@@ -422,12 +455,18 @@ class Analyst:
                 return self._check(loaded, settings, options, progress)
             return _quoted(self._large.check(trace, settings, options), trace)
         if len(trace) < MIN_SPLIT or analysis_bytes(trace) <= self._room:
-            result = check_whole(Execution(trace, options), settings, progress)
+            result = check_whole(
+                Execution(trace, options), settings, progress, trace in self._brief
+            )
             if not any(map(ran_out_of_memory, result.required)) or len(trace) < MIN_SPLIT:
                 return result
             del result
             gc.collect()
         return _quoted(self._large.check_loaded(trace, settings, options), trace)
+
+
+def _identify(paths: Sequence[str], result: RunResult) -> tuple[str, ...]:
+    return (*paths, result.trace.path, result.trace.digest)
 
 
 def _quoted(result: RunResult, trace: Trace) -> RunResult:
@@ -443,9 +482,9 @@ def _quoted(result: RunResult, trace: Trace) -> RunResult:
 
 
 def check_whole(
-    execution: Execution, settings: Settings, progress: whole.Progress | None
+    execution: Execution, settings: Settings, progress: whole.Progress | None, brief: bool = False
 ) -> RunResult:
-    """Checks a run as a whole. The result keeps the execution."""
+    """Checks a run as a whole. The result keeps the execution. See `whole.analyze` for `brief`."""
     if settings.per or settings.rule:
         from tracekit.analysis.ids.check import check_with_ids
 
@@ -459,8 +498,9 @@ def check_whole(
         expect=settings.expect,
         everything=settings.all,
         progress=progress,
+        brief=brief,
     )
-    if any(check.violations or check.suspected for check in result.checks):
+    if not brief and any(check.violations or check.suspected for check in result.checks):
         from tracekit.analysis.causes import explain
 
         result = replace(result, checks=explain(result.checks, execution))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -16,10 +17,17 @@ from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base import shell
 from tracekit.base.words import clean, count
 from tracekit.cli.delivery import Delivery, Report, collect_error, warn
-from tracekit.cli.text import check_progress, interruptible, read_with_progress, stages, status
+from tracekit.cli.text import (
+    check_progress,
+    interruptible,
+    read_with_progress,
+    stages_and_tasks,
+    status,
+)
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.recognize.choice import as_options
 from tracekit.inputs.whole.runs import Inputs, unjoined_logs
+from tracekit.report.ci.log import FEW_RUNS
 from tracekit.report.ci.outcome import CheckedRun, Outcome
 from tracekit.report.terminal import is_fruitless_draft
 from tracekit.results import Verdict
@@ -31,6 +39,7 @@ if TYPE_CHECKING:
     from tracekit.execution import Execution
     from tracekit.inputs.config import Config
     from tracekit.inputs.find.paths import Files
+    from tracekit.report.ci.groups import RunGroup
 
 
 def check_files(
@@ -44,8 +53,11 @@ def check_files(
     """Checks every run in the files that the arguments name, and returns the exit code."""
     enter = click.get_current_context().with_resource
     is_stopped = enter(interruptible())
-    advance = enter(stages())
-    analyst = enter(Analyst(resources, advance, for_report=report is not None))
+    advance = enter(stages_and_tasks())
+    explains_few = report is None and not delivery.needs_all_details
+    analyst = enter(
+        Analyst(resources, advance, for_report=report is not None, explains_few=explains_few)
+    )
     enter(limited_to(resources.memory))
 
     inputs = analyst.read(sources, config, read_with_progress)
@@ -55,15 +67,16 @@ def check_files(
     _warn_about_inputs(inputs, config, unused_settings, unknown)
 
     checked: list[CheckedRun] = []
-    fruitless: list[CheckedRun] = []
     pages: list[tuple[RunResult, Execution]] = []
     page_arguments = []
     among = len(inputs.runs) + len(inputs.errors)
+    are_many = among > FEW_RUNS and len(inputs.runs) > 1
+    is_fruitless = partial(_is_fruitless, verbose=delivery.verbose, are_many=are_many)
     start_check = enter(check_progress(advance, named=len(inputs.runs) == 1))
     command = shell.command(*sys.argv[1:])
     for paths, result in analyst.check_all(inputs.runs, config, command, start_check, is_stopped):
-        advance("", 0, 0)
         if isinstance(result, TracekitError):  # The other runs still get their verdicts.
+            advance("", 0, 0)
             inputs.errors[paths[0]] = result
             warn(str(result))
             continue
@@ -78,23 +91,32 @@ def check_files(
 
         run = delivery.apply_baseline(CheckedRun(result, tuple(paths)))
         checked.append(run)
-        needs_reasons = delivery.verbose or result.asked or PROGRESS in result
-        if is_fruitless_draft(result) and not needs_reasons:
-            fruitless.append(run)
-        elif NOT_CHECKED not in result:
-            delivery.show_run(run, among)
+        if not are_many and not is_fruitless(run) and NOT_CHECKED not in result:
+            advance("", 0, 0)
+            delivery.show_run(run, min(among, FEW_RUNS))
+    advance("", 0, 0)
+
+    outcome = Outcome(checked, inputs.errors, len(inputs.skipped))
+    fruitless = list(filter(is_fruitless, checked))
+    groups: list[RunGroup] = []
+    if are_many and len(checked) > len(fruitless) and delivery.has_text:
+        from tracekit.cli.many_runs import show_runs
+
+        groups = show_runs(outcome, analyst, config, delivery, is_fruitless)
 
     unchecked = None
     if unknown or fruitless:
         from tracekit.cli.unchecked import UncheckedLogs
 
         unchecked = UncheckedLogs(sources.paths, fruitless, unknown, analyst.unread_summary)
+        if groups:
+            delivery.log("")
         unchecked.show(delivery)
     else:
         _suggest_lines(checked, sources.paths)
     if left_out := sum(NOT_CHECKED in run.result for run in checked):
         warn(f"interrupted: {count(left_out, 'run')} not checked")
-    outcome = delivery.write(Outcome(checked, inputs.errors, len(inputs.skipped)))
+    outcome = delivery.write(outcome)
 
     written_report = None
     unwritten = list(outcome.unwritten)
@@ -109,10 +131,21 @@ def check_files(
     outcome = replace(outcome, unwritten=unwritten)
 
     if len(checked) > len(fruitless):
-        delivery.show_summary(outcome, written_report)
+        delivery.show_summary(outcome, written_report, groups)
     elif unchecked:
         unchecked.close(delivery, outcome.exit_code, written_report)
     return outcome.exit_code
+
+
+def _is_fruitless(run: CheckedRun, *, verbose: bool, are_many: bool) -> bool:
+    """Whether a run gets no text of its own, but only a share in the summary of unchecked logs."""
+    result = run.result
+    needs_reasons = verbose or result.asked or PROGRESS in result
+    if needs_reasons or not is_fruitless_draft(result):
+        return False
+    from tracekit.report.ci.groups import find_test_failure
+
+    return not (are_many and find_test_failure(result))
 
 
 def _write_report(

@@ -6,6 +6,7 @@ import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -17,6 +18,7 @@ from tracekit.errors import TracekitError
 if TYPE_CHECKING:
     from tracekit.inputs.config import Config
     from tracekit.report.ci.baseline import Baseline
+    from tracekit.report.ci.groups import RunGroup
     from tracekit.report.ci.outcome import CheckedRun, Outcome
 
 OUTPUTS = ("text", "json", "jsonl", "junit", "sarif", "github", "gitlab")
@@ -47,6 +49,16 @@ class Delivery(NamedTuple):
     update_baseline: bool
     verbose: bool
     elapsed: Callable[[], float]
+
+    @property
+    def has_text(self) -> bool:
+        """Whether any text for people is printed."""
+        return self.shown not in ("json", "jsonl")
+
+    @property
+    def needs_all_details(self) -> bool:
+        """Whether every run's findings are used, even if there are many runs."""
+        return self.verbose or self.shown != "text" or bool(self.files) or self.baseline is not None
 
     def validate(
         self,
@@ -89,12 +101,18 @@ class Delivery(NamedTuple):
         """Prints the findings of one run, which is one of `among`."""
         from tracekit.report.ci.log import describe_run
 
-        self.log(describe_run(run, among, style, self.verbose, width()))
+        if self.has_text:
+            self.log(describe_run(run, among, style, self.verbose, width()))
 
-    def show_summary(self, outcome: Outcome, report: str | None) -> None:
-        from tracekit.report.ci.log import summarize
+    def show_summary(
+        self, outcome: Outcome, report: str | None, groups: Sequence[RunGroup] = ()
+    ) -> None:
+        """Prints the end of the log. The groups are given if they have been shown."""
+        from tracekit.report.ci.log import summarize, summarize_groups
 
-        self.log(summarize(outcome, style, self.verbose, width(), report, self.elapsed()))
+        if self.has_text:
+            describe = partial(summarize_groups, groups) if groups else summarize
+            self.log(describe(outcome, style, self.verbose, width(), report, self.elapsed()))
 
     def write(self, outcome: Outcome) -> Outcome:
         """Writes the baseline and all formats but text.
@@ -119,7 +137,7 @@ class Delivery(NamedTuple):
 
     def log(self, text: str) -> None:
         """Prints text for people. It goes to standard error if a CI host reads standard output."""
-        if self.shown not in ("json", "jsonl"):
+        if self.has_text:
             emit(text, err=self.shown not in LOGS)
 
 

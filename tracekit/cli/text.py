@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
 COLOURS = {
     "violated": "red",
+    "failed": "red",
     "unknown": "yellow",
     "holds": "green",
     "stuck": "yellow",
@@ -40,6 +41,7 @@ PROGRESS_DELAY_S = 1.0
 """Seconds before progress is shown."""
 STAGES_DELAY_S = 0.2
 """The same for the stages of an analysis."""
+REDRAW_S = 0.1
 PROGRESS_LINE_S = 20.0
 """Seconds between two lines of progress in a log."""
 
@@ -119,9 +121,24 @@ def stages(delay_s: float = STAGES_DELAY_S) -> Iterator[Callable[[str, int, int]
     A terminal gets a bar, after a delay. A log gets a line now and then. A total of 0 means that it
     is unknown.
     """
+    with _displaying(delay_s) as display:
+        yield display.advance
+
+
+@contextmanager
+def stages_and_tasks() -> Iterator[Callable[[str, int, int], None]]:
+    """Does what `stages` does, and also shows how many files are read or runs are checked."""
+    from tracekit.inputs.whole.workers import watching_tasks
+
+    with _displaying(STAGES_DELAY_S) as display, watching_tasks(display.count):
+        yield display.advance
+
+
+@contextmanager
+def _displaying(delay_s: float) -> Iterator[_Bar | _Lines]:
     display = _Bar(delay_s) if sys.stderr.isatty() else _Lines()
     try:
-        yield display.advance
+        yield display
     finally:
         display.advance("", 0, 0)
 
@@ -143,18 +160,34 @@ class _Bar:
         self.bar: Any = None
         self.timer: threading.Timer | None = None
         self.lock = threading.Lock()
+        self.next_draw = time.monotonic() + PROGRESS_DELAY_S
 
     def advance(self, what: str, done: int, total: int) -> None:
         if not what:
             self._clear()
             return
         with self.lock:
-            is_new_stage = done < self.stage[1] or bool(total) != bool(self.stage[2])
-            self.stage = (what, done, total)
+            is_new_stage = self._enter(what, done, total)
             if self.bar is not None:
-                self._draw(restart=is_new_stage)  # The time left is estimated for each stage.
+                self._draw(restart=is_new_stage)
             elif self.timer is None:
                 self._start_timer()
+
+    def count(self, what: str, done: int, total: int) -> None:
+        """Advances without a thread, which would keep the command from forking workers."""
+        if self.timer is not None or done == total:
+            self._clear()
+        is_new_stage = self._enter(what, done, total)
+        if self.bar is not None:
+            self._draw(restart=is_new_stage)
+        elif done < total and time.monotonic() >= self.next_draw:
+            self._draw(restart=True)
+
+    def _enter(self, what: str, done: int, total: int) -> bool:
+        """Returns whether this begins a new stage, for which the time left is estimated anew."""
+        is_new_stage = done < self.stage[1] or bool(total) != bool(self.stage[2])
+        self.stage = (what, done, total)
+        return is_new_stage
 
     def _start_timer(self) -> None:
         timer = threading.Timer(self.delay_s, self._appear)
@@ -178,6 +211,9 @@ class _Bar:
             self.bar.update(
                 self.bar.task_ids[0], description=description, completed=done, total=total or None
             )
+            if self.timer is None and time.monotonic() >= self.next_draw:
+                self.bar.refresh()
+                self.next_draw = time.monotonic() + REDRAW_S
             return
         if self.bar is not None:
             self.bar.stop()
@@ -186,6 +222,7 @@ class _Bar:
             *Progress.get_default_columns(),
             console=Console(stderr=True),
             transient=True,
+            auto_refresh=self.timer is not None,
         )
         self.bar.add_task(description, total=total or None, completed=done)
         self.bar.start()
@@ -223,6 +260,8 @@ class _Lines:
             self.printed = now
             left = (now - self.started) * (total - done) / (done - self.first_done)
             emit(clean(f"{what}: {done / total:.0%}, about {left:,.0f} s left"), err=True)
+
+    count = advance
 
 
 @contextmanager

@@ -56,11 +56,13 @@ def describe_accounts(
     verbose: bool = False,
     most: int = SHOWN_INPUTS,
     advice: Sequence[str] = (),
+    lists_templates: bool = True,
 ) -> list[str]:
     """The lines of the READ block. Unless `verbose`, only the shapes that may matter are listed.
 
     most: more inputs than this are added up if they were read in the same way.
     advice: the steps that the output has already suggested.
+    lists_templates: whether to list the user's own. Guessed ones are always listed.
     """
     lines = []
     dismissals = []
@@ -87,7 +89,7 @@ def describe_accounts(
         lines += ["if these lines do not matter, add this to the mapping:", *unsaid]
     return [
         *lines,
-        *_describe_templates(accounts),
+        *_describe_templates([one for one in accounts if lists_templates or not one.is_described]),
         *_describe_unmatched(accounts, verbose),
         *_notes(accounts),
     ]
@@ -187,9 +189,11 @@ def _notes(accounts: Sequence[Account]) -> Iterator[str]:
         )
 
 
-def assumptions_block(result: RunResult, verbose: bool, width: int) -> str:
+def assumptions_block(
+    result: RunResult, verbose: bool, width: int, lists_templates: bool = True
+) -> str:
     """The assumptions behind the verdicts, and the command that the trace says produced it."""
-    blocks = [_read_block(result, verbose, width)]
+    blocks = [_read_block(result, verbose, width, lists_templates)]
     if result.cuts:
         blocks.append(labelled_block("PARTS", describe_cuts(result), width))
     unsearched = [one for one in result.not_checked if one.startswith(f"{PROGRESS} (")]
@@ -217,7 +221,7 @@ def assumptions_block(result: RunResult, verbose: bool, width: int) -> str:
     return "\n".join(filter(None, blocks))
 
 
-def _read_block(result: RunResult, verbose: bool, width: int) -> str:
+def _read_block(result: RunResult, verbose: bool, width: int, lists_templates: bool) -> str:
     accounts = result.trace.accounts
     advice = [
         step
@@ -225,7 +229,9 @@ def _read_block(result: RunResult, verbose: bool, width: int) -> str:
         if check.verdict is Verdict.UNKNOWN
         for step in check.tried
     ]
-    lines = describe_accounts(accounts, verbose, 1 if result else SHOWN_INPUTS, advice)
+    lines = describe_accounts(
+        accounts, verbose, 1 if result else SHOWN_INPUTS, advice, lists_templates
+    )
     dismissals = {shape.dismiss for account in accounts for shape in account.shapes}
     templates = {clean(line) for line in lines if re.match(r"[\d,]+ × ", line)}
     return labelled_block("READ", lines, width, dismissals | templates)

@@ -51,7 +51,12 @@ NO_VERDICT = "The format is unknown, and a guessed reading gave no verdict; -v s
 
 
 def render(
-    result: RunResult, style: Style = plain, verbose: bool = False, width: int = WIDTH
+    result: RunResult,
+    style: Style = plain,
+    verbose: bool = False,
+    width: int = WIDTH,
+    *,
+    lists_templates: bool = True,
 ) -> str:
     """Renders a result as text, without the command's closing line.
 
@@ -60,12 +65,14 @@ def render(
     style: colors a string according to its role: a verdict, ``dim`` or ``name``.
     verbose: show every check with its method and time, and every listed violation.
     width: the terminal's width in characters.
+    lists_templates: list the user's templates under READ, even without `verbose`.
     """
     if not verbose:
         result = narrow_to_decided(result)
-    text = _text(result, style, width, verbose, brief=False)
+    assumptions = assumptions_block(result, verbose, width, lists_templates or verbose)
+    text = _text(result, assumptions, style, width, verbose, brief=False)
     if not verbose and result.verdict is Verdict.VIOLATED and text.count("\n") >= MAX_LINES:
-        text = _text(result, style, width, verbose, brief=True)
+        text = _text(result, assumptions, style, width, verbose, brief=True)
     return _with_logs(text, result, width, verbose)
 
 
@@ -199,14 +206,15 @@ def render_violation(violation: Violation, style: Style, width: int) -> str:
     )
 
 
-def _text(result: RunResult, style: Style, width: int, verbose: bool, brief: bool) -> str:
+def _text(
+    result: RunResult, assumptions: str, style: Style, width: int, verbose: bool, brief: bool
+) -> str:
     blocks = [
         _head(result, style, width, verbose),
         *_finding_blocks(result, style, width, verbose, brief),
         _ids_block(result, width, verbose),
     ]
     requests = [] if result.ids and not verbose else _waterfalls(result, width, style)
-    assumptions = assumptions_block(result, verbose, width)
 
     if verbose:
         every_check = "\n".join(_line(check, style, width) for check in result.checks)

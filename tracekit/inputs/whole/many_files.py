@@ -30,7 +30,7 @@ from tracekit.inputs.recognize.drafting import (
 from tracekit.inputs.recognize.near_traces import Outcome, is_better, needs_draft, readers_of
 from tracekit.inputs.whole.one_file import Reader, read_span_files
 from tracekit.inputs.whole.one_log import MISFITS
-from tracekit.inputs.whole.workers import share
+from tracekit.inputs.whole.workers import count_tasks, share
 from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.guesses import Alternative, Guess, in_every_reading
 from tracekit.trace.memory import sharing_results
@@ -116,11 +116,16 @@ class Logs:
                 raise MemoryError  # The command as a whole may have enough.
             return outcome
 
-        in_parallel = self.in_parallel and all(map(_is_small, files))
-        with share(try_in_worker, len(files), in_parallel=in_parallel) as workers:
-            return [
-                workers.result(number, partial(try_file, number)) for number in range(len(files))
-            ]
+        are_small = all(map(_is_small, files))
+        outcomes = []
+        with share(
+            try_in_worker, len(files), in_parallel=self.in_parallel and are_small
+        ) as workers:
+            for number in range(len(files)):
+                outcomes.append(workers.result(number, partial(try_file, number)))
+                if are_small:  # A large file has a bar of its own.
+                    count_tasks(f"reading {len(files):,} files", number + 1, len(files))
+        return outcomes
 
     # Files that nothing recognizes
 

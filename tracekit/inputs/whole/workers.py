@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import copyreg
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import partial
 from typing import TypeVar
 
@@ -12,6 +14,8 @@ from tracekit.trace.guesses import Guess
 from tracekit.trace.memory import MINIMUM, allowed, set_limit
 
 R = TypeVar("R")
+Watcher = Callable[[str, int, int], None]
+_WATCHER: ContextVar[Watcher | None] = ContextVar("task watcher", default=None)
 
 
 def share(task: Callable[[int], R], total: int, *, in_parallel: bool) -> Workers[R]:
@@ -30,3 +34,23 @@ def share(task: Callable[[int], R], total: int, *, in_parallel: bool) -> Workers
     return Workers(
         task, total, workers, partial(set_limit, memory // (max(workers, 0) + 1)), reducers
     )
+
+
+@contextmanager
+def watching_tasks(watch: Watcher) -> Iterator[None]:
+    """Within the block, passes on each call of `count_tasks`.
+
+    The function must leave no thread running, or no workers can be forked.
+    """
+    token = _WATCHER.set(watch)
+    try:
+        yield
+    finally:
+        _WATCHER.reset(token)
+
+
+def count_tasks(what: str, done: int, total: int) -> None:
+    """Says how many of several files or runs are done, if anyone is watching."""
+    watch = _WATCHER.get()
+    if watch and total > 1:
+        watch(what, done, total)

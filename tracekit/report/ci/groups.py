@@ -13,10 +13,10 @@ A violation often stalls a run, and a stall fails its test, so the first is near
 
 from __future__ import annotations
 
-import os
 import re
 from collections import Counter, defaultdict
 from collections.abc import Sequence
+from itertools import takewhile
 from pathlib import Path
 from typing import NamedTuple
 
@@ -36,8 +36,9 @@ STALLS = {
     "apply": "a committed entry is never applied",
     "availability": "the availability target was missed",
     "ballot": "a ballot is never decided",
-    "call": "a call never returns",
-    "client": "a client's calls no longer succeed",
+    "call": "calls no longer succeed",
+    "catch-up": "a follower never catches up",
+    "client": "a call gets no response",
     "commit": "an entry is never committed",
     "decision": "a transaction is never decided",
     "election": "no leader is elected",
@@ -49,15 +50,8 @@ STALLS = {
 }
 REMARKS = {"errors": "the log ends with errors", "leader-churn": "leaders do not last"}
 """The titles for each `Stall.kind`."""
-ORDER = (
-    Status.VIOLATED,
-    Status.STUCK,
-    Status.FAILED,
-    Status.MAYBE_STUCK,
-    Status.UNKNOWN,
-    Status.ACCEPTED,
-    Status.HOLDS,
-)
+FAILURES = (Status.VIOLATED, Status.STUCK, Status.FAILED)
+ORDER = (*FAILURES, Status.MAYBE_STUCK, Status.UNKNOWN, Status.ACCEPTED, Status.HOLDS)
 KEY_WORDS = 8
 """This many words tell one message from another. Later ones are often the values of a run."""
 MAX_TITLE = 160
@@ -81,12 +75,14 @@ class RunGroup:
     status: their verdict. If that is HOLDS, a stall or a failed test takes its place.
     title: the reason. It is empty for the healthy runs. Others that hold have a remark.
     runs: their positions among all runs, shortest first.
+    went_wrong: whether they are violated, are stuck or have failed their test.
     """
 
     status: Status
     title: str
     runs: tuple[int, ...]
     observation: Observation | None = None
+    went_wrong: bool = False
 
     @property
     def is_healthy(self) -> bool:
@@ -117,10 +113,12 @@ def group_runs(runs: Sequence[CheckedRun]) -> list[RunGroup]:
     for positions in sorted(members.values(), key=rank):
         status, title, _ = reasons[positions[0]]
         verdict = runs[positions[0]].status
+        went_wrong = status in FAILURES
         if verdict not in (Status.HOLDS, status):
             title = f"{status}: {title}"
             status = verdict
-        groups.append(RunGroup(status, shorten(clean(title), MAX_TITLE), tuple(positions)))
+        title = shorten(clean(title), MAX_TITLE)
+        groups.append(RunGroup(status, title, tuple(positions), went_wrong=went_wrong))
     return groups
 
 
@@ -128,7 +126,7 @@ def _measure(result: RunResult) -> int:
     """How much there is to read: the lines of a run's own logs, or else its events."""
     accounts = result.trace.accounts
     lines = (
-        one.run_bounds[-1] - one.run_bounds[0] if one.run_bounds else one.total for one in accounts
+        one.run_bounds[1] - one.run_bounds[0] if one.run_bounds else one.total for one in accounts
     )
     return sum(lines) or result.trace.events
 
@@ -224,12 +222,12 @@ def name_runs(runs: Sequence[CheckedRun]) -> list[str]:
 
     The folder that has all of them is left out.
     """
-    files = [[Path(file).parts for file in sorted(run.files)] or [("run",)] for run in runs]
-    common = len(os.path.commonprefix([file[:-1] for own in files for file in own]))
+    files = [sorted(Path(file).absolute() for file in run.files or ["run"]) for run in runs]
+    top = _find_shared([file.parent for own in files for file in own])
     names = []
     for own in files:
-        shared = os.path.commonprefix(own)[common:]  # The only file, or the run's folder.
-        names.append(str(Path(*shared or own[0][common:])))
+        shared = _find_shared(own)[len(top) :]  # The only file, or the run's own folder.
+        names.append(str(Path(*shared or own[0].parts[len(top) :])))
 
     uses = Counter(names)
     seen: Counter[str] = Counter()
@@ -242,3 +240,9 @@ def name_runs(runs: Sequence[CheckedRun]) -> list[str]:
             words += [f"#{seen[name]}", test.name if test else ""]
         distinct.append(clean(" ".join(words).strip() or name))
     return distinct
+
+
+def _find_shared(paths: Sequence[Path]) -> list[str]:
+    """Returns the parts that all paths begin with."""
+    levels = zip(*(path.parts for path in paths), strict=False)
+    return [level[0] for level in takewhile(lambda level: len(set(level)) == 1, levels)]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from tracekit.analysis.blame import causes_first
 from tracekit.analysis.whole import NOT_CHECKED
@@ -27,8 +28,11 @@ from tracekit.results import CheckResult
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.runner_tests import PASSED, name_with_verdict
 
+if TYPE_CHECKING:
+    from tracekit.report.ci.groups import RunGroup
+
 FEW_RUNS = 3
-"""With more runs than this, a run that holds gets a single line."""
+"""More runs than this are shown in groups."""
 SUMMARY_CASES = 30
 
 
@@ -58,7 +62,9 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     if is_fruitless_draft(run.result) and not verbose:
         blocks.append(render_fruitless_draft(run.result, style, width))
     elif not known:
-        blocks.append(render(run.result if verbose else run.remaining, style, verbose, width))
+        shown = run.result if verbose else run.remaining
+        # Many runs share one list of templates, at the end.
+        blocks.append(render(shown, style, verbose, width, lists_templates=among <= FEW_RUNS))
     notes = [
         ("accepted", f"{name} is violated: {why or 'listed in the baseline'}")
         for name, why in run.accepted.items()
@@ -72,15 +78,14 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     blocks += (
         ["\n".join(_labelled(label, clean(note), style) for label, note in notes)] if notes else []
     )
-    ending = "\n" if among > (1 if run.result.trace.test else FEW_RUNS) else ""
+    ending = "\n" if run.result.trace.test and 1 < among <= FEW_RUNS else ""
     return "\n\n".join(blocks) + ending
 
 
 def _takes_one_line(run: CheckedRun, among: int) -> bool:
-    if run.status is not Status.HOLDS:
-        return False
     test = run.result.trace.test
-    return among > 1 and test.verdict == PASSED if test else among > FEW_RUNS
+    has_passed = test is not None and test.verdict == PASSED
+    return has_passed and run.status is Status.HOLDS and 1 < among <= FEW_RUNS
 
 
 def _as_shown(run: CheckedRun, verbose: bool) -> CheckedRun:
@@ -88,7 +93,7 @@ def _as_shown(run: CheckedRun, verbose: bool) -> CheckedRun:
 
 
 def _describe_reading(runs: Sequence[CheckedRun]) -> list[str]:
-    """Runs that hold get one line each, but a pass is only as good as the templates behind it."""
+    """Runs that hold are not explained, but a pass is only as good as the templates behind it."""
     accounts = {
         (frozenset(run.files), one): one
         for run in runs
@@ -135,7 +140,7 @@ def summarize(
     among = outcome.statuses.total()
     brief = [run for run in outcome.runs if _takes_one_line(run, among)]
     if not verbose:
-        if among > FEW_RUNS or len(brief) == len(outcome.runs):
+        if len(brief) == len(outcome.runs):
             lines += _describe_reading(outcome.runs)
         lines += _describe_notes(brief, style, width)
     failed = outcome.failed_tests[:SUMMARY_CASES] if several else []
@@ -144,14 +149,45 @@ def summarize(
 
     if len(cases) > SUMMARY_CASES:
         lines.append(f"and {count(len(cases) - SUMMARY_CASES, 'more finding')}")
-    lines += ["", ""] if cases or failed else [""]
-    for part in [
-        f"{seconds:.1f} s, exit {outcome.exit_code}",
-        *_next_steps(outcome, verbose, report),
-    ]:
-        beside = f"{lines[-1]}    {part}" if lines[-1] else part
-        lines[-1:] = [beside] if len(beside) <= width else [lines[-1], part]
+    lines += [""] if cases or failed else []
+    lines += _close(outcome.exit_code, seconds, _next_steps(outcome.runs, verbose, report), width)
     return "\n".join([*lines, outcome.tally] if several or outcome.skipped else lines)
+
+
+def summarize_groups(
+    groups: Sequence[RunGroup],
+    outcome: Outcome,
+    style: Style,
+    verbose: bool,
+    width: int,
+    report: str | None,
+    seconds: float,
+) -> str:
+    """The end of the log for many runs. By then, their table may have scrolled out of sight."""
+    from tracekit.report.ci.many_runs import recall_groups, tally_groups
+
+    runs = outcome.runs
+    lines = []
+    if not verbose:
+        healthy = [runs[at] for group in groups if group.is_healthy for at in sorted(group.runs)]
+        lines += _describe_reading(runs)
+        lines += _describe_notes(healthy, style, width)
+    lines += recall_groups(groups, runs, style, width)
+    gone = [case for run in runs if run.gone for case in run.cases() if case.status is Status.GONE]
+    lines += _describe_findings(gone, style, width)
+
+    shortest = [_as_shown(runs[group.runs[0]], verbose) for group in groups]
+    closing = _close(outcome.exit_code, seconds, _next_steps(shortest, verbose, report), width)
+    heading = ["", "== Summary", ""] if lines else []
+    return "\n".join([*heading, *lines, "", *closing, tally_groups(groups, outcome)])
+
+
+def _close(exit_code: int, seconds: float, steps: Sequence[str], width: int) -> list[str]:
+    lines = [f"{seconds:.1f} s, exit {exit_code}"]
+    for step in steps:
+        beside = f"{lines[-1]}    {step}"
+        lines[-1:] = [beside] if len(beside) <= width else [lines[-1], step]
+    return lines
 
 
 def _shown_checks(run: CheckedRun, verbose: bool) -> Sequence[CheckResult]:
@@ -198,23 +234,20 @@ def _describe_findings(cases: Sequence[Case], style: Style, width: int) -> list[
     return lines
 
 
-def _next_steps(outcome: Outcome, verbose: bool, report: str | None) -> list[str]:
+def _next_steps(runs: Sequence[CheckedRun], verbose: bool, report: str | None) -> list[str]:
     parts = []
     required = causes_first(
-        check
-        for run in outcome.runs
-        for check in _shown_checks(run, verbose)
-        if check.check != NOT_CHECKED
+        check for run in runs for check in _shown_checks(run, verbose) if check.check != NOT_CHECKED
     )
     wrong = next(
         (c for verdict in ("violated", "unknown") for c in required if c.verdict == verdict), None
     )
     # The templates that are suggested for the other runs name their own guide.
-    readable = [run for run in outcome.runs if not is_fruitless_draft(run.result)]
+    readable = [run for run in runs if not is_fruitless_draft(run.result)]
     is_about_ids = (
         wrong.check.startswith("rule.")
         if wrong is not None
-        else any(run.result.ids for run in outcome.runs)
+        else any(run.result.ids for run in runs)
     )
     if is_about_ids:
         parts.append("explain: tracekit explain ids")
@@ -222,7 +255,7 @@ def _next_steps(outcome: Outcome, verbose: bool, report: str | None) -> list[str
         parts.append(f"explain: {shell.command('explain', wrong.check)}")
     elif any(run.status is Status.UNKNOWN and NOT_CHECKED not in run.result for run in readable):
         parts.append("fields that checks need: tracekit explain mapping")
-    elif any(run.warning for run in outcome.runs):
+    elif any(run.warning for run in runs):
         parts.append(f"explain: {shell.command('explain', PROGRESS)}")
     parts.append(f"HTML report: {report or '--report run.html'}")
     return parts if verbose else [*parts, "details: -v"]

@@ -1,0 +1,53 @@
+"""What `tracekit analyze` shows of many runs: their groups, and one run of each."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+
+from tracekit.analysis.analyst import Analyst
+from tracekit.analysis.whole import NOT_CHECKED
+from tracekit.cli.delivery import Delivery
+from tracekit.cli.text import style, width
+from tracekit.inputs.config import Config
+from tracekit.report.ci.groups import RunGroup, group_runs
+from tracekit.report.ci.log import FEW_RUNS
+from tracekit.report.ci.many_runs import choose_explained, describe_groups
+from tracekit.report.ci.observations import observe
+from tracekit.report.ci.outcome import CheckedRun, Outcome
+
+
+def show_runs(
+    outcome: Outcome,
+    analyst: Analyst,
+    config: Config,
+    delivery: Delivery,
+    is_shown_later: Callable[[CheckedRun], bool],
+) -> list[RunGroup]:
+    """Prints the table of groups and the runs that explain them. Returns the groups."""
+    runs = outcome.runs
+    among = len(runs) + len(outcome.errors)
+    groups = []
+    explained: Sequence[int] = range(len(runs))
+    if among > FEW_RUNS:  # Many files may have turned out to be one run.
+        groups = _find_groups(runs, analyst)
+        delivery.log(describe_groups(groups, outcome, style, delivery.verbose, width()))
+        explained = choose_explained(groups, delivery.verbose)
+
+    for run in (runs[at] for at in explained):
+        if not is_shown_later(run) and NOT_CHECKED not in run.result:
+            result = analyst.complete(config, run.files, run.result)
+            analyst.progress("", 0, 0)
+            delivery.show_run(replace(run, result=result), among)
+    return groups
+
+
+def _find_groups(runs: Sequence[CheckedRun], analyst: Analyst) -> list[RunGroup]:
+    """Returns the groups with their observations, or without them after Ctrl-C."""
+    groups = group_runs(runs)
+    with suppress(KeyboardInterrupt, MemoryError):
+        analyst.progress("comparing the logs", 0, 0)
+        groups = observe(groups, [analyst.find_trace(run.files, run.result) for run in runs])
+    analyst.progress("", 0, 0)
+    return groups

@@ -1,0 +1,139 @@
+"""The text for many runs: their groups first, and then the shortest run of each."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+
+from tracekit.base.words import clean, count, shorten, wrapped
+from tracekit.report.ci.groups import RunGroup, name_runs
+from tracekit.report.ci.outcome import CheckedRun, Outcome, Status
+from tracekit.report.finding import LABEL, Style
+from tracekit.report.headline import caveats
+
+MAX_NAMED = 8
+"""Without ``-v``, a group names this many of its runs."""
+MIN_TITLE = 20
+NUMBER = re.compile(r"(#?\b\d+|(?<=_)\d+)")
+
+
+def describe_groups(
+    groups: Sequence[RunGroup], outcome: Outcome, style: Style, verbose: bool, width: int
+) -> str:
+    """Returns a table with a row for each group, and one for the unreadable files."""
+    names = name_runs(outcome.runs)
+    total = len(outcome.runs) + len(outcome.errors)
+    most = total if verbose else MAX_NAMED
+    digits = len(f"{total:,}")
+    indent = LABEL + digits + 2
+
+    def lay_out(status: Status, number: int, texts: Sequence[str]) -> list[str]:
+        first, *rest = [line for text in texts for line in wrapped(text, width - indent)] or [""]
+        head = _start_row(status, number, digits, style) + first
+        return [head.rstrip(), *(" " * indent + line for line in rest)]
+
+    lines = [_introduce(groups, total), ""]
+    if outcome.errors:
+        files = _list_names(list(map(clean, outcome.errors)), most)
+        lines += lay_out(Status.UNREADABLE, len(outcome.errors), [files])
+    for group in groups:
+        if group.is_healthy:
+            texts = _list_caveats({names[at]: outcome.runs[at] for at in group.runs})
+        else:
+            texts = [group.title, _name_members(group, names, most)]
+        if seen := group.observation:
+            texts += [seen.introduction, f"| {seen.text}   ({seen.source})"]
+        lines += lay_out(group.status, len(group.runs), texts)
+    return "\n".join(lines)
+
+
+def recall_groups(
+    groups: Sequence[RunGroup], runs: Sequence[CheckedRun], style: Style, width: int
+) -> list[str]:
+    """Returns one line for each group but the healthy one, with its shortest run on the right."""
+    names = name_runs(runs)
+    digits = len(f"{len(runs):,}")
+    lines = []
+    for group in (group for group in groups if not group.is_healthy):
+        name = f"   {names[group.runs[0]]}"
+        room = max(width - LABEL - digits - 2 - len(name), MIN_TITLE)
+        title = shorten(group.title, room).ljust(room)
+        lines.append(_start_row(group.status, len(group.runs), digits, style) + title + name)
+    return lines
+
+
+def _start_row(status: Status, number: int, digits: int, style: Style) -> str:
+    label = style(status.upper(), status) + " " * (LABEL - len(status))
+    return f"{label}{number:>{digits},}  "
+
+
+def _introduce(groups: Sequence[RunGroup], total: int) -> str:
+    sizes = [len(group.runs) for group in groups if group.went_wrong]
+    if not sizes:
+        return count(total, "run")
+    reasons = f" for {count(len(sizes), 'reason')}" if sum(sizes) > 1 else ""
+    return f"{count(total, 'run')}, of which {sum(sizes):,} went wrong{reasons}"
+
+
+def _name_members(group: RunGroup, names: Sequence[str], most: int) -> str:
+    """``shortest: run-031.log; also 077, 140``."""
+    shortest = names[group.runs[0]]
+    others = [_abbreviate(names[at], shortest) for at in sorted(group.runs[1:])]
+    return f"shortest: {shortest}; also {_list_names(others, most - 1)}" if others else shortest
+
+
+def _abbreviate(name: str, model: str) -> str:
+    """Returns only a number, if the names differ in nothing else and have no other number."""
+    parts = NUMBER.split(name)
+    model_parts = NUMBER.split(model)
+    return parts[1] if len(parts) == 3 and parts[::2] == model_parts[::2] else name
+
+
+def _list_names(names: Sequence[str], most: int) -> str:
+    if len(names) <= most + 1:
+        return ", ".join(names)
+    return f"{', '.join(names[:most])} and {len(names) - most:,} more"
+
+
+def _list_caveats(runs: dict[str, CheckedRun]) -> list[str]:
+    """What limits the passes of some runs, by name. Where they differ, the weakest is the example."""
+    alike: dict[str, dict[str, str]] = defaultdict(dict)
+    for name in sorted(runs, key=lambda name: _measure_evidence(runs[name])):
+        for phrase in filter(None, caveats(runs[name].result).split("; ")):
+            alike[re.sub(r"\d[\d,]*|s\b", "", phrase)][name] = phrase
+
+    common = []
+    partial = []
+    for phrases in alike.values():
+        weakest, phrase = next(iter(phrases.items()))
+        if list(phrases.values()) == [phrase] * len(runs):
+            common.append(phrase)
+        else:
+            more = f" (and {count(len(phrases) - 1, 'run')} like it)" if len(phrases) > 1 else ""
+            partial.append(f"{weakest}: {phrase}{more}")
+    return list(filter(None, ["; ".join(common), *partial]))
+
+
+def _measure_evidence(run: CheckedRun) -> tuple[int, int]:
+    operations = run.result.operation_count
+    rules = sum(family.held for family in run.result.rule_counts)
+    return rules, operations.succeeded if operations else 0
+
+
+def choose_explained(groups: Sequence[RunGroup], verbose: bool) -> list[int]:
+    """Returns the positions of the runs that are explained below the table."""
+    if verbose:
+        return [at for group in groups for at in group.runs]
+    return [group.runs[0] for group in groups if not group.is_healthy]
+
+
+def tally_groups(groups: Sequence[RunGroup], outcome: Outcome) -> str:
+    """``200 runs: 4 violated, 3 stuck, 193 hold``, with the numbers of the table."""
+    numbers = Counter({Status.UNREADABLE: len(outcome.errors)})
+    for group in groups:
+        numbers[group.status] += len(group.runs)
+    words = {Status.HOLDS: "hold"} if numbers[Status.HOLDS] > 1 else {}
+    each = (f"{n:,} {words.get(status, status)}" for status, n in numbers.items() if n)
+    skipped = f"; {count(outcome.skipped, 'file')} skipped" if outcome.skipped else ""
+    return f"{count(numbers.total(), 'run')}: {', '.join(each)}{skipped}"
