@@ -5,6 +5,8 @@ from __future__ import annotations
 import itertools
 import random
 import re
+import sys
+import threading
 from types import SimpleNamespace
 
 import pytest
@@ -14,6 +16,7 @@ from tests.checks.consistency.histories import trace_of
 from tests.oracle.linearizability import Op
 from tracekit.cli import text
 from tracekit.cli.main import tracekit_command
+from tracekit.inputs.whole.workers import count_tasks
 from tracekit.trace.parquet import write_parquet
 
 
@@ -40,3 +43,15 @@ def test_an_earlier_stage_does_not_count_toward_the_estimate(monkeypatch, capsys
         advance("checking", 1, 10)
         advance("checking", 4, 10)
     assert capsys.readouterr().err == "checking: 40%, about 60 s left\n"
+
+
+def test_counting_tasks_draws_a_bar_without_a_thread(monkeypatch, capsys):
+    monkeypatch.setattr(sys.stderr, "isatty", lambda: True)
+    monkeypatch.setenv("TERM", "xterm")
+    monkeypatch.setattr(text, "PROGRESS_DELAY_S", 0)
+    threads = set(threading.enumerate())
+    with text.stages_and_tasks():
+        count_tasks("checking 2,000 runs", 1, 2000)
+        count_tasks("checking 2,000 runs", 1000, 2000)
+        assert set(threading.enumerate()) <= threads, "workers could not be forked"
+    assert re.search("checking 2,000 runs.*50%", capsys.readouterr().err)

@@ -54,9 +54,9 @@ def test_the_summary_of_many_runs_names_the_stuck_one() -> None:
         write_stuck_log(Path(f"{name}.log"), retries=0)
     done = analyze("a.log b.log c.log run.log")
     assert done.code == 0
-    assert "run.log   the run is stuck" in done.out
-    assert f"STUCK         run.log:{STOP_LINE}   progress" in done.out
-    assert "4 runs: 4 hold; 1 stuck" in done.out
+    assert "STUCK         1  an entry is never committed\n                 run.log\n" in done.out
+    assert f"run.log:{STOP_LINE}" in done.out
+    assert "4 runs: 1 stuck, 3 hold" in done.out
 
 
 @pytest.mark.parametrize(

@@ -222,8 +222,9 @@ class Logs:
         if self.join is not False:
             return self._draft_together(files, known, is_asked)
         outcomes: dict[Paths, Outcome] = {}
-        for paths, file in files.items():
+        for done, (paths, file) in enumerate(files.items(), 1):
             outcomes |= self._draft_together({paths: file}, {}, is_asked)
+            count_tasks(f"guessing the format of {len(files):,} files", done, len(files))
         return outcomes
 
     def _draft_together(

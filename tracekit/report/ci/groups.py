@@ -230,14 +230,13 @@ def name_runs(runs: Sequence[CheckedRun]) -> list[str]:
         names.append(str(Path(*shared or own[0].parts[len(top) :])))
 
     uses = Counter(names)
-    seen: Counter[str] = Counter()
     distinct = []
     for run, name in zip(runs, names, strict=True):
-        seen[name] += 1
         words = [name] if len(uses) > 1 else []
         if uses[name] > 1:
-            test = run.result.trace.test
-            words += [f"#{seen[name]}", test.name if test else ""]
+            trace = run.result.trace
+            words += re.findall(r"#\d+$", trace.path) or [Path(trace.path).name]
+            words += [trace.test.name] if trace.test else []
         distinct.append(clean(" ".join(words).strip() or name))
     return distinct
 

@@ -39,6 +39,10 @@ MAX_SHAPES = 20
 MAX_COMPARED = 200
 MANY_ROWS = 20_000
 MAX_PREFIX = 200
+_LETTERS = r"a-z\x{c0}-\x{1fff}\x{3040}-\x{d7ff}"
+"""Roughly all letters but A to Z. Unicode's own class takes milliseconds to compile, at each use."""
+LETTER = f"[{_LETTERS}]"
+NO_LETTER = f"[^{_LETTERS}]"
 LEADING_VALUES = 2
 """A template may begin with placeholders, such as the process, that take this many words."""
 ERROR_STATUS = r'(HTTP/[\d.]+"|[Ss]tatus\W?\W?|[Cc]ode\W?\W?) ?[45]\d\d\b'
@@ -123,8 +127,8 @@ def _find_starts(lines: Sequence[Line], example: str) -> list[str]:
     example: the text before some match. A shape may have about as many words before it begins.
     """
     prefix_words = len(re.findall(r"[^\W\d_]+", example[:MAX_PREFIX]))
-    prefix = rf"^\PL*(?:\pL+\PL+){{0,{prefix_words + LEADING_VALUES}}}"
-    return [prefix + ".*".join(words) + r"(?:\PL|$)" for words in _first_words(lines)]
+    prefix = f"^{NO_LETTER}*(?:{LETTER}+{NO_LETTER}+){{0,{prefix_words + LEADING_VALUES}}}"
+    return [f"{prefix}{'.*'.join(words)}(?:{NO_LETTER}|$)" for words in _first_words(lines)]
 
 
 class Accountant:
