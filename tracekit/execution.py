@@ -253,7 +253,7 @@ class Execution:
             self.trace, self.program_order, lambda: self.happens_before, self.options.skew_ns
         )
 
-    @property
+    @cached_property
     def topics(self) -> frozenset[str]:
         """What the run is about, for choosing checks. O(n).
 

@@ -70,7 +70,12 @@ def check_names() -> list[str]:
 
     Built-in checks are not imported for this: their pages list them.
     """
-    return sorted([*page_names(), *_plugged_checks()])
+    return sorted([*_sort_once(page_names()), *_plugged_checks()])
+
+
+@cache
+def _sort_once(names: frozenset[str]) -> tuple[str, ...]:
+    return tuple(sorted(names))
 
 
 def find_check(name: str) -> Check | None:
@@ -147,7 +152,8 @@ def select_checks(pattern: str, monitors: Iterable[str] = ()) -> list[str]:
     if pattern == PROGRESS:
         return [PROGRESS]
     names = [*check_names(), *(name for name in monitors if name != PROGRESS)]
-    matches = [n for n in names if names_check(pattern, n)]
+    literal_start = re.split(r"[*?[]", pattern)[0]
+    matches = [n for n in names if n.startswith(literal_start) and names_check(pattern, n)]
     if not matches:
         near = nearest(pattern, [*names, PROGRESS])
         raise TracekitError(

@@ -28,6 +28,8 @@ MANY = 2048
 def unique(values: ArrayLike) -> NDArray[Any]:
     """The distinct values, ascending. O(n log n)."""
     ordered = np.sort(values, axis=None)
+    if len(ordered) < 2:
+        return ordered
     return np.concatenate([ordered[:1], ordered[1:][ordered[1:] != ordered[:-1]]])
 
 
@@ -38,7 +40,10 @@ def union(first: ArrayLike, second: ArrayLike) -> NDArray[Any]:
 
 def difference(first: ArrayLike, second: ArrayLike) -> NDArray[Any]:
     """The distinct values of the first that are not in the second, ascending. O(n log n)."""
-    return np.setdiff1d(unique(first), unique(second), assume_unique=True)
+    distinct = unique(first)
+    if not len(distinct):
+        return distinct
+    return np.setdiff1d(distinct, unique(second), assume_unique=True)
 
 
 def isin(values: ArrayLike, among: ArrayLike) -> NDArray[np.bool_]:

@@ -7,6 +7,8 @@ private module, which is used as long as it exists.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from itertools import accumulate
 from typing import Any
 
 import numpy as np
@@ -18,7 +20,15 @@ try:
 except ImportError:
     from pyarrow.compute import CastOptions, MatchSubstringOptions, call_function
 
-__all__ = ["call_function", "cast", "dictionary_encode", "from_integers", "match_regex", "take"]
+__all__ = [
+    "call_function",
+    "cast",
+    "dictionary_encode",
+    "from_integers",
+    "from_strings",
+    "match_regex",
+    "take",
+]
 
 
 def cast(array: pa.Array, kind: pa.DataType) -> pa.Array:
@@ -48,3 +58,13 @@ def from_integers(numbers: NDArray[Any], valid: NDArray[np.bool_] | None = None)
     bits = None if valid is None else pa.py_buffer(np.packbits(valid, bitorder="little"))
     data = pa.py_buffer(np.ascontiguousarray(numbers))
     return pa.Array.from_buffers(pa.from_numpy_dtype(numbers.dtype), len(numbers), [bits, data])
+
+
+def from_strings(strings: Sequence[str]) -> pa.StringArray:
+    """As ``pa.array(strings)``, which imports pandas if it is installed."""
+    encoded = list(map(str.encode, strings))
+    offsets = list(accumulate(map(len, encoded), initial=0))
+    if offsets[-1] >= 2**31:
+        return pa.array(strings, pa.string())
+    buffers = pa.py_buffer(np.array(offsets, np.int32)), pa.py_buffer(b"".join(encoded))
+    return pa.StringArray.from_buffers(len(encoded), *buffers)

@@ -32,8 +32,11 @@ def immutable(cls: type[T]) -> type[T]:
     all_names = frozenset(names)
 
     def init(self: Any, /, *positional: Any, **named: Any) -> None:
-        given = dict(zip(names, positional, strict=False), **named) if positional else named
         values = self.__dict__
+        if not named and len(positional) == len(names):  # The usual call needs no checks.
+            values.update(zip(names, positional, strict=False))
+            return
+        given = dict(zip(names, positional, strict=False), **named) if positional else named
         values |= defaults
         values |= given
         for name in factories:

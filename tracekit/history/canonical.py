@@ -65,7 +65,7 @@ def canonical(column: Column) -> Column:
 
     Invalid JSON is left as it is. O(n).
     """
-    if column.texts is None:
+    if column.texts is None or _are_few_integers(column.texts):
         return column
     odd = np.flatnonzero(~matching(column.texts, PLAIN))
     if not len(odd):
@@ -90,6 +90,12 @@ def canonical(column: Column) -> Column:
         table[code] = codes.setdefault(text, code)
         texts[code] = text
     return Column(table[column.array], column.mask, pa.array(texts, pa.string()))
+
+
+def _are_few_integers(texts: pa.Array) -> bool:
+    """Whether a short column has only digits and lists. That is faster than compiling `PLAIN`."""
+    data = texts.buffers()[2] or b""
+    return len(data) < SCAN and not bytes(data).strip(b"0123456789[],")
 
 
 def _bytes_of(texts: pa.Array) -> tuple[bytes, Int64]:
@@ -169,6 +175,8 @@ def plain(value: Any) -> Any:
     Raises TypeError for other objects, because equal ones need not have the same `repr`.
     """
     if value is None or type(value) in (int, bool):
+        return value
+    if type(value) is str and value.isascii():
         return value
     if isinstance(value, Enum):
         return plain(value.value)

@@ -36,6 +36,8 @@ def drop_empty_columns(trace: Trace) -> Trace:
 
 def is_empty(column: AnyColumn, blank: str = "") -> bool:
     """Whether every cell is null or the string `blank`."""
+    if isinstance(column, Column) and len(column) and column.at(0) not in (None, blank):
+        return False
     present = column.filled
     if not present.any():
         return True

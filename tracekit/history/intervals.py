@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 import reprlib
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from operator import itemgetter
+from types import NoneType
 from typing import Any, Literal, NamedTuple, TypeAlias, get_args
 
 import numpy as np
 import pyarrow as pa
-import pyarrow.compute as pc
+from numpy.typing import NDArray
 
 from tracekit.base import exact_json
-from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
+from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by, unique
+from tracekit.base.arrow_functions import from_strings, take
+from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text, plain
 from tracekit.trace.assemble import assemble
 from tracekit.trace.builder import TraceBuilder
-from tracekit.trace.columns import from_arrow, numbers_of
+from tracekit.trace.columns import AnyColumn, Column, from_arrow, matching, numbers_of
 from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.trace import Trace
 
@@ -80,6 +84,38 @@ class Operation(NamedTuple):
     answer: Any = None
 
 
+@immutable
+class _Strings:
+    """A string or nothing for each row. Unlike in a `Column`, the texts may repeat or go unused.
+
+    codes: each row's index in `texts`, or -1.
+    """
+
+    codes: Int64
+    texts: pa.Array
+
+    @property
+    def present(self) -> Bool:
+        return self.codes >= 0
+
+    def satisfy(self, test: Callable[[str], bool]) -> Bool:
+        """Returns which rows have a string that passes a test."""
+        passes: Bool = np.array([*map(test, self.texts.to_pylist()), False])
+        return passes[self.codes]
+
+    def followed_by(self, other: _Strings) -> _Strings:
+        shifted = np.where(other.present, other.codes + len(self.texts), -1)
+        texts = pa.concat_arrays([self.texts, other.texts])
+        return _Strings(np.concatenate([self.codes, shifted]), texts)
+
+    def to_arrow(self) -> pa.Array:
+        present = self.present
+        return take(self.texts, self.codes, None if present.all() else present)
+
+    def to_column(self, rows: Int64) -> AnyColumn:
+        return from_arrow(_Strings(self.codes[rows], self.texts).to_arrow())
+
+
 def columns_of(rows: Sequence[Any]) -> dict[str, Values]:
     """Converts operations into columns.
 
@@ -88,16 +124,16 @@ def columns_of(rows: Sequence[Any]) -> dict[str, Values]:
     operations = []
     optional: dict[str, Any] = {"key": None, "value": None}
     for number, row in enumerate(rows):
+        has_names = not isinstance(row, tuple) and isinstance(row, Mapping)  # The first is faster.
         try:
-            operations.append(
-                Operation(**{**optional, **row}) if isinstance(row, Mapping) else Operation(*row)
-            )
+            operations.append(Operation(**{**optional, **row}) if has_names else Operation(*row))
         except TypeError:
             raise _wrong(
                 number, "this is not an operation", row, "(client, f, key, value, start, end)"
             ) from None
     return {
-        name: [row[place] for row in operations] for place, name in enumerate(Operation._fields)
+        name: list(map(itemgetter(place), operations))
+        for place, name in enumerate(Operation._fields)
     }
 
 
@@ -115,62 +151,73 @@ def trace_of_operations(columns: Mapping[str, Values]) -> Trace:
     n = len(columns["f"])
     if not n:
         return TraceBuilder().build(path="history")
-    columns = {**dict.fromkeys(Operation._fields, pa.nulls(n, pa.string())), **columns}
+    columns = {**dict.fromkeys(Operation._fields, pa.nulls(n)), **columns}
     client, f, outcome = (_texts(columns[name], str) for name in ("client", "f", "outcome"))
-    _require(
-        numbers_of(client.is_valid()) & numbers_of(f.is_valid()),
-        "the operation has no client or no f",
-    )
-    outcome = outcome.fill_null("ok")
-    _require(_among(outcome, get_args(Outcome)), "the outcome is not ok, fail or info")
+    _require(client.present & f.present, "the operation has no client or no f")
+    is_known = outcome.satisfy(get_args(Outcome).__contains__)
+    _require(is_known | ~outcome.present, "the outcome is not ok, fail or info")
     start, end, ended = _times(columns["start"], columns["end"])
-    argument, answer = _values(
+    values = _values(
         f, _texts(columns["value"], exact_json.dumps), _texts(columns["answer"], exact_json.dumps)
     )
+
+    # An absent outcome has the code -1, which becomes that of "ok".
+    kind_names = from_strings(["invoke", "ok", *outcome.texts.to_pylist()])
+    kinds = _Strings(np.concatenate([np.zeros(n, np.int64), outcome.codes + 2]), kind_names)
 
     # Rows 0 to n are invocations, and n to 2n completions. At equal times, the earlier operation
     # comes first.
     rank = inverse_permutation(order_by(start, ~ended, end))
     time = np.concatenate([start, end])
     rows = order_by(time, np.tile(rank, 2))
-    rows = rows[(rows < n) | (ended | _among(outcome, ["fail"]))[rows % n]]
+    has_completion = ended | outcome.satisfy(lambda name: name == "fail")
+    rows = rows[(rows < n) | has_completion[rows % n]]
     op = rows % n
     events = {
-        "process": client.take(op),
-        "kind": pa.concat_arrays([pa.repeat("invoke", n), outcome]).take(rows),
-        "time_ns": pa.array(time[rows]),
-        "op": pa.array(op),
-        "f": f.take(op),
-        "key": key_texts(columns["key"]).take(op),
-        "value": pa.concat_arrays([argument, answer]).take(rows),
+        "process": client.to_column(op),
+        "kind": kinds.to_column(rows),
+        "time_ns": Column(time[rows]),
+        "op": Column(op),
+        "f": f.to_column(op),
+        "key": _keys(columns["key"]).to_column(op),
+        "value": values.to_column(rows),
     }
-    trace = assemble(
-        {name: from_arrow(array) for name, array in events.items()}, at="history", path="history"
-    )
-    return spell_out_nil(trace)
+    return spell_out_nil(assemble(events, at="history", path="history"))
 
 
 def key_texts(keys: Values) -> pa.Array:
-    """Converts keys to a column.
-
-    Unless all are strings, all become JSON, so that 1 and "1" stay different.
-    """
-    texts = _texts(keys, json_text)
-    return _texts(keys, str) if pc.all(pc.starts_with(texts, '"')).as_py() else texts
+    """Converts keys to the strings that a trace has for them."""
+    return _keys(keys).to_arrow()
 
 
-def _values(f: pa.Array, value: pa.Array, answer: pa.Array) -> tuple[pa.Array, pa.Array]:
-    """Splits values into arguments and results.
+def _keys(keys: Values) -> _Strings:
+    """Unless all keys are strings, all become JSON, so that 1 and "1" stay different."""
+    if isinstance(keys, list) and set(map(type, keys)) <= {str, NoneType}:
+        return _texts(keys, str)
+    as_json = _texts(keys, json_text)
+    is_string = matching(as_json.texts, '^"')[as_json.codes[as_json.present]]
+    return _texts(keys, str) if is_string.all() else as_json
+
+
+def _values(f: _Strings, value: _Strings, answer: _Strings) -> _Strings:
+    """Returns the arguments of all calls, followed by their results.
 
     If a call's name does not say which one its value is, it is both.
     """
-    f = pc.utf8_lower(f)
-    apart = _among(f, f.filter(answer.is_valid()).unique().to_pylist())
-    reads = _among(f, READS)
-    nothing = pa.scalar(None, pa.string())
-    only_argument = (apart & ~reads) | _among(f, [*WRITES, "add", "remove", "contains", "setnx"])
-    argument = pc.if_else(reads & ~apart, nothing, value)
-    return argument, pc.if_else(only_argument, answer, pc.coalesce(answer, value))
+    names = [name.lower() for name in f.texts.to_pylist()]
+
+    def are_called(some: Collection[str]) -> Bool:
+        is_among: Bool = np.array([name in some for name in names])
+        return is_among[f.codes]
+
+    apart = are_called({names[code] for code in unique(f.codes[answer.present]).tolist()})
+    reads = are_called(READS)
+    only_argument = (apart & ~reads) | are_called([*WRITES, "add", "remove", "contains", "setnx"])
+    both = value.followed_by(answer)
+    answers = both.codes[len(value.codes) :]
+    arguments = np.where(reads & ~apart, -1, value.codes)
+    results = np.where(only_argument | answer.present, answers, value.codes)
+    return _Strings(np.concatenate([arguments, results]), both.texts)
 
 
 def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
@@ -179,15 +226,15 @@ def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
     The others get their start as their end.
     """
     try:
-        start, end = (
-            pa.array(v, from_pandas=True) if isinstance(v, list) else v for v in (starts, ends)
-        )
-        _require(numbers_of(start.is_valid()), "the operation has no start")
-        if pa.types.is_floating(end.type):
-            end = pc.if_else(pc.is_finite(end), end, None)
-        ended = numbers_of(end.is_valid())
-        first = start.to_numpy(zero_copy_only=False)
-        last = end.drop_null().to_numpy(zero_copy_only=False) if ended.any() else first[:0]
+        first, started = _present_times(starts)
+        last, ended = _present_times(ends)
+        _require(started, "the operation has no start")
+        if last.dtype.kind == "f":
+            is_finite = np.isfinite(last)
+            ended[np.flatnonzero(ended)] = is_finite
+            last = last[is_finite]
+        if not len(last):
+            last = first[:0]
         times = _nanoseconds(np.concatenate([first, last]), counted=first.dtype.kind in "iu")
     except (pa.ArrowException, TypeError, OverflowError):
         raise TracekitError(
@@ -202,6 +249,22 @@ def _times(starts: Values, ends: Values) -> tuple[Int64, Int64, Bool]:
     over[ended] = times[len(first) :]
     _require(begun <= over, "the operation ends before it starts")
     return begun, over, ended
+
+
+def _present_times(times: Values) -> tuple[NDArray[Any], Bool]:
+    """Returns the times that are given, and which rows have one."""
+    if isinstance(times, list):
+        # Arrow would import pandas, which plain numbers do not need.
+        types = set(map(type, times)) - {NoneType}
+        if types <= {int}:
+            integers = np.array([time for time in times if time is not None], np.int64)
+            return integers, np.array([time is not None for time in times])
+        if types == {float}:
+            floats = np.array(times, np.float64)
+            is_given = ~np.isnan(floats)
+            return floats[is_given], is_given
+    array = pa.array(times, from_pandas=True) if isinstance(times, list) else times
+    return array.drop_null().to_numpy(zero_copy_only=False), numbers_of(array.is_valid())
 
 
 def _nanoseconds(times: Any, counted: bool) -> Int64:
@@ -224,18 +287,17 @@ def _nanoseconds(times: Any, counted: bool) -> Int64:
     return np.asarray(times.astype(np.int64))
 
 
-def _texts(values: Values, write: Callable[[Any], str]) -> pa.Array:
-    """Converts every value except None to a string.
-
-    Each distinct value of an Arrow column is converted only once.
-    """
+def _texts(values: Values, write: Callable[[Any], str]) -> _Strings:
+    """Converts every value except None to a string, and a repeated simple value only once."""
     if not isinstance(values, list):
-        if pa.types.is_integer(values.type) or pa.types.is_null(values.type):
-            return values.cast(pa.string())
-        if pa.types.is_nested(values.type):
-            return _texts(values.to_pylist(), write)
-        encoded = values.dictionary_encode()
-        return _texts(encoded.dictionary.to_pylist(), write).take(encoded.indices)
+        return _arrow_texts(values, write)
+    # Values of other types may be equal but spelled differently, as 1 and True are.
+    if set(map(type, values)) <= {str, int, NoneType}:
+        distinct = [value for value in dict.fromkeys(values) if value is not None]
+        code_of = {value: code for code, value in enumerate([None, *distinct], -1)}
+        codes = np.fromiter(map(code_of.__getitem__, values), np.int64, len(values))
+        return _Strings(codes, from_strings([write(plain(value)) for value in distinct]))
+
     texts = []
     for number, value in enumerate(values):
         try:
@@ -244,11 +306,21 @@ def _texts(values: Values, write: Callable[[Any], str]) -> pa.Array:
             raise _wrong(
                 number, str(error), value, "numbers, strings, bytes, or lists and dicts of these"
             ) from None
-    return pa.array(texts, pa.string())
+    return _texts(texts, str)
 
 
-def _among(texts: pa.Array, some: Sequence[str]) -> Bool:
-    return numbers_of(pc.is_in(texts, pa.array(some, pa.string())))
+def _arrow_texts(values: pa.Array, write: Callable[[Any], str]) -> _Strings:
+    if values.null_count == len(values):
+        return _Strings(np.full(len(values), -1, np.int64), from_strings([]))
+    if pa.types.is_nested(values.type):
+        return _texts(values.to_pylist(), write)
+    encoded = values.dictionary_encode()
+    indices = numbers_of(encoded.indices).astype(np.int64)
+    codes = np.where(numbers_of(encoded.indices.is_valid()), indices, -1)
+    if pa.types.is_integer(values.type):
+        return _Strings(codes, encoded.dictionary.cast(pa.string()))
+    distinct = _texts(encoded.dictionary.to_pylist(), write)
+    return _Strings(np.append(distinct.codes, -1)[codes], distinct.texts)
 
 
 def _require(fine: Bool, summary: str) -> None:

@@ -165,6 +165,15 @@ class Operations:
         return np.where(is_invoked, self.invoke, self.completion)
 
     @cached_property
+    def functions(self) -> frozenset[str]:
+        """The names of the calls that occur."""
+        column = self.f
+        if column is None or column.texts is None:
+            return frozenset()
+        counts = np.bincount(column.array[column.filled], minlength=len(column.texts))
+        return frozenset(map(column.text, counts.nonzero()[0].tolist()))
+
+    @cached_property
     def keys(self) -> tuple[Int64, list[str | int | None]]:
         """Shape (m,): a dense number for each operation's key.
 

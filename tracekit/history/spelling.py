@@ -41,13 +41,19 @@ def settle_values(trace: Trace, model: str | Model | None) -> Trace:
     )
 
 
+def _has_capitals(texts: pa.Array) -> bool:
+    # A look at the bytes usually saves compiling the expression. A slice has others' bytes too.
+    data = bytes(texts.buffers()[2] or b"")
+    return data != data.lower() and bool(matching(texts, "[A-Z]").any())
+
+
 def fold_call_names(trace: Trace, model: str | Model | None) -> Trace:
     """Puts the names of known calls in lower case.
 
     A model of the user's own gets them as they were recorded.
     """
     f = trace.get("f")
-    if f is None or f.texts is None or not matching(f.texts, "[A-Z]").any():
+    if f is None or f.texts is None or not _has_capitals(f.texts):
         return trace
     if _is_users_own(model):
         return trace

@@ -634,6 +634,10 @@ def from_arrow(array: pa.Array | pa.ChunkedArray, narrow: bool = False) -> AnyCo
     """
     if not supported(array.type):
         raise TypeError(f"no trace column has type {array.type}")
+    if isinstance(array, pa.StringArray | pa.LargeStringArray):  # There is nothing to merge.
+        encoded = call_function("dictionary_encode", [array])
+        codes = np.array(_fill_nulls(encoded.indices, -1), np.int32)
+        return _text_column(codes, cast(encoded.dictionary, pa.string()))
     chunks = array.chunks if isinstance(array, pa.ChunkedArray) else [array]
     members = sum(len(chunk.values) for chunk in chunks) if narrow and is_list(array.type) else None
     reader = ColumnReader(array.type, len(array), members, narrow)

@@ -7,7 +7,8 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import isin
-from tracekit.trace.columns import from_values, texts_of
+from tracekit.base.arrow_functions import from_strings
+from tracekit.trace.columns import Column, texts_of
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -31,7 +32,6 @@ def spell_out_nil(trace: Trace) -> Trace:
     is_nil = trace.is_kind(Kind.OK) & isin(f.array, codes)
     if not is_nil.any():
         return trace
-    nil_or_absent = from_values(["null", None])
-    return replace(
-        trace, columns={**trace.columns, "value": nil_or_absent.take(np.where(is_nil, 0, 1))}
-    )
+    codes_of_nil = np.where(is_nil, 0, -1).astype(np.int32)
+    nil_or_absent = Column(codes_of_nil, is_nil, from_strings(["null"]))
+    return replace(trace, columns={**trace.columns, "value": nil_or_absent})

@@ -34,7 +34,8 @@ def client_check(
 
     def fits(execution: Execution) -> bool:
         """Checks of single operations skip transactions, whose writes they would not see."""
-        return (applies is transactional or not transactional(execution)) and applies(execution)
+        sees_writes = applies is transactional or not execution.derive(transactional)
+        return sees_writes and applies(execution)
 
     def register(function: CheckFunction) -> CheckFunction:
         @wraps(function)

@@ -70,7 +70,7 @@ class Allowance:
 
         fraction: how much of its run the execution is.
         """
-        return cls(math.inf if everything else MIN_ALLOWANCE_S * fraction)
+        return cls(math.inf if everything else MIN_ALLOWANCE_S * fraction, SHARE)
 
     def left(self, part: float = 1.0) -> float:
         """The seconds that remain of a part of the allowance."""

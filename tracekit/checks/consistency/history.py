@@ -23,7 +23,7 @@ from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.history.canonical import json_text
 from tracekit.history.models import MODELS, Actions, Choice, Model, actions_of, choose, parse_model
-from tracekit.history.models.choice import Chosen, recorded_functions
+from tracekit.history.models.choice import Chosen
 from tracekit.history.models.transactions import TRANSACTIONS
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome, out_of_turn
 from tracekit.history.sessions import READS
@@ -114,6 +114,13 @@ class History:
         """The name of the invocation or of the completion, such as ``c1:0``."""
         return self.execution.trace.event(self.row(operation, completed))
 
+    def events(self, operations: Int64) -> list[str]:
+        """Does what `event` does, for many operations."""
+        trace = self.execution.trace
+        rows = self.operations.row[operations]
+        places = zip(trace.process[rows].tolist(), trace.run_seq[rows].tolist(), strict=True)
+        return [f"{trace.processes[process]}:{seq}" for process, seq in places]
+
     def client(self, operation: Operation) -> str:
         """The name of the client."""
         return self.execution.trace.processes[int(self.operations.process[operation])]
@@ -145,7 +152,7 @@ class History:
     def only_read(self) -> bool:
         """Whether the history has only reads and the user named no model."""
         named = self.choice is not None and self.choice.origin is not Chosen.INFERRED
-        return not named and recorded_functions(self.execution.derive(_operations_of_run)) <= READS
+        return not named and self.execution.derive(_operations_of_run).functions <= READS
 
     @cached_property
     def actions(self) -> Actions:
@@ -471,9 +478,11 @@ def transactional(execution: Execution) -> bool:
         f is not None
         and f.texts is not None
         and f.code("txn") >= 0
-        and "txn" in recorded_functions(execution.operations)
+        and "txn" in execution.operations.functions
     )
-    fits = model in TRANSACTIONS or (has_steps and model is not None and model.make is None)
+    fits = any(model is one for one in TRANSACTIONS) or (
+        has_steps and model is not None and model.make is None
+    )
     return fits and len(execution.operations) > 0
 
 

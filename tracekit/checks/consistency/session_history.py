@@ -26,7 +26,6 @@ from tracekit.checks.consistency.linearizability.readings import ONLY_READS
 from tracekit.checks.consistency.subhistories import Subhistories, first_update_times, split_by_key
 from tracekit.execution import Execution, Options
 from tracekit.history.models import ABSENT, choose
-from tracekit.history.models.choice import recorded_functions
 from tracekit.history.operations import Outcome
 from tracekit.history.sessions import (
     AMBIGUOUS,
@@ -79,7 +78,7 @@ def why_not(execution: Execution) -> str:
         return ""
     if applies(execution):
         return why_no_order(execution.derive(session_history))
-    called = sorted(recorded_functions(execution.operations))
+    called = sorted(execution.operations.functions)
     model = execution.derive(history_of).model.name
     if model not in MEMORIES:
         return f"it checks reads and writes of registers, but the model of this run is {model}"

@@ -9,8 +9,6 @@ from dataclasses import field, replace
 from enum import StrEnum
 from functools import cache, cached_property
 
-import numpy as np
-
 from tracekit.base import shell
 from tracekit.base.arrays import isin, unique
 from tracekit.base.immutable import immutable_value
@@ -290,7 +288,7 @@ def fitting_models(operations: Operations) -> list[str]:
     The model redis has the calls of several others, so it is listed only if none of them fits, and
     if some call has a name that Redis uses.
     """
-    recorded = recorded_functions(operations)
+    recorded = operations.functions
     keyed = operations.key is not None and bool(operations.key.filled.any())
     fitting = [
         m
@@ -321,12 +319,12 @@ def _has_read_result(operations: Operations) -> bool:
 
 def has_known_call(operations: Operations) -> bool:
     """Whether a built-in model supports at least one of a history's calls."""
-    return not recorded_functions(operations).isdisjoint(_known_functions())
+    return not operations.functions.isdisjoint(_known_functions())
 
 
 def unknown_functions(operations: Operations) -> frozenset[str]:
     """The names of a history's calls that no built-in model supports."""
-    return recorded_functions(operations) - _known_functions()
+    return operations.functions - _known_functions()
 
 
 @cache
@@ -339,7 +337,7 @@ def why_none(operations: Operations, draft: str = "") -> tuple[Statement, str]:
 
     draft: what advice calls the drafted mapping that named the calls, if one did.
     """
-    recorded = recorded_functions(operations)
+    recorded = operations.functions
     several = fitting_models(operations)
     if several:
         why = f"the operations fit several models: {listed(several)}"
@@ -385,12 +383,3 @@ def _answers(operations: Operations, model: Model) -> bool:
         if fits and not all(fits(values.value(int(answer))) for answer in results):
             return False
     return True
-
-
-def recorded_functions(operations: Operations) -> frozenset[str]:
-    """The names of the calls that occur."""
-    column = operations.f
-    if column is None or column.texts is None:
-        return frozenset()
-    counts = np.bincount(column.array[column.filled], minlength=len(column.texts))
-    return frozenset(str(column.texts[code].as_py()) for code in counts.nonzero()[0].tolist())

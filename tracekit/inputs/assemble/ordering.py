@@ -89,5 +89,5 @@ def _may_have_unread_times(log: Trace, file: Path) -> bool:
         return False
     if "jepsen-log" not in readers:
         return True
-    time_of_day_or_since_1970 = rb"\d[:h.]\d\d|\d{10}"
+    time_of_day_or_since_1970 = rb"[0-9](?:[:h.]\d\d|\d{9})"
     return re.search(time_of_day_or_since_1970, head_of(file)) is not None

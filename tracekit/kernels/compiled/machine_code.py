@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import hashlib
 import operator
+import struct
 import weakref
 from types import FunctionType
 from typing import Any
@@ -61,7 +62,7 @@ class MachineCode:
                 # ctypes would silently truncate it.
                 raise OverflowError(f"{value} does not fit into 64 bits")
 
-        inputs = (ctypes.c_int64 * len(words))(*words)
+        inputs = struct.pack(f"{len(words)}q", *words)
         if all(isinstance(argument, np.ndarray) for argument in arguments):
             self._last = list(map(weakref.ref, arguments)), inputs
         return inputs

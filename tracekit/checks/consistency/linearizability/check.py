@@ -517,7 +517,7 @@ def _certificate(subhistories: Subhistories, findings: Findings) -> dict[str, An
     Completions stand in for missing invocations.
     """
     total = len(subhistories.key)
-    event = subhistories.history.event
+    history = subhistories.history
     if not total:
         return None
     if total > MAX_CERTIFIED:
@@ -527,7 +527,7 @@ def _certificate(subhistories: Subhistories, findings: Findings) -> dict[str, An
     else:
         orders = sorted(findings.orders.items())
         keys = [
-            {"key": subhistories.names[key], "order": [event(o) for o in order]}
+            {"key": subhistories.names[key], "order": history.events(order)}
             for key, order in orders
         ]
         return {"kind": "linearization", "keys": keys}

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
 from functools import partial
 
 from tracekit.base.arrays import Bool
+from tracekit.base.immutable import amend
 from tracekit.checks.consistency.findings import Findings
 from tracekit.checks.consistency.linearizability import appends, registers, revisions
 from tracekit.checks.consistency.linearizability.containers import distinct, growing
@@ -47,10 +47,13 @@ def judge(subhistories: Subhistories, budget: Budget) -> Findings:
     ) -> None:
         nonlocal findings, left
         kept = chosen & left
-        judged = decide(of_keys(subhistories, kept)) if kept.any() else Findings()
+        if not kept.any():
+            findings = amend(findings, methods={**findings.methods, name: (method, 0)})
+            return
+        judged = decide(of_keys(subhistories, kept))
         kept[list(judged.declined)] = False
         left = left & ~kept
-        findings |= replace(judged, methods={name: (method, int(kept.sum()))})
+        findings |= amend(judged, methods={name: (method, int(kept.sum()))})
 
     unique = registers.written_once(subhistories)
     asserted = choice is not None and choice.revision_asserts

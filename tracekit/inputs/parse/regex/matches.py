@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from itertools import accumulate, pairwise
+from itertools import accumulate, chain, pairwise
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -21,7 +21,6 @@ from tracekit.trace.columns import Column, from_arrow
 if TYPE_CHECKING:
     from tracekit.inputs.parse.regex.expressions import Expression
 
-BATCH = 1 << 16
 MARK = b"\1"
 MAX_GROUPS = 9
 KERNEL_FROM = 1 << 20
@@ -185,15 +184,9 @@ def find_all(pattern: re.Pattern[bytes], data: bytes, begin: int, end: int) -> I
 
     The result has shape (n, groups + 1, 2).
     """
-    batches = []
-    batch = []
-    for match in pattern.finditer(data, begin, end):
-        batch.append(match.regs)
-        if len(batch) == BATCH:
-            batches.append(np.array(batch, np.int64))
-            batch = []
-    batches.append(np.array(batch, np.int64).reshape(-1, pattern.groups + 1, 2))
-    return np.concatenate(batches)
+    ranges = chain.from_iterable(match.regs for match in pattern.finditer(data, begin, end))
+    bounds = np.fromiter(chain.from_iterable(ranges), np.int64)
+    return bounds.reshape(-1, pattern.groups + 1, 2)
 
 
 def texts_at(data: bytes | memoryview, spans: Int64) -> Column:

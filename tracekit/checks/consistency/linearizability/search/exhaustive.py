@@ -154,6 +154,8 @@ def _search(
 
     total: the operations of all shards.
     """
+    if not len(subhistories.key):
+        return _Searched({}, {}, {}, widest=0, peak=1)
     events = timeline(subhistories)
     widths = open_at_once(subhistories, events)
     broken: dict[int, Broken] = {}

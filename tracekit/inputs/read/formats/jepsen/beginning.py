@@ -14,7 +14,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, factorize, isin, order_by, unique
 from tracekit.base.arrow_functions import match_regex
 from tracekit.base.statements import Assumed, Statement
-from tracekit.history.models.choice import Choice, choose, recorded_functions
+from tracekit.history.models.choice import Choice, choose
 from tracekit.history.operations import NEVER, Operations, Outcome, operations_of
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.trace.columns import Column, ListColumn, numbers_of, texts_of
@@ -128,7 +128,7 @@ def _maybe_converging(trace: Trace, operations: Operations) -> Trace:
     """
     f = operations.f
     value = trace.get("value")
-    calls = recorded_functions(operations)
+    calls = operations.functions
     if f is None or value is None or "final?" in trace:
         return trace
     if "broadcast" not in calls:
@@ -326,7 +326,7 @@ def with_fresh_keys(trace: Trace) -> Trace:
         return trace
 
     operations = operations_of(trace)
-    if not recorded_functions(operations) <= REGISTER_CALLS or not _is_whole(operations, key):
+    if not operations.functions <= REGISTER_CALLS or not _is_whole(operations, key):
         return trace
     assert operations.f is not None, "the calls were recorded"
     _, keys = np.unique(key.array[operations.row], return_inverse=True)

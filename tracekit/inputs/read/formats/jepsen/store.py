@@ -16,7 +16,7 @@ from pathlib import Path
 from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
 from tracekit.history.level_names import own_name
-from tracekit.history.models.choice import parse_model, recorded_functions
+from tracekit.history.models.choice import parse_model
 from tracekit.history.models.jepsen import workload_named
 from tracekit.history.operations import operations_of
 from tracekit.history.restating import restate_workload
@@ -145,7 +145,7 @@ def _model(trace: Trace, workload: str) -> str | None:
     if model is None:
         return None
     known = workload_named(model) or parse_model(model).model
-    calls = recorded_functions(operations_of(trace))
+    calls = operations_of(trace).functions
     if not known.functions:
         return model if "txn" in trace and _appends(trace) == (model == "list-append") else None
     if model == "total-queue" and "drain" not in calls:
