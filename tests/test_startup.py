@@ -54,3 +54,18 @@ def test_a_small_history_imports_only_its_reader_and_its_checks(
     }
     assert ("pyarrow.parquet" in loaded) == (format == "parquet")
     assert sum(name.startswith("tracekit.") for name in loaded) <= MAX_MODULES
+
+
+@pytest.mark.slow
+def test_asserting_on_a_list_of_calls_imports_nothing_slow() -> None:
+    histories = [
+        [("a", "write", "x", 1, 0, None), ("b", "read", "x", 1, 2, 3), ("b", "read", "x", 1, 4, 5)],
+        [(1, "PUT", 7, "é", 0.5, 1.5), (2, "GET", 7, "é", 2.5, 3.5)],
+        [("a", "cas", None, (None, 2), 0, 1), ("b", "read", None, 2, 2, 3)],
+        [("a", "read", "x", None, 0, 1), ("b", "read", "x", None, 2, 3)],
+    ]
+    loaded = loaded_by(
+        "from tracekit.testing import assert_linearizable\n"
+        f"for history in {histories!a}: assert_linearizable(history)"
+    )
+    assert not loaded & {"pandas", "pyarrow.compute", "llvmlite.binding"}

@@ -8,10 +8,11 @@ from dataclasses import replace
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base.arrow_functions import dictionary_encode, from_strings
 from tracekit.history.canonical import has_unusual_numbers
 from tracekit.history.models import MODELS, Model
 from tracekit.history.models.jepsen import workload_named
-from tracekit.trace.columns import ListColumn, matching
+from tracekit.trace.columns import ListColumn, matching, numbers_of
 from tracekit.trace.trace import VALUE_SPELLING, Trace
 
 NUMERIC_MODELS = ("bank", "counter", "monotonic", "priority-queue")
@@ -59,8 +60,8 @@ def fold_call_names(trace: Trace, model: str | Model | None) -> Trace:
         return trace
     known = {"txn", *(name for builtin in MODELS.values() for name in builtin.functions or ())}
     names = [name.lower() if name.lower() in known else name for name in f.texts.to_pylist()]
-    folded = pa.array(names, pa.string()).dictionary_encode()
-    codes = np.append(folded.indices.to_numpy(), np.int32(-1))[f.array]
+    folded = dictionary_encode(from_strings(names))
+    codes = np.append(numbers_of(folded.indices), np.int32(-1))[f.array]
     return replace(
         trace, columns={**trace.columns, "f": f.replace(values=codes, texts=folded.dictionary)}
     )

@@ -134,7 +134,7 @@ class Guess(Statement):
 
     def frozen(self) -> Guess:
         """The untriable guess as plain data, which can be stored."""
-        others = self.untriable().alternatives
+        others = self.alternatives and self.untriable().alternatives
         facts = {name: fact for name, fact in self.facts.items() if name != DRAFT}
         return Guess(self.code, self.chosen, self.evidence, self.declare, others, **facts)
 

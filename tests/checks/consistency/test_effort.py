@@ -141,5 +141,6 @@ def test_a_model_that_settles_an_undecided_required_one_is_not_optional(
         "tracekit.checks.consistency.linearizability.check._judge", lambda *_: gives_up
     )
     result = analyze(trace)
+    assert answers(analyze(trace, brief=True)) == answers(result)
     assert result[LINEARIZABLE].verdict is Verdict.VIOLATED
     assert result[LINEARIZABLE].implied_by in ladder.implied(LINEARIZABLE)
