@@ -231,8 +231,12 @@ def wrapper_of(lines: Sequence[str]) -> Wrapper | None:
             return heading
     if style := _style_with_long_entries(lines):
         return style
+    majority = lines[: len(lines) // 2 + 1]
     for wrapper in WRAPPERS:
-        matches = list(filter(None, map(re.compile(wrapper.start).match, lines)))
+        match_start = re.compile(wrapper.start).match
+        if not wrapper.certain and not any(map(match_start, majority)):
+            continue
+        matches = list(filter(None, map(match_start, lines)))
         is_common = 2 * len(matches) >= len(lines) or (
             wrapper.certain and re.search(wrapper.certain, "\n".join(lines))
         )
