@@ -36,7 +36,7 @@ def write_elections(runs):
 
 
 def write_go_tests(tests):
-    write("tracekit.toml", LOCK)
+    write("tracekit.toml", LOCK.replace("[", '["=== RUN => new-run", '))
     output = ""
     for name, lines, message in tests:
         output += f"=== RUN   {name}\n{timed(lines)}"
