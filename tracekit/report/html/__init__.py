@@ -1,6 +1,6 @@
 """The HTML report: one self-contained offline page per analysis.
 
-The findings are plain HTML (``static/page.html``) and can be read without scripts. Scripts add the
+The findings are plain HTML (``static/run.html``) and can be read without scripts. Scripts add the
 diagram:
 
 - ``columns.py`` packs the events, ``bands.py`` the terms and faults, and ``data.py`` the steps of
@@ -27,6 +27,8 @@ diagram:
 - ``static/families/`` has one file per picture that is specific to a family of checks. Each exports
   ``draw(moment, data)``, which is given `Violation.moment`. A figure with ``data-tab`` takes the
   place of the lanes.
+- ``groups.py`` lists several runs by reason and divides the room among them. ``static/groups.js``
+  moves between them.
 - ``static/report.js`` controls one run's part of the page, and ``app.js`` handles the keyboard and
   the URL.
 

@@ -105,10 +105,7 @@ class Report:
         compared: tuple[Divergence, int] | None = None,
     ) -> None:
         self.result = result
-        shown = without_record_keys(execution.trace)
-        self.execution = (
-            execution if shown is execution.trace else Execution(shown, execution.options)
-        )
+        self._checked = execution
         self.prefix = prefix
         self.compared = compared
         path = result.trace.path or "TRACE"
@@ -116,6 +113,13 @@ class Report:
         is_joined = ", " in path and not os.path.lexists(path)
         self.arguments: Sequence[str] = shell.inputs(["TRACE" if is_joined else path])
         self.which_lines = "used"
+
+    @cached_property
+    def execution(self) -> Execution:
+        """The run, with only the fields that the page shows."""
+        checked = self._checked
+        shown = without_record_keys(checked.trace)
+        return checked if shown is checked.trace else Execution(shown, checked.options)
 
     @cached_property
     def checks(self) -> list[CheckResult]:

@@ -3,8 +3,8 @@
 People share reports, and such lines may hold secrets.
 
 The exception is input that may have hidden an event. It is the reason for a verdict, so the page
-quotes examples. It also quotes the few lines that show why a run is stuck, and the summary of
-logs that could not be judged.
+quotes examples. It also quotes the few lines that show why a run is stuck or that only failing
+runs have, and the summary of logs that could not be judged.
 """
 
 from __future__ import annotations
@@ -71,6 +71,13 @@ def withhold_quotes(story: Story, trace: Trace, choice: str) -> Story:
         is_shown = choice == "used" and (shows_unused or trace.find(quote.source) is not None)
         quotes.append(quote if is_shown else replace(quote, text=WITHHELD))
     return replace(story, quotes=tuple(quotes))
+
+
+def may_quote_line(source: str, trace: Trace, choice: str) -> bool:
+    """Whether the page may have a line that tells why a group of runs failed."""
+    if choice != "used":
+        return choice == "all"
+    return trace.find(source) is not None or not _user_ignores_lines(trace)
 
 
 def may_quote_logs(result: RunResult, trace: Trace, choice: str) -> bool:

@@ -11,8 +11,8 @@ import json
 import math
 import os
 import re
-from collections.abc import Mapping, Sequence
-from functools import cache
+from collections.abc import Collection, Mapping, Sequence
+from functools import cache, partial
 from operator import methodcaller
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -34,7 +34,9 @@ from tracekit.report.measurements import extent
 from tracekit.trace.output import unwritable, write_whole
 
 if TYPE_CHECKING:
+    from tracekit.report.ci.groups import RunGroup
     from tracekit.report.divergence import Divergence
+    from tracekit.report.html.groups import RunIndex
 
 Runs = Sequence[tuple[RunResult, Execution]]
 PathLike = os.PathLike[str] | str
@@ -57,6 +59,7 @@ def write_report(
     assets: PathLike | None = None,
     arguments: Sequence[Sequence[str]] = (),
     lines: str = "used",
+    groups: Sequence[RunGroup] | None = None,
 ) -> None:
     """Writes the report of one analysis or of several.
 
@@ -71,6 +74,7 @@ def write_report(
     arguments: for each run, the arguments that read it again. The page uses them in the commands
         that it suggests.
     lines: which original lines to list: ``used`` for those that gave events, ``all``, or ``none``.
+    groups: how several runs are grouped, by their positions. The default is by reason of failure.
 
     Raises
     ------
@@ -87,7 +91,12 @@ def write_report(
 
     for report in reports:
         report.which_lines = validate_choice(lines)
-    text = page(reports, size, assets_url).encode()
+    index = None
+    if len(reports) > 1:
+        from tracekit.report.html.groups import RunIndex
+
+        index = RunIndex(reports, [run.trace for _, run in pairs], groups)  # type: ignore[union-attr]
+    text = page(reports, size, assets_url, index=index).encode()
     if assets is not None:
         plotly = static(f"vendor/{PLOTLY}")
         write_assets(assets, {STYLE: page_style(), SCRIPT: page_script(), PLOTLY: plotly})
@@ -125,13 +134,18 @@ def write_difference(divergence: Divergence, results: Sequence[RunResult], path:
 
 
 def page(
-    reports: Sequence[Report], size: int = SIZE, assets: str | None = None, window: int = 0
+    reports: Sequence[Report],
+    size: int = SIZE,
+    assets: str | None = None,
+    window: int = 0,
+    index: RunIndex | None = None,
 ) -> str:
     """Renders the page as a string.
 
     assets: the folder of the style sheet and the scripts, or None to inline them.
     window: how many consecutive events the page may request, if a server provides those that it
         lacks.
+    index: the groups of the runs. Without it, all runs are included and share the room equally.
     """
     script = page_script()
     plotly = static(f"vendor/{PLOTLY}")
@@ -142,7 +156,9 @@ def page(
         allowed = "script-src 'self'; style-src 'self'"
 
     allowed += "; connect-src 'self'" if window else ""
-    frame = load_template("page.html").render(
+    render = partial(
+        load_template("page.html").render,
+        index=index,
         reports=reports,
         policy=Markup(f"default-src 'none'; {allowed}; base-uri 'none'; form-action 'none'"),
         assets=assets,
@@ -151,16 +167,25 @@ def page(
         plotly=packed,
         data=Markup(DATA),
     )
-    if sum(len(report.execution.trace) for report in reports) > LARGE_RUN:
+    if index:
+        room = size - len(render(parts=[], included=()))
+        included = index.fill(room, _render_run)
+        frame = render(parts=[part.html for part in included.values()], included=included)
+        runs = [part.data for part in included.values()]
+    else:
+        frame = render(parts=map(_render_run, reports))
+        room = (size - len(frame)) // len(reports)
+        runs = [report.data(room) for report in reports]
+
+    if sum(report.result.trace.events for report in reports) > LARGE_RUN:
         # One character beyond ASCII makes a browser decode the whole file slowly, and in one task.
         frame = frame.encode("ascii", "xmlcharrefreplace").decode()
-    room = (size - len(frame)) // len(reports)
-    return (
-        frame.replace(
-            DATA, inert({"window": window, "runs": [report.data(room) for report in reports]}), 1
-        )
-        + "\n"
-    )
+    return frame.replace(DATA, inert({"window": window, "runs": runs}), 1) + "\n"
+
+
+def _render_run(report: Report, explained: Collection[str] = ()) -> Markup:
+    """Renders a run's articles, without the documentation of checks that are already explained."""
+    return Markup(load_template("run.html").render(report=report, explained=explained))
 
 
 @cache

@@ -2,6 +2,7 @@
 // Starts the page: shows what the URL names, and wires up the keyboard and the search field.
 
 import { button, el, visible } from "./dom.js";
+import { RunSwitch } from "./groups.js";
 import { openHelp } from "./help.js";
 import { press } from "./keys.js";
 import { pause } from "./packing.js";
@@ -16,16 +17,22 @@ export async function start(pictures) {
   const roots = /** @type {HTMLElement[]} */ ([...document.querySelectorAll(".run")]);
   let restoring = 0;
   let known = ""; // any other hash is still waiting for `follow`
-  const reports = roots.map((root, k) => new Report(data.runs[k], root, pictures, () => {
-    if (restoring || reports[k] !== current || location.hash !== known || address() === known) return;
-    history.replaceState(null, "", location.href.split("#")[0] + address());
-    known = location.hash;
-  }, data.window));
-  let current = chooseFirst(reports);
+  /** The runs that have been opened. @type {Map<HTMLElement, Report>} */
+  const reports = new Map();
+  /** The open run, or null while the groups are shown. @type {Report | null} */
+  let current = null;
 
-  const address = () => {
-    const view = current.view().toString().replace(/%3A|%7E/g, decodeURIComponent); // keep event names readable
-    return `#${current.article.id}${view ? `?${view}` : ""}`;
+  /** @param {HTMLElement} root */
+  const createReport = (root) => {
+    copyExplanations(root);
+    const report = new Report(data.runs[roots.indexOf(root)], root, pictures, () => {
+      if (restoring || report !== current || location.hash !== known || address(report) === known) return;
+      history.replaceState(null, "", location.href.split("#")[0] + address(report));
+      known = location.hash;
+    }, data.window);
+    root.querySelector(".top")?.append(...drawSearch(report), ...drawButtons());
+    reports.set(root, report);
+    return report;
   };
 
   const follow = async () => {
@@ -34,65 +41,77 @@ export async function start(pictures) {
     known = location.hash;
     const [place, view] = location.hash.slice(1).split("?");
     const id = new URLSearchParams(`id=${place}`).get("id") || ""; // unlike decodeURI, this never throws
-    const target = reports.find((report) => report.articles.some((article) => article.id === id));
-    current = target || current;
-    roots.forEach((root, k) => { root.hidden = reports[k] !== current; });
-    for (const select of document.querySelectorAll("select")) select.value = String(reports.indexOf(current));
-    await current.open(target ? id : "", new URLSearchParams(view || ""));
-    if (!--restoring) document.documentElement.dataset.read = current.article.id;
+    const root = runs.findRoot(id);
+    current = root && (reports.get(root) ?? createReport(root));
+    runs.show(root, id);
+    await current?.open(id, new URLSearchParams(view || ""));
+    if (!--restoring) document.documentElement.dataset.read = current?.article.id ?? "runs";
   };
 
   const switchTheme = () => {
     const root = document.documentElement;
     const dark = root.dataset.theme ? root.dataset.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
     root.dataset.theme = dark ? "light" : "dark";
-    for (const report of reports) report.repaint();
+    reports.forEach((report) => report.repaint());
   };
 
-  for (const [k, root] of roots.entries()) {
-    const status = el("output", { class: "muted" });
-    const search = async () => {
-      status.textContent = field.value && "searching…";
-      const outcome = await reports[k].search(field.value);
-      if (outcome !== null) status.textContent = visible(outcome);
-    };
-    let example = reports[k].lines ? "any text" : "n1 vote";
-    if (data.runs[k].ids) example = "an id";
-    const field = /** @type {HTMLInputElement} */ (el("input", { type: "search", placeholder: `find: ${example}, term=2, before(n1:27)`, "aria-label": "Find events", spellcheck: "false",
-      oninput: () => {
-        if (!field.value) search();
-      },
-      onkeydown: async (/** @type {KeyboardEvent} */ key) => {
-        key.stopPropagation(); // Escape clears only the search, so that the cursor stays at the match.
-        await reports[k].run?.events.read();
-        if (key.key === "Enter") search();
-        if (key.key !== "Escape") return;
-        field.value = "";
-        search();
-        field.blur();
-      } }));
-    const runs = reports.length > 1 && el("select", { "aria-label": "Recording", onchange: (/** @type {any} */ event) => { location.hash = `#${reports[Number(event.target.value)].articles[0].id}`; } },
-      reports.map((report, at) => el("option", { value: String(at) }, report.root.dataset.title || "")));
-    const help = button("?", () => openHelp(reports[k].article), { "aria-label": "Help", title: "Help (?)" });
-    root.querySelector(".top")?.append(...[runs, status, field, help, button("◐", switchTheme, { "aria-label": "Switch between light and dark mode", title: "Switch between light and dark mode (d)" })].filter((node) => node instanceof Node));
-  }
+  const drawButtons = () => [
+    button("?", () => openHelp(current?.article), { "aria-label": "Help", title: "Help (?)" }),
+    button("◐", switchTheme, { "aria-label": "Switch between light and dark mode", title: "Switch between light and dark mode (d)" }),
+  ];
+  const runs = new RunSwitch(roots);
+  runs.groups?.querySelector(".top")?.append(...drawButtons());
 
-  document.addEventListener("keydown", (key) => press(key, current, switchTheme));
+  document.addEventListener("keydown", (key) => press(key, current, runs, switchTheme));
   if (location.protocol === "about:") document.addEventListener("click", stayInFrame);
   for (const name of ["beforeprint", "afterprint"]) window.addEventListener(name, () => {
     document.documentElement.classList.toggle("paper", name === "beforeprint");
-    current.repaint();
+    current?.repaint();
   });
   window.addEventListener("hashchange", follow);
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => reports.forEach((report) => report.repaint()));
   follow();
 }
 
-/** Chooses the run that decides the outcome. A comparison opens on its first run. @param {Report[]} reports */
-function chooseFirst(reports) {
-  if (reports[0].article.dataset.check === "diff") return reports[0];
-  const find = (/** @type {string} */ verdict) => reports.find(({ root }) => root.querySelector(`h1.${verdict}`));
-  return find("violated") ?? find("unknown") ?? find("stuck") ?? reports[0];
+/** The hash that leads back to what a run shows now. @param {Report} report */
+function address(report) {
+  const view = report.view().toString().replace(/%3A|%7E/g, decodeURIComponent); // keep event names readable
+  return `#${report.article.id}${view ? `?${view}` : ""}`;
+}
+
+/** Fills in the documentation of checks, which only one run of the page brings along. @param {HTMLElement} root */
+function copyExplanations(root) {
+  for (const stub of root.querySelectorAll("[data-same-as]")) {
+    const check = CSS.escape(stub.getAttribute("data-same-as") || "");
+    const original = document.querySelector(`[data-explains="${check}"]`);
+    if (original) stub.replaceChildren(...original.cloneNode(true).childNodes);
+  }
+}
+
+/** Returns a run's search status and search field. @param {Report} report */
+function drawSearch(report) {
+  const status = el("output", { class: "muted" });
+  const search = async () => {
+    status.textContent = field.value && "searching…";
+    const outcome = await report.search(field.value);
+    if (outcome !== null) status.textContent = visible(outcome);
+  };
+  let example = report.lines ? "any text" : "n1 vote";
+  if (report.data.ids) example = "an id";
+  const field = /** @type {HTMLInputElement} */ (el("input", { type: "search", placeholder: `find: ${example}, term=2, before(n1:27)`, "aria-label": "Find events", spellcheck: "false",
+    oninput: () => {
+      if (!field.value) search();
+    },
+    onkeydown: async (/** @type {KeyboardEvent} */ key) => {
+      key.stopPropagation(); // Escape clears only the search, so that the cursor stays at the match.
+      await report.run?.events.read();
+      if (key.key === "Enter") search();
+      if (key.key !== "Escape") return;
+      field.value = "";
+      search();
+      field.blur();
+    } }));
+  return [status, field];
 }
 
 /** In a notebook the page has no URL of its own, so its links would navigate the notebook. @param {MouseEvent} click */

@@ -13,6 +13,10 @@ const MOUSE = [
   "Click a type of message below the lanes to hide it.",
   "Click a leader's bar, or a point of a chart, to see its events.",
 ];
+const RUN_KEYS = [
+  ["j  k", "go to the next or previous failing run"],
+  ["a", "show all runs, grouped by reason"],
+];
 const KEYS = [
   ["n  p", "go to the next or previous finding"],
   ["←  →", "step through the story, or from event to event once the cursor has left it"],
@@ -34,16 +38,17 @@ const KEYS = [
   ["?", "show this help"],
 ];
 
-/** A picture explains itself in its `data-help` attribute. @param {HTMLElement} article the open one */
+/** A picture explains itself in its `data-help` attribute. @param {HTMLElement} [article] the open one */
 export function openHelp(article) {
-  const reading = article.querySelector("[data-help]")?.getAttribute("data-help");
+  const reading = article?.querySelector("[data-help]")?.getAttribute("data-help");
   const pointing = el("section", {},
     reading && [el("h2", {}, "This picture"), el("p", {}, reading)],
     el("h2", {}, "Mouse"),
     el("ul", { class: "facts" }, MOUSE.map((text) => el("li", {}, text))),
     el("h2", {}, "Symbols"),
     fullLegend());
-  const keys = KEYS.map(([name, meaning]) => [el("dt", {}, el("kbd", {}, name)), el("dd", {}, meaning)]);
+  const available = document.querySelector(".all-runs") ? [...RUN_KEYS, ...KEYS] : KEYS;
+  const keys = available.map(([name, meaning]) => [el("dt", {}, el("kbd", {}, name)), el("dd", {}, meaning)]);
   const keyboard = el("section", {}, el("h2", {}, "Keyboard"), el("dl", {}, keys));
 
   const dialog = document.createElement("dialog");

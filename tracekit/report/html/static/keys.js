@@ -6,16 +6,38 @@ import { openHelp } from "./help.js";
 /** @type {Record<string, [number, number]>} */
 const WALKS = { ArrowRight: [1, 0], ArrowLeft: [-1, 0], ArrowDown: [0, 1], ArrowUp: [0, -1] };
 
-/** @param {KeyboardEvent} key @param {import("./report.js").Report} report @param {() => void} switchTheme */
-export function press(key, report, switchTheme) {
+/**
+ * @param {KeyboardEvent} key
+ * @param {import("./report.js").Report | null} report the open run, if any
+ * @param {import("./groups.js").RunSwitch} runs
+ * @param {() => void} switchTheme
+ */
+export function press(key, report, runs, switchTheme) {
   const typing = /^(INPUT|TEXTAREA|SELECT)$/.test(document.activeElement?.tagName || "");
-  const { viewport } = report;
-  if (key.ctrlKey || key.metaKey || key.altKey || typing || !viewport || !report.finding || document.querySelector("dialog[open]")) return;
+  if (key.ctrlKey || key.metaKey || key.altKey || typing || document.querySelector("dialog[open]")) return;
   if (key.defaultPrevented || (key.key === " " && document.activeElement?.matches("button, summary"))) return;
   /** @type {Record<string, () => void>} */
   const actions = {
-    n: () => report.turn(1),
-    p: () => report.turn(-1),
+    n: () => runs.turn(report, 1),
+    p: () => runs.turn(report, -1),
+    j: () => runs.step(1),
+    k: () => runs.step(-1),
+    a: () => runs.openGroups(),
+    d: switchTheme,
+    "?": () => openHelp(report?.article),
+  };
+  if (key.key in actions) {
+    key.preventDefault();
+    actions[key.key]();
+  } else if (report) pressInRun(key, report);
+}
+
+/** @param {KeyboardEvent} key @param {import("./report.js").Report} report */
+function pressInRun(key, report) {
+  const { viewport } = report;
+  if (!viewport || !report.finding) return;
+  /** @type {Record<string, () => void>} */
+  const actions = {
     ArrowRight: () => report.navigation.advance(1),
     ArrowLeft: () => report.navigation.advance(-1),
     "[": () => report.dock.skip(-1),
@@ -34,9 +56,7 @@ export function press(key, report, switchTheme) {
     c: () => report.sidebar.toggle(),
     s: () => report.dock.togglePane("State"),
     l: () => report.dock.togglePane("Lines"),
-    d: switchTheme,
     Escape: () => report.navigation.reset(),
-    "?": () => openHelp(report.article),
   };
   const action = key.shiftKey && WALKS[key.key] ? () => report.navigation.walk(...WALKS[key.key]) : actions[key.key];
   if (!action) return;
