@@ -121,6 +121,7 @@ def test_without_scripts_the_groups_lead_to_the_findings(browser: Any, page: Pat
     tab.page.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options", [("--report-lines", "none"), ("--line", "lease ran out => ignore")]
 )
@@ -162,3 +163,10 @@ def test_a_large_group_leaves_room_for_a_small_one(tmp_path: Path) -> None:
     write_report([figure8()] * 100, tmp_path / "page.html", groups=groups, size=1_500_000)
     assert "100/" in read_runs(tmp_path / "page.html")
     assert (tmp_path / "page.html").stat().st_size < 1_550_000
+
+
+def test_a_run_in_a_group_of_failed_tests_is_not_headed_holds(tmp_path: Path) -> None:
+    groups = [RunGroup(Status.FAILED, "no agreement", (0,)), RunGroup(Status.HOLDS, "", (1,))]
+    write_report([quiet()] * 2, tmp_path / "page.html", groups=groups)
+    headings = re.findall("</span> ([A-Z ]+)</h1>", (tmp_path / "page.html").read_text("utf-8"))
+    assert headings == ["TEST FAILED", "HOLDS"]

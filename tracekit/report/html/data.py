@@ -95,6 +95,7 @@ class Report:
     ----------
     arguments: what makes a command read this run again.
     which_lines: which original lines the page may have (`lines_privacy.CHOICES`).
+    has_failed_test: whether the run's own tester has failed it.
     """
 
     def __init__(
@@ -113,6 +114,8 @@ class Report:
         is_joined = ", " in path and not os.path.lexists(path)
         self.arguments: Sequence[str] = shell.inputs(["TRACE" if is_joined else path])
         self.which_lines = "used"
+        test = result.trace.test
+        self.has_failed_test = bool(test and test.has_failed)
 
     @cached_property
     def execution(self) -> Execution:
@@ -200,8 +203,7 @@ class Report:
     @property
     def opens_with_stall(self) -> bool:
         """Whether the stall precedes all other articles. Only a safety violation outranks it."""
-        test = self.result.trace.test
-        explains_failure = bool(test and test.has_failed and self.stall)
+        explains_failure = self.has_failed_test and self.stall is not None
         return (bool(self.warning) or explains_failure) and not self.having(Verdict.VIOLATED)
 
     @property
@@ -210,8 +212,7 @@ class Report:
         verdict = self.result.verdict
         if verdict is Verdict.HOLDS and self.stall and self.stall.is_warning:
             return "stuck", self.stall.label
-        test = self.result.trace.test
-        if verdict is Verdict.HOLDS and test and test.has_failed:
+        if verdict is Verdict.HOLDS and self.has_failed_test:
             return "stuck", "TEST FAILED"
         return verdict, verdict.upper()
 

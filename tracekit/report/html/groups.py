@@ -75,6 +75,11 @@ class RunIndex:
         runs = [CheckedRun(report.result, _list_files(report)) for report in reports]
         if groups is None:
             groups = observe(group_runs(runs), traces)
+        # The groups also know of testers other than the recognized test runners.
+        for group in groups:
+            for position in group.runs:
+                reports[position].has_failed_test |= group.status is Status.FAILED
+
         self.reports = reports
         self.names = name_runs(runs)
         self.commands = _write_commands(reports)
