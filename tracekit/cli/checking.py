@@ -126,7 +126,7 @@ def check_files(
             if unchecked and len(checked) == len(fruitless) and not is_draft_wanted:
                 unchecked.write_page(report)
             else:
-                _write_report(pages, page_arguments, report)
+                _write_report(pages, page_arguments, report, outcome, groups)
             written_report = report.path
     outcome = replace(outcome, unwritten=unwritten)
 
@@ -149,10 +149,16 @@ def _is_fruitless(run: CheckedRun, *, verbose: bool, are_many: bool) -> bool:
 
 
 def _write_report(
-    pages: Sequence[tuple[RunResult, Execution]], arguments: Sequence[Sequence[str]], report: Report
+    pages: Sequence[tuple[RunResult, Execution]],
+    arguments: Sequence[Sequence[str]],
+    report: Report,
+    outcome: Outcome,
+    groups: Sequence[RunGroup],
 ) -> None:
     from tracekit.report.html import write_report
 
+    drawn = {id(result) for result, _ in pages}
+    undrawn = [run.name for run in outcome.runs if id(run.result) not in drawn]
     write_report(
         pages,
         report.path,
@@ -160,6 +166,8 @@ def _write_report(
         assets=report.assets,
         arguments=arguments,
         lines=report.lines,
+        groups=groups if groups and not undrawn else None,
+        missing=[*outcome.errors, *undrawn],
     )
 
 

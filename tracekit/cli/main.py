@@ -37,6 +37,7 @@ HELPERS = {
     "grouped",
     "main",
     "one_run",
+    "many_runs",
     "output",
     "reading_options",
     "text",

@@ -166,3 +166,13 @@ def test_runs_in_one_file_are_compared_by_their_own_lines():
     failing = [("TestLate", [*OVERLAP, "lease ran out"], "twice")] * 2
     write_go_tests([("TestPay", TURNS, "")] * 5 + failing)
     assert "| lease ran out" in table_of(analyze("out.log").out)
+
+
+def test_the_report_knows_of_the_baseline_and_of_unreadable_files(tmp_path):
+    write_elections([BAD, GOOD, GOOD, GOOD])
+    analyze("runs --baseline known.json --update-baseline")
+    write("runs/broken.parquet", "PAR1")
+    analyze("runs --baseline known.json --report page.html")
+    page = (tmp_path / "page.html").read_text("utf-8")
+    assert "4 runs: 1 accepted, 3 hold; 1 more missing" in page
+    assert "broken.parquet" in page

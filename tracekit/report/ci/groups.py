@@ -122,6 +122,11 @@ def group_runs(runs: Sequence[CheckedRun]) -> list[RunGroup]:
     return groups
 
 
+def count_statuses(groups: Sequence[RunGroup]) -> Counter[Status]:
+    """Returns how many runs are in groups with each status."""
+    return Counter(group.status for group in groups for _ in group.runs)
+
+
 def _measure(result: RunResult) -> int:
     """How much there is to read: the lines of a run's own logs, or else its events."""
     accounts = result.trace.accounts

@@ -7,8 +7,8 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 
 from tracekit.base.words import clean, count, shorten, wrapped
-from tracekit.report.ci.groups import RunGroup, name_runs
-from tracekit.report.ci.outcome import CheckedRun, Outcome, Status
+from tracekit.report.ci.groups import RunGroup, count_statuses, name_runs
+from tracekit.report.ci.outcome import CheckedRun, Outcome, Status, list_statuses
 from tracekit.report.finding import LABEL, Style
 from tracekit.report.headline import caveats
 
@@ -130,10 +130,6 @@ def choose_explained(groups: Sequence[RunGroup], verbose: bool) -> list[int]:
 
 def tally_groups(groups: Sequence[RunGroup], outcome: Outcome) -> str:
     """``200 runs: 4 violated, 3 stuck, 193 hold``, with the numbers of the table."""
-    numbers = Counter({Status.UNREADABLE: len(outcome.errors)})
-    for group in groups:
-        numbers[group.status] += len(group.runs)
-    words = {Status.HOLDS: "hold"} if numbers[Status.HOLDS] > 1 else {}
-    each = (f"{n:,} {words.get(status, status)}" for status, n in numbers.items() if n)
+    numbers = Counter({Status.UNREADABLE: len(outcome.errors)}) + count_statuses(groups)
     skipped = f"; {count(outcome.skipped, 'file')} skipped" if outcome.skipped else ""
-    return f"{count(numbers.total(), 'run')}: {', '.join(each)}{skipped}"
+    return f"{count(numbers.total(), 'run')}: {list_statuses(numbers)}{skipped}"

@@ -64,6 +64,16 @@ def worst(statuses: Iterable[str]) -> Status:
     return min(map(Status, statuses), key=list(Status).index, default=Status.UNKNOWN)
 
 
+def list_statuses(numbers: Mapping[Status, int]) -> str:
+    """``4 violated, 193 hold``, given the number of runs with each status."""
+    return ", ".join(f"{runs:,} {name_status(one, runs)}" for one, runs in numbers.items() if runs)
+
+
+def name_status(status: Status, runs: int) -> str:
+    """The word for the status of some runs."""
+    return "hold" if status is Status.HOLDS and runs > 1 else status
+
+
 class Place(NamedTuple):
     """A file, and a line in it where one is known."""
 
@@ -320,12 +330,7 @@ class Outcome:
     def tally(self) -> str:
         """``3 runs: 1 violated, 2 hold``."""
         numbers = self.statuses
-        words = {Status.HOLDS: "hold"} if numbers[Status.HOLDS] > 1 else {}
-        each = ", ".join(
-            f"{numbers[status]:,} {words.get(status, status)}"
-            for status in Status
-            if numbers[status]
-        )
+        each = list_statuses({status: numbers[status] for status in Status})
         warnings = Counter(run.warning for run in self.runs)
         each += "".join(f"; {warnings[status]:,} {status}" for status in Status if warnings[status])
         if self.failed_tests:

@@ -15,16 +15,22 @@ from typing import Any, NamedTuple
 
 from tracekit.base import shell
 from tracekit.base.words import count
-from tracekit.report.ci.groups import STALLS, Observation, RunGroup, group_runs, name_runs
+from tracekit.report.ci.groups import (
+    STALLS,
+    Observation,
+    RunGroup,
+    count_statuses,
+    group_runs,
+    name_runs,
+)
+from tracekit.report.ci.log import FEW_RUNS
 from tracekit.report.ci.observations import observe
-from tracekit.report.ci.outcome import CheckedRun, Status
+from tracekit.report.ci.outcome import CheckedRun, Status, list_statuses, name_status
 from tracekit.report.html.data import Report
 from tracekit.report.html.lines_privacy import WITHHELD, may_quote_line
 from tracekit.results import Verdict
 from tracekit.trace.trace import Trace
 
-FEW_RUNS = 3
-"""If only one of at most this many runs fails, the page opens on that one."""
 MIN_RUNS = 10
 """A page includes at least this many runs, whatever its size limit."""
 MIN_SHARE = 0.05
@@ -70,7 +76,11 @@ class RunIndex:
     """All runs of a page. Unless `groups` are given, it finds them from the results and traces."""
 
     def __init__(
-        self, reports: Sequence[Report], traces: Sequence[Trace], groups: Sequence[RunGroup] | None
+        self,
+        reports: Sequence[Report],
+        traces: Sequence[Trace],
+        groups: Sequence[RunGroup] | None,
+        missing: Sequence[str],
     ) -> None:
         runs = [CheckedRun(report.result, _list_files(report)) for report in reports]
         if groups is None:
@@ -81,19 +91,15 @@ class RunIndex:
                 reports[position].has_failed_test |= group.status is Status.FAILED
 
         self.reports = reports
+        self.missing = missing
+        self.tally = list_statuses(count_statuses(groups))
+        if missing:
+            self.tally += f"; {len(missing):,} more missing"
         self.names = name_runs(runs)
         self.commands = _write_commands(reports)
         self.groups = [_present(group, reports[group.runs[0]]) for group in groups]
         self.failing = _take_turns([group for group in self.groups if group.fails])
         self.passing = _take_turns([group for group in self.groups if not group.fails])
-
-    @property
-    def tally(self) -> str:
-        """``4 violated, 3 stuck, 193 hold``."""
-        numbers: Counter[Status] = Counter()
-        for group in self.groups:
-            numbers[group.status] += len(group.runs)
-        return ", ".join(f"{number:,} {_label(one, number)}" for one, number in numbers.items())
 
     @property
     def headline(self) -> str:
@@ -166,10 +172,6 @@ def _write_commands(reports: Sequence[Report]) -> list[str]:
     return [command if uses[command] == 1 else "" for command in commands]
 
 
-def _label(status: Status, runs: int) -> str:
-    return "hold" if status is Status.HOLDS and runs > 1 else status
-
-
 def _present(group: RunGroup, shortest: Report) -> ShownGroup:
     """Words a group, without the lines that the page may not have."""
     trace = shortest.execution.trace
@@ -177,7 +179,7 @@ def _present(group: RunGroup, shortest: Report) -> ShownGroup:
     if observation and not may_quote_line(observation.source, trace, shortest.which_lines):
         observation = replace(observation, text=WITHHELD)
 
-    title = _label(group.status, len(group.runs))
+    title = name_status(group.status, len(group.runs))
     if group.title:
         title += f": {group.title}"
     unquoted = _remove_quote(title)

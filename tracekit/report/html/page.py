@@ -60,6 +60,7 @@ def write_report(
     arguments: Sequence[Sequence[str]] = (),
     lines: str = "used",
     groups: Sequence[RunGroup] | None = None,
+    missing: Sequence[str] = (),
 ) -> None:
     """Writes the report of one analysis or of several.
 
@@ -75,6 +76,7 @@ def write_report(
         that it suggests.
     lines: which original lines to list: ``used`` for those that gave events, ``all``, or ``none``.
     groups: how several runs are grouped, by their positions. The default is by reason of failure.
+    missing: the names of other runs, which could not be read or checked.
 
     Raises
     ------
@@ -95,7 +97,8 @@ def write_report(
     if len(reports) > 1:
         from tracekit.report.html.groups import RunIndex
 
-        index = RunIndex(reports, [run.trace for _, run in pairs], groups)  # type: ignore[union-attr]
+        traces = [run.trace for _, run in pairs]  # type: ignore[union-attr]
+        index = RunIndex(reports, traces, groups, missing)
     text = page(reports, size, assets_url, index=index).encode()
     if assets is not None:
         plotly = static(f"vendor/{PLOTLY}")
