@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from dataclasses import replace
 
 from tracekit.analysis.analyst import Analyst
@@ -14,7 +13,7 @@ from tracekit.inputs.config import Config
 from tracekit.report.ci.groups import RunGroup, group_runs
 from tracekit.report.ci.log import FEW_RUNS
 from tracekit.report.ci.many_runs import choose_explained, describe_groups
-from tracekit.report.ci.observations import observe
+from tracekit.report.ci.observations import group_by_lines
 from tracekit.report.ci.outcome import CheckedRun, Outcome
 
 
@@ -45,9 +44,10 @@ def show_runs(
 
 def _find_groups(runs: Sequence[CheckedRun], analyst: Analyst) -> list[RunGroup]:
     """Returns the groups with their observations, or without them after Ctrl-C."""
-    groups = group_runs(runs)
-    with suppress(KeyboardInterrupt, MemoryError):
+    try:
         analyst.progress("comparing the logs", 0, 0)
-        groups = observe(groups, [analyst.find_trace(run.files, run.result) for run in runs])
-    analyst.progress("", 0, 0)
-    return groups
+        return group_by_lines(runs, [analyst.find_trace(run.files, run.result) for run in runs])
+    except (KeyboardInterrupt, MemoryError):
+        return group_runs(runs)
+    finally:
+        analyst.progress("", 0, 0)

@@ -130,7 +130,7 @@ def test_runs_in_folders_are_named_after_them():
     for run, term in enumerate([2, 1, 2, 1]):
         log(f"runs/seed-{run}/a.jsonl", leader("a") | {"peer": "b"})
         log(f"runs/seed-{run}/b.jsonl", leader("b", term) | {"peer": "a"})
-    assert "shortest: seed-1; also 3\n" in analyze("runs").out
+    assert "shortest: seed-1; also seed-3\n" in analyze("runs").out
 
 
 def test_known_violations_are_apart_from_new_ones():
@@ -163,7 +163,7 @@ def test_a_line_is_quoted_only_if_it_separates_enough_runs(failing, healthy, is_
 
 
 def test_runs_in_one_file_are_compared_by_their_own_lines():
-    failing = [("TestLate", [*OVERLAP, "lease ran out"], "twice")] * 2
+    failing = [("TestPay", [*OVERLAP, "lease ran out"], "twice")] * 2
     write_go_tests([("TestPay", TURNS, "")] * 5 + failing)
     assert "| lease ran out" in table_of(analyze("out.log").out)
 
@@ -176,3 +176,38 @@ def test_the_report_knows_of_the_baseline_and_of_unreadable_files(tmp_path):
     page = (tmp_path / "page.html").read_text("utf-8")
     assert "4 runs: 1 accepted, 3 hold; 1 more missing" in page
     assert "broken.parquet" in page
+
+
+@pytest.mark.parametrize(
+    ("passed", "failed"),
+    [
+        (
+            "    a_test.go:9: cleaning up\n--- PASS: TestPay (0.1s)",
+            "    a_test.go:7: {}\n    a_test.go:9: cleaning up\n--- FAIL: TestPay (0.1s)",
+        ),
+        (
+            ".\n=== 1 passed in 0.1s ===",
+            "F\n=== FAILURES ===\n    def test_pay():\nE    ValueError: {}\nFAILED a.py::test_pay",
+        ),
+    ],
+)
+def test_a_failure_is_told_by_its_reason_and_not_by_its_last_line(passed, failed):
+    write("tracekit.toml", LOCK)
+    reasons = ["lost 'apple'", "lost 'pear'", "no leader"]
+    for run, ending in enumerate([*map(failed.format, reasons), *[passed] * 5]):
+        write(f"runs/{run}.log", f"{timed(TURNS)}{ending}\n")
+    out = analyze("runs").out
+    assert rows_of(out) == [("FAILED", 2), ("FAILED", 1), ("HOLDS", 5)]
+    assert "no leader" in table_of(out)
+    assert "|" not in table_of(out), "the tester's report is no observation"
+
+
+def test_a_test_that_was_killed_is_not_healthy():
+    write_locks([TURNS] * 3)
+    write("runs/killed.log", f"=== RUN   TestPay\n{timed(TURNS)}")
+    assert analyze("runs").out.endswith("4 runs: 1 maybe stuck, 3 hold\n")
+
+
+def test_a_second_bug_in_a_run_that_is_not_explained_is_named():
+    write_locks([TURNS, TURNS, OVERLAP, [*OVERLAP, TURNS[0], TURNS[3], TURNS[1]]])
+    assert "also violated: lock.owner-release in run-3.log" in table_of(analyze("runs").out)

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import takewhile
 from pathlib import Path
 from typing import NamedTuple
@@ -23,10 +23,11 @@ from typing import NamedTuple
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
 from tracekit.analysis.summary.model import Part
+from tracekit.analysis.summary.words import HANG
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base.immutable import immutable_value
-from tracekit.base.statements import code_of, facts_of
-from tracekit.base.words import clean, listed, shorten
+from tracekit.base.statements import code_of
+from tracekit.base.words import clean, count, listed, shorten
 from tracekit.report.ci.outcome import CheckedRun, Status
 from tracekit.report.terminal import failed_checks, is_fruitless_draft, narrow_to_decided
 from tracekit.results import CheckResult
@@ -98,9 +99,15 @@ class _Reason(NamedTuple):
     key: tuple[str, ...]
 
 
-def group_runs(runs: Sequence[CheckedRun]) -> list[RunGroup]:
-    """Returns the groups: the most telling reasons first, and the healthy runs last."""
-    reasons = [_find_reason(run) for run in runs]
+def group_runs(
+    runs: Sequence[CheckedRun], messages: Mapping[int, str] | None = None
+) -> list[RunGroup]:
+    """Returns the groups: the most telling reasons first, and the healthy runs last.
+
+    messages: by position, why a run's test failed, if that is known better than from its result.
+    """
+    messages = messages or {}
+    reasons = [_find_reason(run, messages.get(at)) for at, run in enumerate(runs)]
     members = defaultdict(list)
     for at in sorted(range(len(runs)), key=lambda at: _measure(runs[at].result)):
         members[runs[at].status, reasons[at].status, reasons[at].key].append(at)
@@ -119,7 +126,7 @@ def group_runs(runs: Sequence[CheckedRun]) -> list[RunGroup]:
             status = verdict
         title = shorten(clean(title), MAX_TITLE)
         groups.append(RunGroup(status, title, tuple(positions), went_wrong=went_wrong))
-    return groups
+    return sorted(groups, key=lambda group: ORDER.index(group.status))
 
 
 def count_statuses(groups: Sequence[RunGroup]) -> Counter[Status]:
@@ -136,11 +143,11 @@ def _measure(result: RunResult) -> int:
     return sum(lines) or result.trace.events
 
 
-def _find_reason(run: CheckedRun) -> _Reason:
+def _find_reason(run: CheckedRun, message: str | None) -> _Reason:
     result = narrow_to_decided(run.remaining)
     if run.status is Status.VIOLATED:
         return _name_violation(failed_checks(result)[0], result.stall)
-    if symptom := _find_symptom(result):
+    if symptom := _find_symptom(result, message):
         return symptom
     if run.status is Status.UNKNOWN:
         return _name_doubt(result)
@@ -149,7 +156,7 @@ def _find_reason(run: CheckedRun) -> _Reason:
     if run.status is Status.ACCEPTED:
         title = f"known violations of {listed(sorted(run.accepted))}"
     elif result.trace.test and result.trace.test.verdict is None:
-        title = "the test did not finish"
+        return _Reason(Status.MAYBE_STUCK, "the test did not finish", ())
     elif result.stall:
         title = REMARKS.get(result.stall.kind, "")
     return _Reason(run.status, title, (title,))
@@ -160,15 +167,18 @@ def _name_violation(check: CheckResult, stall: Stall | None) -> _Reason:
         return _name_stall(Status.STUCK, stall)
     title = check.check
     if check.violations:
-        title += f": {check.violations[0].anomaly}"
+        title = f"{check.violations[0].anomaly.replace('-', ' ')} ({check.check})"
     return _Reason(Status.VIOLATED, title, (title,))
 
 
-def _find_symptom(result: RunResult) -> _Reason | None:
+def _find_symptom(result: RunResult, message: str | None) -> _Reason | None:
     stall = result.stall
     if stall and stall.is_stuck:
         return _name_stall(Status.STUCK, stall)
     if failure := find_test_failure(result):
+        if message:
+            test = result.trace.test
+            failure = [f"{test.name}:", message] if test else [message]
         return _Reason(Status.FAILED, " ".join(failure), _find_first_words(failure[-1]))
     if stall and stall.state is State.SUSPECTED:
         return _name_stall(Status.MAYBE_STUCK, stall)
@@ -179,6 +189,8 @@ def _name_stall(status: Status, stall: Stall) -> _Reason:
     title = STALLS.get(stall.kind, f"no progress ({stall.kind})")
     panics = [quote.text for quote in stall.quotes if quote.role == "panic"]
     if stall.kind == "panic" and panics:
+        if re.search(HANG, panics[0]):
+            return _Reason(status, "the program hung until its runtime stopped it", ("hang",))
         return _Reason(status, f"{title}: {panics[0]}", _find_first_words(panics[0]))
     return _Reason(status, title, (stall.kind,))
 
@@ -199,8 +211,10 @@ def find_test_failure(result: RunResult) -> list[str]:
 
 
 def _find_first_words(message: str) -> tuple[str, ...]:
-    """Leaves out quoted values, and all words with digits except the names of tests."""
-    unquoted = re.sub(r'"[^"]*"', "", message)
+    """Returns the words that identify a message, without the values of one run."""
+    if statement := re.match(r"(\w+\.go:\d+): ([^\W\d]+\b)?", message):
+        return statement.groups("")
+    unquoted = re.sub(r"""(["']).*?\1""", "", message)
     return tuple(re.findall(r"\b(?:[Tt]est\w+|[^\W\d]+)\b", unquoted)[:KEY_WORDS])
 
 
@@ -210,15 +224,20 @@ def _name_doubt(result: RunResult) -> _Reason:
         title = "not checked, because the command was interrupted"
     elif is_fruitless_draft(result):
         title = "the format is unknown, and a guessed reading gave no verdict"
+    elif result.ids and not undecided:
+        stories = sorted(", ".join(group.steps) for group in result.ids.groups)
+        title = f"no rule was given; the ids form {count(len(stories), 'group')}"
+        return _Reason(Status.UNKNOWN, title, tuple(stories))
     elif not undecided or not undecided[0].reasons:
         title = "no required check found anything to examine"
     else:
         check = undecided[0]
         why = check.reasons[0]
-        suspected = [f"suspected {one.anomaly}" for one in check.suspected[:1]]
-        sentences = ". ".join([*suspected, facts_of(why).get("caveat", why)])
-        key = (check.check, code_of(why), *suspected)
-        return _Reason(Status.UNKNOWN, f"{check.check}: {sentences}", key)
+        suspected = [one.anomaly for one in check.suspected[:1]]
+        title = f"{check.check}: {why}"
+        if suspected:
+            title = f"a suspected violation of {check.check}"
+        return _Reason(Status.UNKNOWN, title, (check.check, code_of(why), *suspected))
     return _Reason(Status.UNKNOWN, title, (title,))
 
 

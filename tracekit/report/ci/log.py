@@ -42,8 +42,8 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     Known violations are only named, so that new ones stand out.
     """
     run = _as_shown(run, verbose)
+    number = "".join(re.findall(r"#\d+$", run.result.trace.path)) if "#" not in run.name else ""
     if _takes_one_line(run, among) and not verbose:
-        number = "".join(re.findall(r"#\d+$", run.result.trace.path)) if "#" not in run.name else ""
         remarks = caveats(run.result)
         warning = warn_of_stall(run.result)
         if warning not in remarks:
@@ -54,7 +54,8 @@ def describe_run(run: CheckedRun, among: int, style: Style, verbose: bool, width
     known = run.status is Status.ACCEPTED and not verbose
     if among > 1:
         test = run.result.trace.test
-        blocks = [f"\n== {run.name}" + (f"   {name_with_verdict(test)}" if test else "")]
+        name = run.name + number if among > FEW_RUNS else run.name  # The table refers to it.
+        blocks = [f"\n== {name}" + (f"   {name_with_verdict(test)}" if test else "")]
     elif known:
         blocks = [run.name]
     else:

@@ -7,6 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Sequence
 
 from tracekit.base.words import clean, count, shorten, wrapped
+from tracekit.inputs.find.table_parts import natural_order
 from tracekit.report.ci.groups import RunGroup, count_statuses, name_runs
 from tracekit.report.ci.outcome import CheckedRun, Outcome, Status, list_statuses
 from tracekit.report.finding import LABEL, Style
@@ -42,6 +43,7 @@ def describe_groups(
             texts = _list_caveats({names[at]: outcome.runs[at] for at in group.runs})
         else:
             texts = [group.title, _name_members(group, names, most)]
+            texts += _name_other_violations({names[at]: outcome.runs[at] for at in group.runs})
         if seen := group.observation:
             texts += [seen.introduction, f"| {seen.text}   ({seen.source})"]
         lines += lay_out(group.status, len(group.runs), texts)
@@ -79,8 +81,21 @@ def _introduce(groups: Sequence[RunGroup], total: int) -> str:
 def _name_members(group: RunGroup, names: Sequence[str], most: int) -> str:
     """``shortest: run-031.log; also 077, 140``."""
     shortest = names[group.runs[0]]
-    others = [_abbreviate(names[at], shortest) for at in sorted(group.runs[1:])]
+    others = sorted((names[at] for at in group.runs[1:]), key=natural_order)
+    if len(others) > 1:  # A single number would read like a count.
+        others = [_abbreviate(name, shortest) for name in others]
     return f"shortest: {shortest}; also {_list_names(others, most - 1)}" if others else shortest
+
+
+def _name_other_violations(runs: dict[str, CheckedRun]) -> list[str]:
+    """Names the checks that the first of some runs does not violate, each with a run that does."""
+    violators: dict[str, str] = {}
+    for name, run in runs.items():
+        for violation in run.remaining.violations:
+            violators.setdefault(violation.check, name)
+    first = next(iter(runs))
+    others = [f"{check} in {name}" for check, name in violators.items() if name != first]
+    return [f"also violated: {', '.join(others)}"] if others else []
 
 
 def _abbreviate(name: str, model: str) -> str:
@@ -111,8 +126,8 @@ def _list_caveats(runs: dict[str, CheckedRun]) -> list[str]:
             common.append(phrase)
         else:
             more = f" (and {count(len(phrases) - 1, 'run')} like it)" if len(phrases) > 1 else ""
-            partial.append(f"{weakest}: {phrase}{more}")
-    return list(filter(None, ["; ".join(common), *partial]))
+            partial.append(f"in {weakest}: {phrase}{more}")
+    return [f"in each: {'; '.join(common)}", *partial] if common else partial
 
 
 def _measure_evidence(run: CheckedRun) -> tuple[int, int]:

@@ -10,7 +10,7 @@ is merely more frequent, mislead more often than they help.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence, Set
+from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 
 import numpy as np
@@ -19,30 +19,76 @@ from tracekit.analysis.summary import words
 from tracekit.base.words import clean
 from tracekit.inputs.lines.files import LogFiles, as_quoted, with_node_logs
 from tracekit.inputs.lines.table import LineTable
-from tracekit.report.ci.groups import Observation, RunGroup
+from tracekit.report.ci.groups import Observation, RunGroup, find_test_failure, group_runs
+from tracekit.report.ci.outcome import CheckedRun, Status
 from tracekit.trace.trace import Trace
 
 MIN_FAILING = 2
 MIN_HEALTHY = 5
 FEW_SHAPES = 20
 """For up to this many shapes, searching for their words is faster than shaping every line."""
-OF_TESTER = f"{words.TESTER}|{words.TEST_BEGINS}"
+OF_TESTER = f"{words.TESTER}|{words.TEST_BEGINS}|{words.PYTEST_MARK}"
 """That only failed tests say FAIL is no news."""
+MESSAGE = f"{words.TEST_REASON}|{words.PYTEST_REASON}"
+MAX_SAMPLED = 20
+"""This many healthy runs show which of a test's messages are routine."""
 
 
-def observe(groups: Sequence[RunGroup], traces: Sequence[Trace | None]) -> list[RunGroup]:
-    """Adds an observation to each group that has one.
+def group_by_lines(runs: Sequence[CheckedRun], traces: Sequence[Trace | None]) -> list[RunGroup]:
+    """Does what `group_runs` does, and adds what the runs' lines show.
 
-    traces: those of all runs. One that is None has no lines to compare.
+    traces: those of the runs. One that is None has no lines to compare.
     """
-    healthy = [traces[at] for group in groups if group.is_healthy for at in group.runs]
-    observed = []
-    for group in groups:
-        observation = None
-        if not group.is_healthy and len(group.runs) >= MIN_FAILING and len(healthy) >= MIN_HEALTHY:
-            observation = _compare([traces[at] for at in group.runs], healthy)
-        observed.append(replace(group, observation=observation))
-    return observed
+    groups = group_runs(runs)
+    healthy = [at for group in groups if group.is_healthy for at in group.runs]
+    healthy_traces = [traces[at] for at in healthy]
+    failed = {
+        at: traces[at]
+        for at, run in enumerate(runs)
+        if run.status is not Status.VIOLATED and find_test_failure(run.result)
+    }
+    if failed:
+        groups = group_runs(runs, _find_reasons(failed, healthy_traces[-MAX_SAMPLED:]))
+
+    def name_tests(positions: Sequence[int]) -> set[str]:
+        return {test.name for at in positions if (test := runs[at].result.trace.test)}
+
+    def observe(group: RunGroup) -> Observation | None:
+        if group.is_healthy or len(group.runs) < MIN_FAILING or len(healthy) < MIN_HEALTHY:
+            return None
+        tests = name_tests(group.runs)
+        # Without -v, Go names only the tests that fail.
+        passed = {name for name in name_tests(healthy) if name.isidentifier()}
+        if len(tests) == 1 and passed and tests.isdisjoint(passed):
+            return None  # All that only this test logs would stand out.
+        seen = _compare([traces[at] for at in group.runs], healthy_traces)
+        return None if seen and seen.text in group.title else seen
+
+    return [replace(group, observation=observe(group)) for group in groups]
+
+
+def _find_reasons(
+    failed: Mapping[int, Trace | None], healthy: Sequence[Trace | None]
+) -> dict[int, str]:
+    """Returns each failed test's last message that is not routine.
+
+    Go prints a failure just like a remark such as "cleaning up", which passing tests print too.
+    """
+    routine = {
+        shape for trace in healthy for one in _read_messages(trace) for shape in one.shapes.labels
+    }
+    reasons = {}
+    for at, trace in failed.items():
+        for messages in _read_messages(trace):
+            unusual = np.flatnonzero(~messages.shapes.among(list(routine)))
+            if len(unusual):
+                reasons[at] = messages.message(unusual[-1]).removeprefix("E ")
+    return reasons
+
+
+def _read_messages(trace: Trace | None) -> Iterator[LineTable]:
+    tables = (one.take(np.flatnonzero(one.search(MESSAGE))) for one in _read_tables(trace))
+    return filter(len, tables)
 
 
 def _compare(
@@ -79,17 +125,20 @@ def _compare(
 def _find_shapes(trace: Trace | None, wanted: Set[str] = frozenset()) -> set[str] | None:
     """Returns the shapes of a run's lines, or None if it has no lines.
 
-    wanted: if there are any, other shapes may be left out.
+    wanted: if there are any, other shapes may be left out. If not, those of the tester are.
     """
     pieces = []
     for table in _read_tables(trace):
         if 0 < len(wanted) <= FEW_SHAPES:
             is_kept = table.search("|".join(max(shape.split(), key=len) for shape in wanted))
+        elif wanted:
+            is_kept = np.ones(len(table), np.bool_)
         else:
-            is_kept = ~table.search(OF_TESTER)
+            is_in_report = np.logical_or.accumulate(table.search(words.FAILURE_REPORT))
+            is_kept = ~table.search(OF_TESTER) & ~is_in_report
         kept = table.take(np.flatnonzero(is_kept))
         pieces.append(kept.shapes.labels if kept else [])
-    return {shape for piece in pieces for shape in piece if shape} if pieces else None
+    return {shape for piece in pieces for shape in piece if len(shape) > 1} if pieces else None
 
 
 def _read_tables(trace: Trace | None) -> Iterator[LineTable]:

@@ -20,11 +20,10 @@ from tracekit.report.ci.groups import (
     Observation,
     RunGroup,
     count_statuses,
-    group_runs,
     name_runs,
 )
 from tracekit.report.ci.log import FEW_RUNS
-from tracekit.report.ci.observations import observe
+from tracekit.report.ci.observations import group_by_lines
 from tracekit.report.ci.outcome import CheckedRun, Status, list_statuses, name_status
 from tracekit.report.html.data import Report
 from tracekit.report.html.lines_privacy import WITHHELD, may_quote_line
@@ -84,7 +83,7 @@ class RunIndex:
     ) -> None:
         runs = [CheckedRun(report.result, _list_files(report)) for report in reports]
         if groups is None:
-            groups = observe(group_runs(runs), traces)
+            groups = group_by_lines(runs, traces)
         # The groups also know of testers other than the recognized test runners.
         for group in groups:
             for position in group.runs:
@@ -199,9 +198,8 @@ def _remove_quote(title: str) -> str:
 def _state_finding(report: Report, title: str) -> str:
     """The first sentence of the finding that a title names, or else the reason for the verdict."""
     # The run's first violation may be one that a baseline accepts.
-    named = re.split("[:, ]+", title)
     for article in report.having(Verdict.VIOLATED):
-        if article.check.check in named:
+        if article.check.check in title:
             return article.sentences[0]
     if report.stall and (report.warning or report.opens_with_stall):
         return report.stall.sentences[0]
