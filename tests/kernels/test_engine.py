@@ -18,6 +18,7 @@ import llvmlite.binding as llvm
 import numpy as np
 import pytest
 
+import tracekit
 from tests.platforms import needs_unix
 from tracekit.kernels import edn, engine, order
 from tracekit.kernels.compiled import cache, compiler, machine_code, self_test
@@ -26,6 +27,7 @@ from tracekit.kernels.compiled.symbols import ENTRY, undefined_symbols
 
 MUCH = engine.COMPILE_FROM
 LITTLE = MUCH // engine.LOAD_SPEEDUP
+MEDIUM = MUCH // engine.JOBS_PER_RUN
 VALUES = np.array([5, -7, 2**62, 1])
 ALL = np.zeros(0, np.bool_)
 
@@ -38,6 +40,7 @@ def nothing_compiled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterato
     monkeypatch.setattr(engine, "_loaded", {})
     monkeypatch.setattr(engine, "_cache_misses", set())
     monkeypatch.setattr(engine, "_interpreted_ms", {})
+    monkeypatch.setattr(engine, "_small_jobs_ms", 0.0)
     monkeypatch.setattr(logging.getLogger("tracekit.kernels"), "filters", [])
     cache.say_once.cache_clear()
     yield
@@ -93,14 +96,43 @@ def test_a_short_kernel_needs_a_smaller_job_once_llvm_has_started():
 @pytest.mark.parametrize("in_one_run", [True, False])
 def test_many_smaller_tasks_add_up_but_tiny_ones_do_not(in_one_run, monkeypatch) -> None:
     ticks = itertools.count(step=engine.COMPILE_AFTER_MS / 9_500)
-    monkeypatch.setattr(engine, "time", SimpleNamespace(perf_counter=lambda: next(ticks)))
+    monkeypatch.setattr(engine, "time", SimpleNamespace(thread_time=lambda: next(ticks)))
     assert not any(runs_compiled(LITTLE - 1) for _ in range(100))
     compiled = []
     for _ in range(11):
-        compiled.append(runs_compiled(LITTLE))
+        compiled.append(runs_compiled(MEDIUM))
         if not in_one_run:
             engine._interpreted_ms.clear()
     assert compiled[-1] and not any(compiled[:-1])
+
+
+@pytest.mark.parametrize("is_cache_used", [True, False])
+def test_small_jobs_start_llvm_only_after_they_took_as_long_as_that(is_cache_used, monkeypatch):
+    job_ms = 27
+    ticks = itertools.count(step=job_ms / 1000)
+    monkeypatch.setattr(engine, "time", SimpleNamespace(thread_time=lambda: next(ticks)))
+    interpreted_jobs = engine.START_MS // job_ms + 1
+    if is_cache_used:
+        engine._add_interpreted(order.extent, engine.COMPILE_AFTER_MS)
+        assert runs_compiled(MEDIUM)
+    else:
+        interpreted_jobs += engine.COMPILE_AFTER_MS // job_ms + 1
+    assert not any(runs_compiled(LITTLE) for _ in range(interpreted_jobs))
+    assert runs_compiled(LITTLE)
+
+
+def test_a_small_history_never_opens_the_cache(tmp_path, monkeypatch):
+    monkeypatch.setattr(engine, "time", SimpleNamespace(thread_time=lambda: 0))
+    path = tmp_path / "history.edn"
+    calls = [("write", "1"), ("cas", "[1 2]"), ("read", "2")] * 20
+    lines = [
+        f"{{:process 0, :type :{kind}, :f :{function}, :value {value}}}\n"
+        for function, value in calls
+        for kind in ("invoke", "ok")
+    ]
+    path.write_text("".join(lines))
+    assert tracekit.analyze(path).exit_code == 0
+    assert list(tmp_path.iterdir()) == [path]
 
 
 def test_one_threshold_forces_either_way_whatever_the_cache_holds(monkeypatch):

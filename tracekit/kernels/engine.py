@@ -2,8 +2,11 @@
 
 A kernel is compiled if that takes less time than interpreting its job, so a long kernel needs a
 larger job than a short one. It is also compiled once its smaller jobs have added up, in this run or
-in earlier ones. The choice never changes a result. If compiling or loading fails, kernels run
-interpreted and a note says why.
+in earlier ones. Even a cached kernel needs LLVM, so a process with only a few small jobs interprets
+them and never opens the cache.
+
+The choice never changes a result. If compiling or loading fails, kernels run interpreted and a note
+says why.
 """
 
 from __future__ import annotations
@@ -29,8 +32,13 @@ OVERHEAD_BYTECODE = 400
 """Even an empty kernel takes as long as this many bytes would."""
 LOAD_SPEEDUP = 1000
 """Loading a compiled kernel is this many times faster, once LLVM has started."""
+JOBS_PER_RUN = 10
+"""A run has about this many jobs of a similar size, which share the cost of starting LLVM."""
+START_MS = 150
+"""About how much processor time it takes to start LLVM and to load a run's kernels."""
 COMPILE_AFTER_MS = 250
-"""Once interpreting a kernel has taken this long, it is compiled even if LLVM must start for it."""
+"""Once interpreting a kernel has taken this much processor time, it is compiled even if LLVM must
+start for it."""
 WORK_PER_MS = 1000
 """About how much work the interpreter does in a millisecond."""
 
@@ -50,6 +58,8 @@ _cache_misses: set[tuple[FunctionType, object]] = set()
 _interpreted_ms: dict[FunctionType, float] = {}
 """How long each kernel has been interpreted for jobs that are worth loading it for, including
 earlier runs."""
+_small_jobs_ms = 0.0
+"""How long this process has interpreted kernels without opening the cache."""
 _loading = threading.Lock()
 
 
@@ -96,14 +106,24 @@ class Kernels:
         return partial(self._call if is_worth_loading else interpret, member)
 
     def _call(self, function: FunctionType, *arguments: Any) -> Any:
+        global _small_jobs_ms
+        if self._is_too_small_for_llvm():
+            result, milliseconds = _interpret_timed(function, arguments)
+            _small_jobs_ms += milliseconds
+            return result
+
         with _loading:
             chosen = self._choose(function, arguments)
         if chosen is not function:
             return chosen(*arguments)
-        started = time.perf_counter()
-        result = interpret(function, *arguments)
-        _add_interpreted(function, 1000 * (time.perf_counter() - started))
+        result, milliseconds = _interpret_timed(function, arguments)
+        _add_interpreted(function, milliseconds)
         return result
+
+    def _is_too_small_for_llvm(self) -> bool:
+        if _loaded or _small_jobs_ms >= START_MS:
+            return False
+        return self._work * JOBS_PER_RUN < COMPILE_FROM
 
     def _choose(self, function: FunctionType, arguments: tuple[Any, ...]) -> Callable[..., Any]:
         from tracekit.kernels.compiled.signatures import signature
@@ -133,6 +153,13 @@ class Kernels:
             return function
         _loaded[key] = compiled
         return compiled
+
+
+def _interpret_timed(function: FunctionType, arguments: tuple[Any, ...]) -> tuple[Any, float]:
+    """Returns a kernel's result, and the milliseconds of processor time that it took."""
+    started = time.thread_time()
+    result = interpret(function, *arguments)
+    return result, 1000 * (time.thread_time() - started)
 
 
 def repaying_work(function: FunctionType) -> int:

@@ -51,6 +51,7 @@ STEPS_PER_TURN = 5_000_000
 
 MIN_STEPS_PER_EVENT = 5
 """Even a history without concurrency takes this many."""
+TYPICAL_STEPS_PER_EVENT = 15
 
 
 @immutable_value
@@ -376,8 +377,9 @@ class Sweep:
 
         # A sweep that is sure to outgrow the interpreter is compiled at once, at the same charge.
         is_long = not interpreted or MIN_STEPS_PER_EVENT * len(self.events) >= COMPILE_FROM
-        expected = STEPS_PER_TURN if is_long else INTERPRETED_STEPS_PER_TURN
-        run = kernels("linearizability_search", work=max(work, expected))
+        typical = min(TYPICAL_STEPS_PER_EVENT * len(self.events), INTERPRETED_STEPS_PER_TURN)
+        expected = max(work, STEPS_PER_TURN) if is_long else max(self.spent, typical)
+        run = kernels("linearizability_search", work=expected)
         arrays = (
             self.events,
             self.keys,
