@@ -60,6 +60,10 @@ lines = duckdb.read_csv(
 names = ['time', 'client', 'op', 'key', 'value', 'took']
 calls = lines.filter(f"regexp_matches(line, '{call}')")
 calls.select(rf"unnest(regexp_extract(line, '^(\S+ \S+) .*{call}', {names}))").to_arrow_table()"""
+ASSERTIONS = """import tracekit
+for run in range(1000):
+    calls = [(i % 5, ('put', 'get')[i % 2], i // 2 % 3, run + i // 2, 10 * i, 10 * i + 25) for i in range(100)]
+    tracekit.assert_linearizable(calls, model='kv')"""
 BASELINES = {
     "DuckDB": [*PYTHON, EXTRACT_FIELDS],
     "protobuf": [*PYTHON, PARSE_OTLP],
@@ -93,6 +97,7 @@ class Line:
         compiled kernels.
     like: for `LIKE`, the other recording and its options.
     is_unknown: whether the recording gets no verdict.
+    program: Python code to run in place of the command line.
     """
 
     work: str
@@ -101,6 +106,7 @@ class Line:
     other: str
     like: tuple[str, str] = ("", "")
     is_unknown: bool = False
+    program: str = ""
 
     @property
     def exit_code(self) -> int:
@@ -196,6 +202,7 @@ LINES = (
     Line("everyday: the README's report", "raft-readme.parquet", "--report report.html",
          LIKE, ("raft-readme.parquet", "")),
     Line("small history, start-up", "small.edn", "", "libraries"),
+    Line("1000 assertions on 100 calls", "", "", "libraries", program=ASSERTIONS),
     Line("small trace", SAMPLE, "", "libraries"),
     Line("--help", "", "", "click"),
 )  # fmt: skip
@@ -229,6 +236,13 @@ def arguments(line: Line, path: str) -> list[str]:
     return ["analyze", path, *shlex.split(line.options)] if line.recording else ["--help"]
 
 
+def own_command(line: Line, path: str, root: Path = ROOT) -> list[str]:
+    """The command that does a line's work with the tracekit of a checkout."""
+    if line.program:
+        return ["env", f"PYTHONPATH={root}", sys.executable, "-P", "-c", line.program]
+    return [*tracekit_in(root), *arguments(line, path)]
+
+
 def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
     """The name of the second process, its command (empty if the peer is not set), and the exit code
     it must have.
@@ -238,7 +252,7 @@ def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
     if scale := os.environ.get("SCALE"):
         return (
             f"x{scale}",
-            [*tracekit_in(ROOT), *arguments(line, recording(line.recording, folder, scale))],
+            own_command(line, recording(line.recording, folder, scale)),
             line.exit_code,
         )
     if line.other in BASELINES:
@@ -252,7 +266,7 @@ def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
         return line.other, [*peer, own], line.exit_code
     if line.other == LIKE:
         like = Line(line.work, *line.like, LIKE)
-        command = [*tracekit_in(ROOT), *arguments(like, recording(like.recording, folder))]
+        command = own_command(like, recording(like.recording, folder))
         return LIKE, command, like.exit_code
     if line.other == PARQUET:
         return (
@@ -265,12 +279,12 @@ def other_command(line: Line, folder: Path) -> tuple[str, list[str], int]:
             ],
             0,
         )
-    return line.other, [*tracekit_in(ROOT), *arguments(line, path)], line.exit_code
+    return line.other, own_command(line, path), line.exit_code
 
 
 def compare(line: Line, folder: Path) -> str:
     """Measures one line of the table, and formats it."""
-    command = [*tracekit_in(ROOT), *arguments(line, recording(line.recording, folder))]
+    command = own_command(line, recording(line.recording, folder))
     name, other, exit_code = other_command(line, folder)
     ours: list[Cost] = []
     theirs: list[Cost] = []

@@ -21,11 +21,10 @@ from benchmarks.__main__ import (
     LATER_RUN,
     ROOT,
     Line,
-    arguments,
     choose_lines,
     describe_machine,
+    own_command,
     recording,
-    tracekit_in,
 )
 from benchmarks.measure import Cost, ratios, run
 
@@ -75,7 +74,7 @@ def compare(line: Line, other: Path, folder: Path, scale: str) -> tuple[str, boo
         return "its recording could not be written; try another --scale", True
 
     def run_in(root: Path) -> Cost:
-        command = [*tracekit_in(root), *arguments(line, path)]
+        command = own_command(line, path, root)
         try:
             return run(command, Path(path).parent, line.exit_code, line.other == LATER_RUN)
         except ChildProcessError as error:
