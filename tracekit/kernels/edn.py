@@ -102,6 +102,8 @@ ENDS_ATOM = bytes(map(_list_syntaxes_that_stop_at, range(256)))
 """For each byte, whether it ends an atom, with one bit for each value of `json`."""
 UNSIGNED = (1 << 63) - 1
 """An index that is masked with this cannot be negative, which spares the innermost loops a test."""
+KEY_MASK = 63
+"""Likewise for the number of a key, which is then a valid shift too."""
 FIRST_BYTES = np.frombuffer(b"".join(b"\xff" * n + bytes(8 - n) for n in range(9)), np.int64)
 """For each n, the mask of the first n bytes of a word."""
 IS_FLAT = bytes(c not in b'"#;\\()[]{}' for c in range(256))
@@ -281,7 +283,8 @@ def same_words(words: Array, a: int, b: int, length: int) -> bool:
         a += 8
         b += 8
         length -= 8
-    return length <= 8 and not (words[a & UNSIGNED] ^ words[b & UNSIGNED]) & FIRST_BYTES[length]
+    difference = words[a & UNSIGNED] ^ words[b & UNSIGNED]
+    return length <= 8 and not difference & FIRST_BYTES[length & UNSIGNED]
 
 
 @kernel
@@ -299,14 +302,16 @@ def key_number(text: Array, words: Array, start: int, end: int, keys: Array, kno
 
 
 @kernel
-def after_expected_key(words: Array, i: int, end: int, keys: Array, previous: int) -> int:
-    """The offset after the text that last led from a value of key `previous` to the next, or -1.
+def after_expected_key(words: Array, i: int, end: int, previous: Array) -> int:
+    """The offset after the text that last led from the previous key's value to the next, or -1.
 
     Most maps have their keys in the same order. Equal bytes split in the same way, so they need
     only be compared.
+
+    previous: that key's row of `keys`.
     """
-    size = keys[previous, GAP_SIZE]
-    if 0 < size < end - i and same_words(words, keys[previous, GAP], i, size):
+    size = previous[GAP_SIZE]
+    if 0 < size < end - i and same_words(words, previous[GAP], i, size):
         return int(i + size)
     return -1
 
@@ -329,8 +334,9 @@ def follow_keys(
     Anything unusual is left to `scan_map`. Returns the new `i`, `key` and `seen_keys`.
     """
     while True:
-        value = after_expected_key(words, i, limit, keys, key)
-        following = keys[key, NEXT]
+        previous = keys[key & UNSIGNED]
+        value = after_expected_key(words, i, limit, previous)
+        following = previous[NEXT] & KEY_MASK
         if value < 0 or seen_keys >> following & 1:
             break
         c = text[value & UNSIGNED]
@@ -372,10 +378,15 @@ def scan_map(
     row = int(state[MAPS])
     spans = out[:, row]
     status = GOOD
-    i, key, seen_keys = follow_keys(
-        text, words, i + 1, limit, json, stack, keys, MAX_KEYS, 0, spans
-    )
+    key = MAX_KEYS
+    seen_keys = 0
+    i += 1
     while True:
+        if status == GOOD:
+            i, key, seen_keys = follow_keys(
+                text, words, i, limit, json, stack, keys, key, seen_keys, spans
+            )
+
         # Find the key.
         gap = i
         previous = key
@@ -432,9 +443,6 @@ def scan_map(
         seen_keys |= 1 << key
         spans[key, 0] = value
         spans[key, 1] = i
-        i, key, seen_keys = follow_keys(
-            text, words, i, limit, json, stack, keys, key, seen_keys, spans
-        )
 
     state[KNOWN] = known
     state[USED] = seen_keys if status == GOOD else 0
@@ -513,10 +521,9 @@ def scan(
             maps_out[OUTCOME, row] = state[STATUS]
             maps_out[LAST_LINE, row] = line_at(ends, line, i - 1)
 
-            for key in range(state[KNOWN]):
-                if not state[USED] >> key & 1:
-                    spans_out[key, row, 0] = -1
-                    spans_out[key, row, 1] = -1
+            missing_keys = ((1 << state[KNOWN]) - 1) ^ state[USED]
+            if missing_keys:
+                mark_missing(missing_keys, spans_out[: state[KNOWN], row])
             row += 1
             used |= state[USED]
 
@@ -527,9 +534,18 @@ def scan(
 
 
 @kernel
+def mark_missing(missing_keys: int, spans_out: Array) -> None:
+    """Sets the spans of some keys, which are given as bits, to -1."""
+    for key in range(len(spans_out)):
+        if missing_keys >> key & 1:
+            spans_out[key, 0] = -1
+            spans_out[key, 1] = -1
+
+
+@kernel
 def line_at(ends: Array, line: int, i: int) -> int:
     """The line that has the offset `i`, which is not before `line`."""
-    while ends[line] < i:
+    while ends[line & UNSIGNED] < i:
         line += 1
     return line
 
