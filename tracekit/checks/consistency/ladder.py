@@ -19,6 +19,7 @@ from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution
 from tracekit.history.level_names import own_name
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.assemble import advances
 
 LINEARIZABLE = "consistency.linearizable"
 IMPLIES: Mapping[str, tuple[str, ...]] = {
@@ -165,7 +166,12 @@ def _clients_in_real_time(execution: Execution) -> bool:
     O(n log n).
     """
     operations = execution.operations
-    order = order_by(operations.process, execution.trace.seq[operations.row], operations.row)
+    seq = execution.trace.seq[operations.row]
+    is_in_order = advances(operations.process, seq, seq)
+    if is_in_order and advances(operations.process, operations.start, operations.end):
+        return True
+
+    order = order_by(operations.process, seq, operations.row)
     process = operations.process[order]
     start = operations.start[order]
     end = operations.end[order]
