@@ -246,7 +246,7 @@ def members(
         good_out[row] = False
         while True:
             previous = key
-            value = after_expected_key(words, i, end, keys, previous)
+            value = after_expected_key(words, i, end, keys[previous])
             if value >= 0:
                 key = keys[previous, NEXT]
             else:
