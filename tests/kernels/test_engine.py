@@ -121,6 +121,13 @@ def test_small_jobs_start_llvm_only_after_they_took_as_long_as_that(is_cache_use
     assert runs_compiled(LITTLE)
 
 
+def test_a_worker_uses_the_cache_for_its_first_small_job():
+    engine._add_interpreted(order.extent, engine.COMPILE_AFTER_MS)
+    assert not runs_compiled(LITTLE)
+    engine._expect_many_jobs()
+    assert runs_compiled(LITTLE)
+
+
 def test_a_small_history_never_opens_the_cache(tmp_path, monkeypatch):
     monkeypatch.setattr(engine, "time", SimpleNamespace(thread_time=lambda: 0))
     path = tmp_path / "history.edn"

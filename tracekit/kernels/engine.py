@@ -12,6 +12,7 @@ says why.
 from __future__ import annotations
 
 import importlib
+import os
 import threading
 import time
 from collections.abc import Callable
@@ -61,6 +62,16 @@ earlier runs."""
 _small_jobs_ms = 0.0
 """How long this process has interpreted kernels without opening the cache."""
 _loading = threading.Lock()
+
+
+def _expect_many_jobs() -> None:
+    """Lets small jobs use the cache at once. Workers are forked only if there is much to do."""
+    global _small_jobs_ms
+    _small_jobs_ms = START_MS
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_expect_many_jobs)
 
 
 def kernel(function: F) -> F:
