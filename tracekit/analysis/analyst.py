@@ -17,7 +17,7 @@ from tracekit.analysis import whole
 from tracekit.analysis.parts.engines import Progress
 from tracekit.analysis.parts.estimate import analysis_bytes, file_bytes, ran_out_of_memory
 from tracekit.analysis.progress.check import with_summary
-from tracekit.analysis.result import RunResult
+from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.stall import Stall
 from tracekit.analysis.unused_templates import declares_all, require_violation, weigh_unused
 from tracekit.base.immutable import immutable_value
@@ -119,7 +119,8 @@ class Analyst:
     _files: Files = field(default_factory=Files)
     _unused: Sequence[UnusedTemplate] = ()
     _undecided: dict[Trace, RunResult] = field(default_factory=dict)
-    _traces: dict[tuple[str, ...], Trace] = field(default_factory=dict)
+    _traces: dict[int, tuple[TraceSummary, Trace]] = field(default_factory=dict)
+    """Each run by the `id` of its summary, which is kept so that the id stays unique."""
     _brief: set[Trace] = field(default_factory=set)
     _stack: ExitStack = field(default_factory=ExitStack)
 
@@ -279,13 +280,14 @@ class Analyst:
             yield from held_back
         yield from results
 
-    def find_trace(self, paths: Sequence[str], result: RunResult) -> Trace | None:
+    def find_trace(self, result: RunResult) -> Trace | None:
         """Returns which of several runs a result of `check_all` is about, unless it joins some."""
-        return self._traces.get(_identify(paths, result))
+        _, trace = self._traces.get(id(result.trace), (None, None))
+        return trace
 
     def complete(self, config: Config, paths: Sequence[str], result: RunResult) -> RunResult:
         """Returns a result of `check_all` with all that `explains_few` has left out."""
-        trace = self.find_trace(paths, result)
+        trace = self.find_trace(result)
         if trace is None or trace not in self._brief:
             return result
         gave_up = any(has_code(check.reasons, Why.BUDGET) for check in result.required)
@@ -405,7 +407,7 @@ class Analyst:
                 else:
                     result = weigh_unused(result, self._unused, declares_all(trace))
                     if len(runs) > 1:
-                        self._traces[_identify(paths, result)] = trace
+                        self._traces[id(result.trace)] = result.trace, trace
                     rests_on = (*result.rests_on, *config.describe(*paths))
                     yield paths, replace(result, command=command, rests_on=rests_on)
 
@@ -463,10 +465,6 @@ class Analyst:
             del result
             gc.collect()
         return _quoted(self._large.check_loaded(trace, settings, options), trace)
-
-
-def _identify(paths: Sequence[str], result: RunResult) -> tuple[str, ...]:
-    return (*paths, result.trace.path, result.trace.digest)
 
 
 def _quoted(result: RunResult, trace: Trace) -> RunResult:

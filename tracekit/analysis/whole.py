@@ -5,7 +5,8 @@ from __future__ import annotations
 import os
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence, Set
-from contextlib import nullcontext
+from contextlib import contextmanager, nullcontext
+from contextvars import ContextVar
 from dataclasses import replace
 
 from tracekit.analysis.blame import assign_blame
@@ -42,6 +43,7 @@ MIN_HASHED_APART = 50_000
 """From this many events on, it pays to hash the file in another thread while the checks run."""
 NOT_CHECKED = "not-checked"
 """The name of the only check in the result of a run whose turn never came."""
+_needs_digest = ContextVar("needs_digest", default=True)
 
 
 def analyze(
@@ -83,17 +85,34 @@ def analyze(
     request = Request.of(
         [check] if isinstance(check, str) else check, expect, everything, execution
     )
-    hashing = (
-        Task(lambda: execution.trace.digest) if len(execution.trace) >= MIN_HASHED_APART else None
-    )
+    finish_hashing = _start_hashing(execution.trace)
     results, not_checked = _judge(request, execution, progress, brief=brief)
     results = weigh(
         results, execution, lambda other, only: _judge(request, other, progress, only, brief)[0]
     )
-    digest = hashing.result() if hashing else execution.trace.digest
+    digest = finish_hashing()
     result = conclude(request, execution, results, not_checked, digest)
     result = with_progress(result, execution, request.progress)
     return replace(result, seconds=time.perf_counter() - started, command=command)
+
+
+@contextmanager
+def without_digests() -> Iterator[None]:
+    """Within the block, `analyze` does not hash the run's file, and leaves its digest empty."""
+    token = _needs_digest.set(False)
+    try:
+        yield
+    finally:
+        _needs_digest.reset(token)
+
+
+def _start_hashing(trace: Trace) -> Callable[[], str]:
+    """Returns a function that waits for the digest of the trace's file."""
+    if not _needs_digest.get():
+        return lambda: ""
+    if len(trace) < MIN_HASHED_APART:
+        return lambda: trace.digest
+    return Task(lambda: trace.digest).result
 
 
 def unchecked(trace: Trace) -> RunResult:

@@ -13,7 +13,7 @@ import click
 
 from tracekit.analysis.analyst import Analyst, Resources
 from tracekit.analysis.result import RunResult
-from tracekit.analysis.whole import NOT_CHECKED
+from tracekit.analysis.whole import NOT_CHECKED, without_digests
 from tracekit.base import shell
 from tracekit.base.words import clean, count
 from tracekit.cli.delivery import Delivery, Report, collect_error, warn
@@ -59,6 +59,8 @@ def check_files(
         Analyst(resources, advance, for_report=report is not None, explains_few=explains_few)
     )
     enter(limited_to(resources.memory))
+    if explains_few:
+        enter(without_digests())  # The terminal never shows them.
 
     inputs = analyst.read(sources, config, read_with_progress)
     advance("", 0, 0)

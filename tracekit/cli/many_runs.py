@@ -46,7 +46,7 @@ def _find_groups(runs: Sequence[CheckedRun], analyst: Analyst) -> list[RunGroup]
     """Returns the groups with their observations, or without them after Ctrl-C."""
     try:
         analyst.progress("comparing the logs", 0, 0)
-        return group_by_lines(runs, [analyst.find_trace(run.files, run.result) for run in runs])
+        return group_by_lines(runs, [analyst.find_trace(run.result) for run in runs])
     except (KeyboardInterrupt, MemoryError):
         return group_runs(runs)
     finally:
