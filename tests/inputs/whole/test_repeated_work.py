@@ -67,7 +67,7 @@ def test_the_runs_of_a_log_share_its_lines_and_its_digest(
     for_times = count_calls(monkeypatch, unread_times, "read_text")
     for_stalls = count_calls(monkeypatch, texts, "read_pieces")
     for_digest = count_calls(monkeypatch, hashlib, "file_digest")
-    assert analyze(path, "--line", TEMPLATES[0], "--line", TEMPLATES[1]) == 0
+    assert analyze(path, "--line", TEMPLATES[0], "--line", TEMPLATES[1], "--format", "json") == 0
     assert len(for_times) == len(for_stalls) == len(for_digest) == 1
 
 

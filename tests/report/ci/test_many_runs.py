@@ -211,3 +211,10 @@ def test_a_test_that_was_killed_is_not_healthy():
 def test_a_second_bug_in_a_run_that_is_not_explained_is_named():
     write_locks([TURNS, TURNS, OVERLAP, [*OVERLAP, TURNS[0], TURNS[3], TURNS[1]]])
     assert "also violated: lock.owner-release in run-3.log" in table_of(analyze("runs").out)
+
+
+def test_a_fatal_message_outranks_an_unusual_remark():
+    write_locks([TURNS] * 3)
+    ending = "    a_test.go:5: retrying\napply error: index 3 differs\nFAIL\tlab\t0.1s\n"
+    write("runs/fatal.log", f"=== RUN   TestPay\n{timed(TURNS)}{ending}")
+    assert "TestPay: apply error: index 3 differs" in table_of(analyze("runs").out)

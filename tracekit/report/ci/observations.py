@@ -6,10 +6,13 @@
 Here that is "lease ran out". Lines are compared by shape, so their numbers may differ. The line may
 be a cause, a consequence or chance, so it is only quoted. Weaker differences, such as a line that
 is merely more frequent, mislead more often than they help.
+
+The healthy runs also show which messages of a failed test cannot be its reason.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 
@@ -19,6 +22,7 @@ from tracekit.analysis.summary import words
 from tracekit.base.words import clean
 from tracekit.inputs.lines.files import LogFiles, as_quoted, with_node_logs
 from tracekit.inputs.lines.table import LineTable
+from tracekit.inputs.parse.go_tests import LINES
 from tracekit.report.ci.groups import Observation, RunGroup, find_test_failure, group_runs
 from tracekit.report.ci.outcome import CheckedRun, Status
 from tracekit.trace.trace import Trace
@@ -42,11 +46,7 @@ def group_by_lines(runs: Sequence[CheckedRun], traces: Sequence[Trace | None]) -
     groups = group_runs(runs)
     healthy = [at for group in groups if group.is_healthy for at in group.runs]
     healthy_traces = [traces[at] for at in healthy]
-    failed = {
-        at: traces[at]
-        for at, run in enumerate(runs)
-        if run.status is not Status.VIOLATED and find_test_failure(run.result)
-    }
+    failed = {at: traces[at] for at, run in enumerate(runs) if _may_hide_reason(run)}
     if failed:
         groups = group_runs(runs, _find_reasons(failed, healthy_traces[-MAX_SAMPLED:]))
 
@@ -65,6 +65,15 @@ def group_by_lines(runs: Sequence[CheckedRun], traces: Sequence[Trace | None]) -
         return None if seen and seen.text in group.title else seen
 
     return [replace(group, observation=observe(group)) for group in groups]
+
+
+def _may_hide_reason(run: CheckedRun) -> bool:
+    """Whether a run's test failed, and its result may quote a line that does not say why."""
+    test = run.result.trace.test
+    has_crashed = test is not None and re.match(LINES["crash"], test.message)
+    if run.status is Status.VIOLATED or has_crashed:
+        return False
+    return bool(find_test_failure(run.result))
 
 
 def _find_reasons(
