@@ -165,6 +165,6 @@ def test_the_line_of_one_among_many_runs_says_what_limits_its_pass(capsys):
         )
     text = capsys.readouterr().out
     assert (
-        f"raft-healthy.parquet   {UNCHECKED} Raft rules not checked\n" in text
+        f"in raft-healthy.parquet: {UNCHECKED} Raft rules not checked\n" in text
         and "17 of 21 operations succeeded" in text
     )

@@ -12,10 +12,11 @@ from tracekit.report.ci.groups import RunGroup, count_statuses, name_runs
 from tracekit.report.ci.outcome import CheckedRun, Outcome, Status, list_statuses
 from tracekit.report.finding import LABEL, Style
 from tracekit.report.headline import caveats
+from tracekit.trace.run import PROGRESS
 
 MAX_NAMED = 8
 """Without ``-v``, a group names this many of its runs."""
-MIN_TITLE = 20
+MIN_TITLE = 40
 NUMBER = re.compile(r"(#?\b\d+|(?<=_)\d+)")
 
 
@@ -58,11 +59,23 @@ def recall_groups(
     digits = len(f"{len(runs):,}")
     lines = []
     for group in (group for group in groups if not group.is_healthy):
-        name = f"   {names[group.runs[0]]}"
+        shortest = group.runs[0]
+        name = f"   {_locate_finding(runs[shortest]) or names[shortest]}"
         room = max(width - LABEL - digits - 2 - len(name), MIN_TITLE)
         title = shorten(group.title, room).ljust(room)
         lines.append(_start_row(group.status, len(group.runs), digits, style) + title + name)
     return lines
+
+
+def _locate_finding(run: CheckedRun) -> str:
+    """The ``path:line`` at which a rule broke or progress stopped, if that is known."""
+    result = run.remaining
+    source = result.stall.source if result.stall and result.stall.is_stuck else None
+    for violation in result.violations[:1]:
+        if violation.events and violation.check != PROGRESS:
+            source = violation.events[-1].source
+    place = run.locate(source)
+    return str(place) if place.line else ""
 
 
 def _start_row(status: Status, number: int, digits: int, style: Style) -> str:

@@ -161,7 +161,7 @@ def test_one_kind_of_decision_passes_only_if_everyone_has_it():
 def test_many_runs_that_hold_still_show_how_they_were_read():
     code, output = analyze(" / ".join(["start / n1 leads term 1"] * 12), "start => new-run", LEADER)
     assert code == HOLDS
-    assert "run.log#12" in output
+    assert "12 runs: 12 hold" in output
     assert output.count(f"12 × {LEADER}") == 1
 
 
