@@ -28,6 +28,9 @@ def test_a_case_in_parts_gets_its_whole_verdicts_or_unknown(case, monkeypatch, c
         for name, verdict in verdicts(together).items():
             assert verdict != "holds" or all(verdicts(run).get(name) != "violated" for run in whole)
         return
+    # Failed tests come first only if their logs are read whole.
+    for runs in (whole, merged):
+        runs.sort(key=lambda run: run["trace"]["path"])
     for one, other in zip(whole, merged, strict=True):
         assert other["trace"]["path"] == one["trace"]["path"]
         for name, verdict in verdicts(other).items():
