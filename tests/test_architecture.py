@@ -232,8 +232,8 @@ def test_reference_implementations_know_only_the_trace() -> None:
 
 
 def test_kernels_use_numpy_only() -> None:
-    for path in (ROOT / "tracekit/kernels").glob("*.py"):
-        if path.name == "engine.py":
+    for path in (ROOT / "tracekit/kernels").rglob("*.py"):
+        if path.name == "engine.py" or path.parent.name == "compiled":
             continue
         for line, name in imports_of(path):
             assert name.split(".")[0] in ("__future__", "typing", "numpy", "tracekit"), (

@@ -46,10 +46,10 @@ from tracekit.inputs.read.accounts import leftovers
 from tracekit.inputs.read.formats.native.recording import MAX_FIELDS
 from tracekit.inputs.read.formats.tracing import attributes
 from tracekit.inputs.recognize.detection import MAX_SET_UP
-from tracekit.kernels.edn import MAX_KEYS
-from tracekit.order import expressions as predicates
-from tracekit.trace import vectors
-from tracekit.trace.assemble import MAX_COLUMNS, MAX_PROCESSES
+from tracekit.kernels.json.edn import MAX_KEYS
+from tracekit.order.global_states import expressions as predicates
+from tracekit.trace.building import vectors
+from tracekit.trace.building.assemble import MAX_COLUMNS, MAX_PROCESSES
 
 pytestmark = needs_linux
 
@@ -72,7 +72,7 @@ def capped(
     if machine:
         Path(".memory").write_text(str(machine))
         start += (
-            "import pathlib, tracekit.trace.memory as memory; "
+            "import pathlib, tracekit.base.memory as memory; "
             "memory.CONTAINER = [pathlib.Path('.memory')]\n"
         )
     command = [

@@ -123,7 +123,7 @@ def test_large_runs_without_unix(monkeypatch: pytest.MonkeyPatch) -> None:
     )
     python(
         "-c",
-        "from tracekit.kernels.engine import kernels; assert kernels('order', "
+        "from tracekit.kernels.engine import kernels; assert kernels('order.events', "
         "10**9).extent(b'ab', b'')[1] == 98",
     )
     assert list(Path("cache").rglob("extent-*.kernel"))

@@ -24,15 +24,15 @@ from benchmarks.workloads.objects import registers
 from benchmarks.workloads.schedule import Schedule
 from tests.platforms import needs_linux
 from tracekit import Execution, Recorder, Run, TracekitError, Verdict, analyze, read_trace
+from tracekit.base import memory
 from tracekit.checks.consistency.causal.order import chains_of
-from tracekit.order.skew import UNDECLARED, Skew
+from tracekit.order.physical_clocks.skew import UNDECLARED, Skew
 from tracekit.registry import exports
 from tracekit.report.html.charts import messages
 from tracekit.report.html.page import render_report
-from tracekit.trace import memory
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 
 HIDDEN = "\x7f\x9b\u202e\u2066"
 

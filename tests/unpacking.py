@@ -22,7 +22,7 @@ def reads_for_its_caller(frame):
 @pytest.fixture(autouse=True, scope="session")
 def forbid_unpacking():
     # NumPy must not be imported before conftest.py has set its number of threads.
-    from tracekit.trace.packed import Writable
+    from tracekit.base.packed import Writable
 
     read = Writable._read
 

@@ -4,9 +4,9 @@ import gc
 import os
 import sys
 
+from tracekit.base.memory import keep_freed
 from tracekit.base.workers import allow_forking
 from tracekit.cli.main import main
-from tracekit.trace.memory import keep_freed
 
 
 def run() -> None:

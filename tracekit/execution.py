@@ -15,6 +15,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from tracekit.base.immutable import public_value
+from tracekit.base.memory import ShortageError
 from tracekit.base.statements import Link, Statement, Why, code_of
 from tracekit.history.empty_columns import drop_empty_columns
 from tracekit.history.models.jepsen import workload_named
@@ -23,13 +24,12 @@ from tracekit.history.operations import Operations, operations_of
 from tracekit.history.restating import restate_workload
 from tracekit.history.spelling import fold_call_names, recorded_spellings, settle_values
 from tracekit.order.happens_before import HappensBefore
-from tracekit.order.matching import Messages, match
+from tracekit.order.messages.matching import Messages, match
 from tracekit.order.program import ProgramOrder
 from tracekit.results import CheckResult, Edge, WitnessEvent
-from tracekit.trace.assemble import describe as describe_column
-from tracekit.trace.assemble import fits
-from tracekit.trace.excerpt import Mark, mark_of
-from tracekit.trace.memory import ShortageError
+from tracekit.trace.building.assemble import describe as describe_column
+from tracekit.trace.building.assemble import fits
+from tracekit.trace.origins.excerpt import Mark, mark_of
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, without_record_keys
 from tracekit.vocabulary import describe, find_field
@@ -60,9 +60,9 @@ class Options:
     ----------
     model: the sequential specification, such as ``kv`` or ``NAME:fail=asserts,nil=any``. None uses
         the declared or inferred one.
-    skew_ns: a bound on how far clocks differ. With 0, `tracekit.order.shared_clock` decides.
+    skew_ns: a bound on how far clocks differ. With 0, `tracekit.order.physical_clocks.shared_clock` decides.
     budget_s: the work that each search may do, in seconds on a typical machine.
-    never: expressions (`tracekit.order.expressions`) that no global state may satisfy.
+    never: expressions (`tracekit.order.global_states.expressions`) that no global state may satisfy.
     inevitable: expressions that every observation must satisfy at some point.
     causality: what orders operations for the causal checks: ``sessions``, ``messages`` or ``both``.
     monitors: your own rules and specifications (`tracekit.monitors`), as objects, ``file.py`` or

@@ -8,7 +8,7 @@ from enum import StrEnum
 
 from docs.generate.markdown import inline, table, template
 from tracekit.base.statements import Assumed, Link, Why
-from tracekit.trace.skip_codes import Skipped
+from tracekit.trace.provenance.skip_codes import Skipped
 
 
 def page() -> str:

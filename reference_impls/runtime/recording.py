@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_values
-from tracekit.trace.nil import spell_out_nil
+from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.run import Run
 from tracekit.trace.schema import KINDS, NEMESIS, Kind
 from tracekit.trace.trace import Trace

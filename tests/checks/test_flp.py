@@ -17,7 +17,7 @@ from tests.strategies import examples, executions
 from tracekit.analysis.whole import analyze
 from tracekit.cli.main import tracekit_command
 from tracekit.execution import Execution, Options
-from tracekit.order.beginning import common_beginning
+from tracekit.order.global_states.beginning import common_beginning
 from tracekit.protocols import Simulation, protocols
 from tracekit.registry import checks
 from tracekit.results import CheckResult

@@ -16,7 +16,7 @@ import pytest
 from tests.cli.conftest import Run
 from tracekit.errors import TracekitError
 from tracekit.inputs.whole.one_file import read_trace
-from tracekit.trace.assemble import UNKNOWN_KIND
+from tracekit.trace.building.assemble import UNKNOWN_KIND
 
 MOST = 2**63 - 1
 LEAST = -(2**63)

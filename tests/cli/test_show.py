@@ -12,7 +12,7 @@ from click.testing import CliRunner
 from tests.cli.conftest import Run
 from tracekit.cli.main import tracekit_command
 from tracekit.execution import Execution
-from tracekit.order.selection import events_where
+from tracekit.order.global_states.selection import events_where
 from tracekit.report.html.server import ReportServer
 from tracekit.report.lanes import lanes, neighbourhood
 from tracekit.report.listing import SHOWN, listing

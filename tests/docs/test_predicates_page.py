@@ -3,7 +3,7 @@
 import re
 
 from tests.manual import ROOT
-from tracekit.order.expressions import parse, parse_total
+from tracekit.order.global_states.expressions import parse, parse_total
 
 PAGE = (ROOT / "docs/guides/predicates.md").read_text()
 

@@ -20,10 +20,12 @@ import pytest
 
 import tracekit
 from tests.platforms import needs_unix
-from tracekit.kernels import edn, engine, order
+from tracekit.kernels import engine
 from tracekit.kernels.compiled import cache, compiler, machine_code, self_test
 from tracekit.kernels.compiled.signatures import signature
 from tracekit.kernels.compiled.symbols import ENTRY, undefined_symbols
+from tracekit.kernels.json import edn
+from tracekit.kernels.order import events
 
 MUCH = engine.COMPILE_FROM
 LITTLE = MUCH // engine.LOAD_SPEEDUP
@@ -52,7 +54,7 @@ def runs_compiled(work: int) -> bool:
     """As in a run of its own."""
     engine._loaded.clear()
     engine._cache_misses.clear()
-    assert engine.kernels("order", work).extent(VALUES, ALL) == (-7, 2**62)
+    assert engine.kernels("order.events", work).extent(VALUES, ALL) == (-7, 2**62)
     return any(isinstance(kernel, machine_code.MachineCode) for kernel in engine._loaded.values())
 
 
@@ -65,7 +67,7 @@ def test_a_long_kernel_needs_a_larger_job_but_is_loaded_for_a_smaller_one():
         engine._loaded.clear()
         engine._cache_misses.clear()
         stack = np.zeros(100, np.int64)
-        assert engine.kernels("edn", work).skip_form(b"[1 [2]] 3", 0, 9, 0, stack) == 7
+        assert engine.kernels("json.edn", work).skip_form(b"[1 [2]] 3", 0, 9, 0, stack) == 7
         return bool(engine._loaded)
 
     enough = engine.repaying_work(edn.skip_form)
@@ -76,20 +78,20 @@ def test_a_long_kernel_needs_a_larger_job_but_is_loaded_for_a_smaller_one():
 def test_once_llvm_has_started_a_kernel_need_only_repay_its_own_compilation():
     out = np.empty(4, np.int64)
     assert runs_compiled(MUCH)
-    engine._interpreted_ms[order.dense] = engine.repaying_work(order.dense) / engine.WORK_PER_MS
+    engine._interpreted_ms[order.dense] = engine.repaying_work(events.dense) / engine.WORK_PER_MS
     assert engine._interpreted_ms[order.dense] < engine.COMPILE_AFTER_MS
-    engine.kernels("order", LITTLE).dense(VALUES, ALL, 1, out)
+    engine.kernels("order.events", LITTLE).dense(VALUES, ALL, 1, out)
     assert len(engine._loaded) == 2
 
 
 def test_a_short_kernel_needs_a_smaller_job_once_llvm_has_started():
-    enough = engine.repaying_work(order.dense)
+    enough = engine.repaying_work(events.dense)
     assert enough < MUCH
     out = np.empty(4, np.int64)
-    engine.kernels("order", enough).dense(VALUES, ALL, 1, out)
+    engine.kernels("order.events", enough).dense(VALUES, ALL, 1, out)
     assert not engine._loaded
     assert runs_compiled(MUCH)
-    engine.kernels("order", enough).dense(VALUES, ALL, 1, out)
+    engine.kernels("order.events", enough).dense(VALUES, ALL, 1, out)
     assert len(engine._loaded) == 2
 
 
@@ -113,7 +115,7 @@ def test_small_jobs_start_llvm_only_after_they_took_as_long_as_that(is_cache_use
     monkeypatch.setattr(engine, "time", SimpleNamespace(thread_time=lambda: next(ticks)))
     interpreted_jobs = engine.START_MS // job_ms + 1
     if is_cache_used:
-        engine._add_interpreted(order.extent, engine.COMPILE_AFTER_MS)
+        engine._add_interpreted(events.extent, engine.COMPILE_AFTER_MS)
         assert runs_compiled(MEDIUM)
     else:
         interpreted_jobs += engine.COMPILE_AFTER_MS // job_ms + 1
@@ -122,7 +124,7 @@ def test_small_jobs_start_llvm_only_after_they_took_as_long_as_that(is_cache_use
 
 
 def test_a_worker_uses_the_cache_for_its_first_small_job():
-    engine._add_interpreted(order.extent, engine.COMPILE_AFTER_MS)
+    engine._add_interpreted(events.extent, engine.COMPILE_AFTER_MS)
     assert not runs_compiled(LITTLE)
     engine._expect_many_jobs()
     assert runs_compiled(LITTLE)
@@ -151,12 +153,12 @@ def test_one_threshold_forces_either_way_whatever_the_cache_holds(monkeypatch):
 
 
 def test_after_the_first_kernel_little_work_is_compiled_too_but_never_waits() -> None:
-    little = engine.kernels("order", LITTLE)
+    little = engine.kernels("order.events", LITTLE)
     out = np.empty(4, np.int64)
     assert runs_compiled(MUCH)
     little.dense(VALUES, ALL, 1, out)
     assert len(engine._loaded) == 1
-    engine.kernels("order", MUCH).dense(VALUES, ALL, 1, out)
+    engine.kernels("order.events", MUCH).dense(VALUES, ALL, 1, out)
     assert runs_compiled(MUCH)
     little.dense(VALUES, ALL, 1, out)
     assert len(engine._loaded) == 2
@@ -166,7 +168,7 @@ LATER = """
 import sys, numpy as np
 from tracekit.kernels.engine import kernels
 starts = np.zeros(3, np.int64)
-kernels("order", 10**9).program_order(np.int32([1, 0, 1]), np.arange(3), starts)  # it allocates
+kernels("order.events", 10**9).program_order(np.int32([1, 0, 1]), np.arange(3), starts)  # it allocates
 print(*starts, "tracekit.kernels.compiled.translator" in sys.modules)
 """
 
@@ -181,7 +183,7 @@ def test_a_later_run_loads_what_the_first_has_compiled() -> None:
 
 def test_loaded_code_finds_its_constants_and_calls_and_is_not_writable():
     assert self_test.passes()
-    code = compiler.compile_kernel(order.extent, signature((VALUES, ALL)))
+    code = compiler.compile_kernel(events.extent, signature((VALUES, ALL)))
     address, _owner = compiler.load(code)
     if sys.platform == "linux":
         spans = [line.split()[:2] for line in Path("/proc/self/maps").read_text().splitlines()]
@@ -217,7 +219,7 @@ def test_without_a_folder_kernels_are_compiled_all_the_same(tmp_path: Path) -> N
 
 
 def test_a_file_under_another_kernels_name_is_not_run(tmp_path: Path) -> None:
-    engine.kernels("order", MUCH).extent(np.int8([1]), ALL)
+    engine.kernels("order.events", MUCH).extent(np.int8([1]), ALL)
     (other,) = tmp_path.rglob("*.kernel")
     assert runs_compiled(MUCH)
     (own,) = set(tmp_path.rglob("*.kernel")) - {other}
@@ -256,7 +258,7 @@ def test_code_that_cannot_be_loaded_is_compiled_again_or_interpreted(
         "no kernel": object_file("", entry="other"),
     }
     code = flawed.get(flaw, b"text")
-    cache.write(machine_code.cache_name(order.extent, signature((VALUES, ALL))), code)
+    cache.write(machine_code.cache_name(events.extent, signature((VALUES, ALL))), code)
     with monkeypatch.context() as patch:
         patch.setattr(compiler, "compile_kernel", lambda *_: code)
         assert not runs_compiled(MUCH) and not runs_compiled(MUCH)
@@ -369,13 +371,13 @@ def test_a_file_that_others_can_write_to_is_replaced(
     ids=["strided", "narrow", "bytes", "broadcast", "unaligned"],
 )
 def test_every_layout_is_read_rightly(values: Any) -> None:
-    assert engine.kernels("order", MUCH).extent(values, ALL) == (min(values), max(values))
+    assert engine.kernels("order.events", MUCH).extent(values, ALL) == (min(values), max(values))
 
 
 def test_one_compilation_serves_all_integers_and_read_only_arrays() -> None:
     out = np.empty(4, np.int64)
     for values, low in ((VALUES, 1), (np.frombuffer(VALUES.tobytes(), np.int64), np.int8(-1))):
-        engine.kernels("order", MUCH).dense(values, ALL, low, out)
+        engine.kernels("order.events", MUCH).dense(values, ALL, low, out)
         assert (out == np.maximum(VALUES - low, -1)).all()
     assert len(engine._loaded) == 1
 
@@ -385,16 +387,16 @@ def test_one_compilation_serves_all_integers_and_read_only_arrays() -> None:
 )
 def test_a_value_that_is_not_a_machine_integer_is_refused(low: Any, error: type[Exception]) -> None:
     with pytest.raises(error):
-        engine.kernels("order", MUCH).dense(VALUES, ALL, low, np.empty(4, np.int64))
+        engine.kernels("order.events", MUCH).dense(VALUES, ALL, low, np.empty(4, np.int64))
 
 
 def test_a_kernel_without_memory_raises() -> None:
     with pytest.raises(MemoryError):
-        engine.kernels("etcd_wal", MUCH).repeated(np.broadcast_to(0, (2**55, 4)), ALL)
+        engine.kernels("binary.etcd_wal", MUCH).repeated(np.broadcast_to(0, (2**55, 4)), ALL)
 
 
 def test_a_repeated_call_sees_new_contents_and_new_arrays() -> None:
-    run = engine.kernels("order", MUCH)
+    run = engine.kernels("order.events", MUCH)
     values = np.arange(3)
     assert run.extent(values, ALL) == (0, 2)
     values[0] = 9

@@ -20,7 +20,7 @@ from tracekit.history.operations import Outcome, operations_of
 from tracekit.inputs.chunked import read_in_chunks
 from tracekit.inputs.read.accounts.rejects import DAMAGED
 from tracekit.inputs.recognize.choice import ByMapping, parse_choice
-from tracekit.trace.guesses import guesses_among
+from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.trace import MAY_BE_TORN
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")

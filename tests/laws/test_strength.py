@@ -16,7 +16,7 @@ from tests import samples
 from tests.analysis.parts.compare import in_parts
 from tests.case_manifests import CASES
 from tests.checks.raft.judging import RAFT
-from tracekit.analysis.strength import OperationCount
+from tracekit.analysis.verdicts.strength import OperationCount
 from tracekit.cli.main import main
 from tracekit.registry import check_names
 from tracekit.report.headline import verdict_line

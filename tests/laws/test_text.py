@@ -16,7 +16,7 @@ from tests.inputs.support import events, run, save
 from tracekit.inputs.open.pieces import Text
 from tracekit.inputs.open.text import HEAD, read_start, read_text
 from tracekit.inputs.recognize.choice import ByLines, as_options
-from tracekit.trace.accounts import NOT_DECODED
+from tracekit.trace.provenance.accounts import NOT_DECODED
 
 LEADER = "{process} leads term {term} => leader"
 HEALTHY = "n1 leads term 3\nn2 leads term 4\n"

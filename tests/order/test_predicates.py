@@ -19,7 +19,7 @@ from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.kernels import engine
 from tracekit.order.cuts import Cut
-from tracekit.order.expressions import MAX_LENGTH, parse
+from tracekit.order.global_states.expressions import MAX_LENGTH, parse
 from tracekit.order.predicates import Detection, definitely, possibly
 
 Row = dict[str, Any]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tracekit.analysis.blame import causes_first
+from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.whole import analyze
 from tracekit.api.result import Result
 from tracekit.protocols import protocols

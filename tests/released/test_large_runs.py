@@ -9,10 +9,11 @@ import pyarrow.parquet as pq
 import pytest
 
 import tracekit
+from tracekit.base import packed
+from tracekit.base.packed import Packed
 from tracekit.checks.consistency.findings import MAX_CERTIFIED
 from tracekit.exports import jsonl
-from tracekit.trace import packed, row_groups
-from tracekit.trace.packed import Packed
+from tracekit.trace.tables import row_groups
 
 
 def write_wide(path, rows):

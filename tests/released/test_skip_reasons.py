@@ -1,6 +1,6 @@
 """The keys of `set_aside_counts` are sentences that never change, and each has a stable code.
 
-skip-reasons.json pins them. Add a new sentence there and to `tracekit.trace.skip_codes`, and change
+skip-reasons.json pins them. Add a new sentence there and to `tracekit.trace.provenance.skip_codes`, and change
 none.
 """
 
@@ -13,7 +13,7 @@ import jsonschema
 import pytest
 
 import tracekit
-from tracekit.trace.skip_codes import REASONS, skip_code
+from tracekit.trace.provenance.skip_codes import REASONS, skip_code
 from tracekit.trace.trace import SetAside, SetAsides, SkipKind, skip_kind
 
 PACKAGE = Path(tracekit.__file__).parent

@@ -28,7 +28,7 @@ from tracekit.analysis.parts.splitters import all_splitters
 from tracekit.analysis.parts.traffic import SentIds
 from tracekit.base.statements import Code
 from tracekit.inputs.settings import Settings
-from tracekit.trace.guesses import Alternative
+from tracekit.trace.provenance.guesses import Alternative
 from tracekit.trace.trace import Trace
 
 PINNED = json.loads(Path(__file__).with_name("state-2.json").read_text("utf-8"))

@@ -16,8 +16,8 @@ from hypothesis import strategies as st
 
 from tracekit.analysis.whole import analyze
 from tracekit.errors import TracekitError
-from tracekit.trace.assemble import UNKNOWN_KIND
 from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.building.assemble import UNKNOWN_KIND
 from tracekit.trace.parquet import read_parquet, to_table, write_parquet
 from tracekit.trace.run import Run
 from tracekit.trace.schema import KINDS, Kind

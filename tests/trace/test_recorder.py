@@ -29,8 +29,8 @@ from tracekit.api.result import Result
 from tracekit.errors import TracekitError
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.results import Verdict
-from tracekit.trace.context import HEADER
 from tracekit.trace.recorder import Recorder
+from tracekit.trace.recording.context import HEADER
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace

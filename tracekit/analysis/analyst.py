@@ -17,10 +17,15 @@ from tracekit.analysis import whole
 from tracekit.analysis.parts.engines import Progress
 from tracekit.analysis.parts.estimate import analysis_bytes, file_bytes, ran_out_of_memory
 from tracekit.analysis.progress.check import with_summary
+from tracekit.analysis.rechecks.unused_templates import (
+    declares_all,
+    require_violation,
+    weigh_unused,
+)
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.analysis.stall import Stall
-from tracekit.analysis.unused_templates import declares_all, require_violation, weigh_unused
 from tracekit.base.immutable import immutable_value
+from tracekit.base.memory import BASE, MINIMUM, allowed, sharing_results
 from tracekit.base.statements import Why, has_code
 from tracekit.base.usercode import names_file
 from tracekit.base.words import size
@@ -34,8 +39,7 @@ from tracekit.inputs.whole.runs import Inputs, read_runs
 from tracekit.inputs.whole.workers import count_tasks, share
 from tracekit.registry import has_plugins
 from tracekit.results import Verdict
-from tracekit.trace.accounts import has_other_lines
-from tracekit.trace.memory import BASE, MINIMUM, allowed, sharing_results
+from tracekit.trace.provenance.accounts import has_other_lines
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
@@ -311,7 +315,7 @@ class Analyst:
         if len(runs) < 2 or config.has_ids:
             yield from self._check_each(runs, config, command, progress, is_stopped)
             return
-        from tracekit.analysis.continuations import Continuations, series_of_runs
+        from tracekit.analysis.rechecks.continuations import Continuations, series_of_runs
 
         all_series = series_of_runs(runs, config)
         waiting = {member.path for series in all_series for member in series}

@@ -135,7 +135,7 @@ def validate_settings(settings: Settings) -> None:
     if settings.model and isinstance(settings.model, str):
         parse_model(settings.model)
     if expressions := (*settings.never, *settings.inevitable):
-        from tracekit.order.expressions import parse
+        from tracekit.order.global_states.expressions import parse
 
         for expression in expressions:
             parse(expression)

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from functools import cached_property
 
-from tracekit.analysis.excuses import is_excused, may_lack_evidence
+from tracekit.analysis.verdicts.excuses import is_excused, may_lack_evidence
 from tracekit.base import shell
 from tracekit.base.immutable import amend, immutable
 from tracekit.base.statements import Statement, Why
@@ -30,9 +30,9 @@ from tracekit.registry import (
     select_checks,
 )
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.accounts import Account
-from tracekit.trace.guesses import Guess
 from tracekit.trace.parquet import UNDECLARED
+from tracekit.trace.provenance.accounts import Account
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import DEFAULTS, LEADERS_SERVE, NAMED_ONLY, PROGRESS, names_check
 from tracekit.trace.trace import Trace
 

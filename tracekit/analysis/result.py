@@ -11,15 +11,15 @@ from dataclasses import asdict, field, replace
 from typing import TYPE_CHECKING, Any
 
 from tracekit.analysis.stall import Outage, Stall
-from tracekit.analysis.strength import OperationCount, RuleCount, count_rules
+from tracekit.analysis.verdicts.strength import OperationCount, RuleCount, count_rules
 from tracekit.base.immutable import immutable_value, public_value
 from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation, codes_json
-from tracekit.trace.accounts import Account
-from tracekit.trace.guesses import guesses_among
-from tracekit.trace.runner_tests import RunnerTest
-from tracekit.trace.skip_codes import count_by_code, skip_code
+from tracekit.trace.origins.runner_tests import RunnerTest
+from tracekit.trace.provenance.accounts import Account
+from tracekit.trace.provenance.guesses import guesses_among
+from tracekit.trace.provenance.skip_codes import count_by_code, skip_code
 
 if TYPE_CHECKING:
     from tracekit.analysis.ids.model import IdSummary

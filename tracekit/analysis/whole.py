@@ -9,15 +9,17 @@ from contextlib import contextmanager, nullcontext
 from contextvars import ContextVar
 from dataclasses import replace
 
-from tracekit.analysis.blame import assign_blame
+from tracekit.analysis.blame.ranking import assign_blame
 from tracekit.analysis.progress.check import with_progress
 from tracekit.analysis.request import Request, note_unclaimed, note_waived, require_examined
 from tracekit.analysis.result import RunResult, TraceSummary
-from tracekit.analysis.strength import count_operations
-from tracekit.analysis.weighing import OPEN_FAMILIES, guesses_of_run, require_shown, weigh
+from tracekit.analysis.verdicts.strength import count_operations
+from tracekit.analysis.verdicts.weighing import OPEN_FAMILIES, guesses_of_run, require_shown, weigh
 from tracekit.base import shell
 from tracekit.base.arrays import unique
 from tracekit.base.immutable import amend
+from tracekit.base.memory import is_lack_of_memory
+from tracekit.base.packed import MIN_PACKED
 from tracekit.base.statements import Assumed, Statement, Why, has_code
 from tracekit.base.threads import Task
 from tracekit.base.words import count
@@ -28,12 +30,10 @@ from tracekit.execution import Execution, Interrupted, Options
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import check_names
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.accounts import DRAFTED, without_unread_fields
-from tracekit.trace.guesses import Guess
-from tracekit.trace.memory import is_lack_of_memory
-from tracekit.trace.packed import MIN_PACKED
+from tracekit.trace.origins.runner_tests import marked_test
+from tracekit.trace.provenance.accounts import DRAFTED, without_unread_fields
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import EXCERPT, Run
-from tracekit.trace.runner_tests import marked_test
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import OUTCOME_WORD, Trace
 from tracekit.version import TOOL
@@ -140,19 +140,19 @@ def conclude(
     results = note_waived(request, results, execution)
     results = assign_blame(results, execution, execution.trace.run.broken_assumptions)
     if execution.trace.run.is_described and "raft" in execution.topics:
-        from tracekit.analysis.next_lines import advise_next_lines
+        from tracekit.analysis.verdicts.next_lines import advise_next_lines
 
         results = [advise_next_lines(result, execution.trace) for result in results]
     is_violated = any(result.violations for result in results)
     if is_violated and execution.trace.run.is_described and execution.trace.outline is None:
-        from tracekit.analysis.slips import suspect_description
+        from tracekit.analysis.verdicts.slips import suspect_description
 
         results = [suspect_description(result, execution.trace) for result in results]
     accounts = note_unclaimed(request, execution, results)
     if request.monitors:
         accounts = tuple(map(without_unread_fields, accounts))
     if OUTCOME_WORD in execution.trace:
-        from tracekit.analysis.outcomes import note_outcomes
+        from tracekit.analysis.verdicts.outcomes import note_outcomes
 
         accounts = note_outcomes(accounts, execution.trace)
     summary = summarize(execution.trace, digest)
@@ -379,7 +379,7 @@ def _is_drafted_prose(trace: Trace) -> bool:
     readers = {account.reader for account in trace.accounts if account.used}
     if readers != {DRAFTED}:
         return False
-    from tracekit.analysis.draft_suspicions import drafts_of, guesses_from_prose
+    from tracekit.analysis.verdicts.draft_suspicions import drafts_of, guesses_from_prose
 
     drafts = drafts_of(trace)
     return bool(drafts) and all(map(guesses_from_prose, drafts))

@@ -11,7 +11,7 @@ from tracekit.checks.rules.check import check
 from tracekit.checks.rules.gaps import Gaps, gap_or_open_end
 from tracekit.execution import Execution, Options
 from tracekit.order.cuts import unjoined
-from tracekit.order.expressions import fields_of, parse
+from tracekit.order.global_states.expressions import fields_of, parse
 from tracekit.order.predicates import Detection, definitely, possibly
 from tracekit.results import CheckResult, Violation
 

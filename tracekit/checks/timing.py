@@ -20,9 +20,9 @@ from tracekit.checks.rules.gaps import earlier_receipts
 from tracekit.checks.rules.rows import Codes
 from tracekit.checks.rules.rule import Finding, rule, together
 from tracekit.execution import Execution
-from tracekit.order.episodes import FAULTS, episodes
-from tracekit.order.real_time import physical_clock
-from tracekit.order.skew import UNDECLARED, Skew
+from tracekit.order.faults.episodes import FAULTS, episodes
+from tracekit.order.physical_clocks.skew import UNDECLARED, Skew
+from tracekit.order.precedence.real_time import physical_clock
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import is_content

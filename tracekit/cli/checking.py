@@ -15,6 +15,7 @@ from tracekit.analysis.analyst import Analyst, Resources
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import NOT_CHECKED, without_digests
 from tracekit.base import shell
+from tracekit.base.memory import limited_to
 from tracekit.base.words import clean, count
 from tracekit.cli.delivery import Delivery, Report, collect_error, warn
 from tracekit.cli.text import (
@@ -31,8 +32,7 @@ from tracekit.report.ci.log import FEW_RUNS
 from tracekit.report.ci.outcome import CheckedRun, Outcome
 from tracekit.report.terminal import is_fruitless_draft
 from tracekit.results import Verdict
-from tracekit.trace.accounts import DRAFTED
-from tracekit.trace.memory import limited_to
+from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.run import PROGRESS
 
 if TYPE_CHECKING:

@@ -104,7 +104,7 @@ def command(
     """
     from tracekit.base.statements import facts_of
     from tracekit.base.words import clean, count
-    from tracekit.trace.repetitions import declare_repeats
+    from tracekit.trace.damage.repetitions import declare_repeats
 
     if infer:
         _print_draft(sources)
@@ -128,7 +128,7 @@ def command(
     if repeats:
         trace = declare_repeats(trace, repeats)
     if any("mapping" in facts_of(phrase) for phrase in trace.inferred):
-        from tracekit.analysis.converted_drafts import with_suspicions
+        from tracekit.analysis.converting.converted_drafts import with_suspicions
         from tracekit.inputs.read.mappings.guessing import with_open_questions
 
         trace, suspicions = with_suspicions(trace)
@@ -153,7 +153,7 @@ def command(
 
 
 def _print_draft(sources: tuple[str, ...]) -> None:
-    from tracekit.analysis.saved_drafts import write_mapping
+    from tracekit.analysis.converting.saved_drafts import write_mapping
     from tracekit.base.words import clean
     from tracekit.inputs.find.paths import find_files
     from tracekit.inputs.open.text import head_of
@@ -182,7 +182,7 @@ def _window(trace: Trace, where: str, around: str | None) -> Rows:
 
     from tracekit.cli.show import row_of
     from tracekit.execution import Execution
-    from tracekit.order.selection import events_where
+    from tracekit.order.global_states.selection import events_where
     from tracekit.report.lanes import neighbourhood
 
     if around:

@@ -68,7 +68,7 @@ class Delivery(NamedTuple):
         state: str | None = None,
     ) -> None:
         """Refuses outputs that cannot be written, or that would overwrite an input or each other."""
-        from tracekit.trace.output import same_file
+        from tracekit.trace.files.output import same_file
 
         sources = {str(config.path), *inputs}
         for path in inputs:
@@ -207,7 +207,7 @@ def _print(outcome: Outcome, shown: str) -> None:
 
 def _write(outcome: Outcome, name: str, path: str) -> None:
     from tracekit.report.ci.outputs import RENDERERS
-    from tracekit.trace.output import write_whole
+    from tracekit.trace.files.output import write_whole
 
     text = RENDERERS[name](outcome) + "\n"
     write_whole(path, lambda file: file.write(text.encode()), f"the {name} report")

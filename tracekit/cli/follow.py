@@ -26,6 +26,7 @@ from tracekit.analysis.follow.state import Event
 from tracekit.analysis.parts.estimate import TEXT_FACTOR
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall
+from tracekit.base.memory import BASE
 from tracekit.base.words import clean, count, listed, wrapped
 from tracekit.cli.output import emit
 from tracekit.cli.text import PROGRESS_LINE_S, style, width, writable
@@ -43,9 +44,8 @@ from tracekit.report.finding import LABEL
 from tracekit.report.stall import LABELS, describe_stall
 from tracekit.report.terminal import render_violation
 from tracekit.results import CheckResult, Verdict, Violation, violation_json
-from tracekit.trace.memory import BASE
+from tracekit.trace.files.storage import VirtualPath, is_remote
 from tracekit.trace.run import PROGRESS
-from tracekit.trace.storage import VirtualPath, is_remote
 
 FINDING = "tracekit.finding/1"
 STALL = "tracekit.stall/1"

@@ -19,10 +19,10 @@ from typing import Any
 import click
 
 import tracekit.cli
+from tracekit.base.memory import ShortageError, is_lack_of_memory, save_address_space, too_large
 from tracekit.cli.encoding import escape_unencodable
 from tracekit.cli.output import emit
 from tracekit.errors import TracekitError, nearest
-from tracekit.trace.memory import ShortageError, is_lack_of_memory, save_address_space, too_large
 from tracekit.version import TOOL
 
 EXIT_USAGE = 2
@@ -180,7 +180,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         if is_lack_of_memory(error):
             _fail(str(too_large(" ".join(sys.argv[1:]))), EXIT_USAGE)
         if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EFBIG):
-            from tracekit.trace.output import unwritable
+            from tracekit.trace.files.output import unwritable
 
             _drop_output()
             _fail(

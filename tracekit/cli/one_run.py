@@ -60,7 +60,7 @@ def read_with_settings(
     """
     from tracekit.errors import TracekitError
     from tracekit.inputs.whole.runs import read_run, read_runs
-    from tracekit.trace.output import same_file
+    from tracekit.trace.files.output import same_file
 
     given = dict(options)
     config = analyze.config_of(given.pop("config_file"), given.pop("no_config"), given)

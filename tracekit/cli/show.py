@@ -313,7 +313,7 @@ def _state_at(execution: Execution, event: str) -> str:
 
 def _matching_events(execution: Execution, expression: str) -> str:
     from tracekit.base.words import clean, count, listed
-    from tracekit.order.selection import events_where
+    from tracekit.order.global_states.selection import events_where
     from tracekit.report.listing import listing
 
     trace = execution.trace
@@ -332,7 +332,7 @@ def _matching_events(execution: Execution, expression: str) -> str:
 def _state(execution: Execution, expression: str, found: Detection) -> str:
     from tracekit.base.words import clean, count
     from tracekit.order.cuts import unjoined
-    from tracekit.order.expressions import fields_of, parse
+    from tracekit.order.global_states.expressions import fields_of, parse
     from tracekit.trace.schema import NEMESIS
 
     lines = [clean(expression), ""]

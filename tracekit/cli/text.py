@@ -410,7 +410,7 @@ def read_one(
     from tracekit.inputs.recognize.drafting import how_to_save
     from tracekit.inputs.settings import Settings
     from tracekit.inputs.whole.runs import read_run, read_runs
-    from tracekit.trace.accounts import DRAFTED
+    from tracekit.trace.provenance.accounts import DRAFTED
 
     def note(line: str) -> None:
         emit(clean(line), err=True)

@@ -16,13 +16,13 @@ import pyarrow.csv
 from tracekit.base import spreadsheet
 from tracekit.exports.export import Export
 from tracekit.exports.text import Texts, batches, enclose, json_texts, quote_all
+from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 from tracekit.trace.parquet import to_table
 from tracekit.trace.run import DESCRIBED, EXCERPT
 from tracekit.trace.schema import Type
 from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, SkipKind, Trace, metadata_of
-from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields
 
 LISTS = pa.list_(pa.string())

@@ -7,7 +7,7 @@ from pathlib import Path
 from tracekit.base.words import clean, shorten, wrapped
 from tracekit.exports.graphml import graph_of
 from tracekit.exports.window import DECLARATIONS, Window, diagram
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 
 MAX_EVENTS = 10_000
 """Graphviz takes too long to lay out more events."""

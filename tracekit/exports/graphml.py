@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from tracekit.base.words import clean
 from tracekit.exports.window import DECLARATIONS, Window, diagram
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 from tracekit.trace.schema import Kind
 
 if TYPE_CHECKING:

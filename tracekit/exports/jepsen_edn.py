@@ -31,12 +31,12 @@ from tracekit.inputs.parse.outcomes import has_meaning
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.kernels.engine import kernels
+from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import Column, ListColumn
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 from tracekit.trace.schema import Kind
-from tracekit.trace.steps import recorded_steps
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, Trace
-from tracekit.trace.whole_numbers import restore_spelling
+from tracekit.trace.values.whole_numbers import restore_spelling
 from tracekit.vocabulary.history import meaning_of
 
 TYPES = (":ok", ":fail", ":info", ":invoke")

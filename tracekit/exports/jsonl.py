@@ -12,9 +12,9 @@ import pyarrow.compute as pc
 from tracekit.base import exact_json
 from tracekit.exports.export import Export
 from tracekit.exports.text import batches, json_objects, json_texts, write_json_lines
-from tracekit.trace.assemble import describe
+from tracekit.trace.building.assemble import describe
 from tracekit.trace.columns import AnyColumn, Column
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 from tracekit.trace.parquet import to_table
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace

@@ -10,7 +10,7 @@ import numpy as np
 from tracekit.base.arrays import Rows
 from tracekit.base.words import clean, count, shorten, wrapped
 from tracekit.exports.window import DECLARATIONS, Window, diagram
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 from tracekit.trace.schema import Kind
 
 MAX_EVENTS = 250

@@ -28,7 +28,7 @@ from tracekit.exports.window import DECLARATIONS, MEANING, Window
 from tracekit.inputs.read.formats.tracing.span_table import SpanTable, cells
 from tracekit.order.spans import SpanKind
 from tracekit.trace.columns import Column, numbers_of
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 from tracekit.trace.trace import Trace
 
 REQUEST = 2048

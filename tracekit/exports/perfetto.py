@@ -31,7 +31,7 @@ from tracekit.exports.text import (
 from tracekit.exports.window import DECLARATIONS, MEANING, Window, diagram
 from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.order.spans import span_rows
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 
 
 def draw(window: Window, path: Path) -> tuple[str, ...]:

@@ -16,7 +16,7 @@ from tracekit.execution import Execution
 from tracekit.exports.export import Export
 from tracekit.exports.text import enclose, quote_all, write_lines
 from tracekit.trace.columns import Column
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

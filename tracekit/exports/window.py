@@ -20,7 +20,7 @@ from tracekit.execution import Execution
 from tracekit.exports.export import Export
 from tracekit.exports.text import concatenate
 from tracekit.inputs.read.formats.tracing.span_table import cells
-from tracekit.order.real_time import physical_clock
+from tracekit.order.precedence.real_time import physical_clock
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

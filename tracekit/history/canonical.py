@@ -20,8 +20,8 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int8, Int64
 from tracekit.base.exact_json import UNUSUAL_NUMBER, Numeral, replace_floats, whole
-from tracekit.kernels import edn, json_values
 from tracekit.kernels.engine import COMPILE_FROM, Kernels, kernels
+from tracekit.kernels.json import edn, json_values
 from tracekit.trace.columns import AnyColumn, Column, matching
 
 PLAIN = r'^([\[\],\d]|-[1-9]|true|false|null|"[^"\\]*")*$'
@@ -51,11 +51,11 @@ def has_unusual_numbers(column: Column | None) -> bool:
 def value_columns(value: AnyColumn, *, as_integers: bool = False) -> Mapping[str, AnyColumn]:
     """Returns the columns of a trace for the values that a reader has parsed.
 
-    See `tracekit.trace.whole_numbers`.
+    See `tracekit.trace.values.whole_numbers`.
     """
     if not isinstance(value, Column) or not has_unusual_numbers(value):
         return {"value": value}
-    from tracekit.trace.whole_numbers import set_spelling_aside
+    from tracekit.trace.values.whole_numbers import set_spelling_aside
 
     return set_spelling_aside(value, as_integers=as_integers)
 
@@ -122,12 +122,12 @@ def rewrite_in_bulk(
     counts = np.empty(len(spans), np.int64)
     types = np.empty(len(spans), np.int8)
     cells = np.empty((len(spans), 3), np.int64)
-    kernels("json_values", work).elements(
+    kernels("json.json_values", work).elements(
         data, spans, np.empty(edn.MAX_DEPTH, np.int64), 0, counts, types, cells
     )
     nested = np.flatnonzero((types == json_values.LIST) | (types == json_values.OBJECT))
     kind, texts = write_canonical(
-        kernels("edn", work), data, edn.VALID_JSON, cells[nested, :2].copy(), exact
+        kernels("json.edn", work), data, edn.VALID_JSON, cells[nested, :2].copy(), exact
     )
     is_written[nested[kind == edn.TEXT]] = True
     return is_written, texts
@@ -136,7 +136,7 @@ def rewrite_in_bulk(
 def write_canonical(
     kernel: Kernels, data: bytes | bytearray, syntax: int, spans: Int64, exact: bool
 ) -> tuple[Int8, pa.LargeStringArray]:
-    """Calls ``canonical`` of kernels/edn.py.
+    """Calls ``canonical`` of kernels/json/edn.py.
 
     Returns each value's kind, and the JSON of each TEXT.
     """

@@ -18,10 +18,10 @@ from tracekit.base.arrow_functions import from_strings, take
 from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
 from tracekit.history.canonical import json_text, plain
-from tracekit.trace.assemble import assemble
 from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, matching, numbers_of
-from tracekit.trace.nil import spell_out_nil
+from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.trace import Trace
 
 Values: TypeAlias = "list[Any] | pa.Array"

@@ -28,11 +28,11 @@ from tracekit.base.exact_json import NUMBER
 from tracekit.base.statements import Assumed
 from tracekit.history.canonical import canonical, has_unusual_numbers, json_text
 from tracekit.history.value_uses import READS, WRITES, Uses, uses_by_column
+from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import Column, ListColumn, matching, numbers_of
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
-from tracekit.trace.steps import recorded_steps
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import VALUE_SPELLING, Trace
-from tracekit.trace.whole_numbers import restore_spelling, with_texts, without_zero_fractions
+from tracekit.trace.values.whole_numbers import restore_spelling, with_texts, without_zero_fractions
 
 ARITHMETIC = r"inc\w*|dec\w*|transfer|poll"
 """Matches the calls that add up or rank their values, which must then stay numbers."""

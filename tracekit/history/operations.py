@@ -18,14 +18,14 @@ from tracekit.base.words import duration
 from tracekit.history.canonical import canonical
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import HappensBefore
-from tracekit.order.matching import match
+from tracekit.order.messages.matching import match
+from tracekit.order.physical_clocks.shared_clock import Basis, compare_clocks
+from tracekit.order.physical_clocks.skew import Skew
+from tracekit.order.precedence.real_time import has_file_order, rank_clocks
 from tracekit.order.program import ProgramOrder
-from tracekit.order.real_time import has_file_order, rank_clocks
-from tracekit.order.shared_clock import Basis, compare_clocks
-from tracekit.order.skew import Skew
-from tracekit.trace.assemble import advances
+from tracekit.trace.building.assemble import advances
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
 
@@ -240,7 +240,7 @@ def _pair_in_turn(trace: Trace, program: ProgramOrder) -> _Pairs | None:
     count = np.count_nonzero(is_client & is_invoke)
     invoke = np.empty(count, np.int64)
     completion = np.full(count, -1, np.int64)
-    loops = kernels("order", work=len(trace))
+    loops = kernels("order.events", work=len(trace))
     if not loops.pair_in_turn(
         trace.process, is_client, is_invoke, len(trace.processes), invoke, completion
     ):

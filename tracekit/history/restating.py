@@ -21,10 +21,10 @@ from tracekit.errors import TracekitError
 from tracekit.history.models import parse_model
 from tracekit.history.models.jepsen import Workload, workload_named
 from tracekit.history.operations import Outcome, operations_of
-from tracekit.trace.assemble import file_order
+from tracekit.trace.building.assemble import file_order
+from tracekit.trace.building.steps import micro_operation
 from tracekit.trace.columns import Column, from_values
 from tracekit.trace.schema import Kind
-from tracekit.trace.steps import micro_operation
 from tracekit.trace.trace import Trace
 
 MicroOpList = list[Any]

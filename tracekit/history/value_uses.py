@@ -12,9 +12,9 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.history.canonical import canonical
 from tracekit.history.operations import pair_calls
 from tracekit.order.program import ProgramOrder
+from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import Column, ListColumn, matching
 from tracekit.trace.schema import Kind
-from tracekit.trace.steps import recorded_steps
 from tracekit.trace.trace import Trace
 
 WRITES = "w|write|put|update|set|setnx|getset|replace|cas|append|add|broadcast|enq|enqueue|send|publish|push|insert"

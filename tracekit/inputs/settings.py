@@ -14,9 +14,9 @@ from tracekit.base.immutable import immutable_value
 from tracekit.base.usercode import names_file, split_name
 from tracekit.execution import Options
 from tracekit.inputs.recognize.choice import ByLines, Choice
-from tracekit.order.real_time import declare_order
-from tracekit.trace.guesses import in_every_reading
-from tracekit.trace.repetitions import declare_repeats
+from tracekit.order.precedence.real_time import declare_order
+from tracekit.trace.damage.repetitions import declare_repeats
+from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.run import PROGRESS, Run
 from tracekit.trace.trace import Trace
 

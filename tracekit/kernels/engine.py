@@ -93,7 +93,7 @@ def kernels(name: str, work: int) -> Kernels:
 
     Parameters
     ----------
-    name: a module in ``tracekit/kernels``.
+    name: a module in ``tracekit/kernels``, such as ``order.events``.
     work: events times passes, or expected search steps, for the whole task rather than one call.
     """
     return Kernels(importlib.import_module(f"tracekit.kernels.{name}"), work)

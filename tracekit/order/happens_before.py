@@ -26,13 +26,13 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Rows, factorize, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.memory import installed
 from tracekit.base.statements import Assumed, Link, Statement
 from tracekit.base.words import count
 from tracekit.kernels.engine import kernels
-from tracekit.order.matching import Messages, Origin, deduce
+from tracekit.order.messages.matching import Messages, Origin, deduce
 from tracekit.order.program import ProgramOrder
-from tracekit.order.recovered import Recovered, recover
-from tracekit.trace.memory import installed
+from tracekit.order.vector_clocks.recovered import Recovered, recover
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -145,7 +145,7 @@ class HappensBefore:
         """The likeliest sends of the receives that have no edge. They are not part of the order."""
         sends = receives = np.empty(0, np.int64)
         if self._has_open_receives() and not self.cycles:
-            from tracekit.order.guessed_links import guess_sends
+            from tracekit.order.messages.guessed_links import guess_sends
 
             send_of = guess_sends(self)
             receives = np.flatnonzero(send_of >= 0)
@@ -196,7 +196,7 @@ class HappensBefore:
         column = np.full(len(self.trace.processes), -1, np.int32)
         column[processes] = np.arange(len(processes))
         vectors = np.zeros((len(self.receives), len(processes) + 1), np.int32)
-        kernels("order", work=vectors.size).vector_rows(
+        kernels("order.events", work=vectors.size).vector_rows(
             self.receives,
             self.messages.send_of[self.receives],
             self.starts,
@@ -383,7 +383,7 @@ class HappensBefore:
         known = (receive >= 0) & (receive < self.ordered[self.trace.process[rows]])
         out = np.zeros((len(rows), len(self.trace.processes)), np.int64)
         if self._wide and len(rows) <= MAX_WALKS and "vectors" not in vars(self):
-            run = kernels("order", work=4 * len(self.receives))
+            run = kernels("order.events", work=4 * len(self.receives))
             sends = self._sources[0]
             for k in np.flatnonzero(known):
                 run.frontier(

@@ -8,7 +8,7 @@ of Global Predicates", 1991).
 
 For conjunctions of local conditions, both are decided without enumerating cuts (Garg and Waldecker,
 "Detection of Weak Unstable Predicates in Distributed Programs", 1994, and "... of Strong Unstable
-...", 1996). The possible values of a total come from a minimum cut (`tracekit.order.totals`).
+...", 1996). The possible values of a total come from a minimum cut (`tracekit.order.global_states.totals`).
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ from numpy.typing import NDArray
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.kernels.engine import kernels
-from tracekit.order.binder import Binder
-from tracekit.order.conditions import Condition, Some, Sum, changes, doubt
 from tracekit.order.cuts import Cut
-from tracekit.order.disjuncts import Conjunction, disjuncts
-from tracekit.order.expressions import UP, parse, parse_total
+from tracekit.order.global_states.binder import Binder
+from tracekit.order.global_states.conditions import Condition, Some, Sum, changes, doubt
+from tracekit.order.global_states.disjuncts import Conjunction, disjuncts
+from tracekit.order.global_states.expressions import UP, parse, parse_total
+from tracekit.order.global_states.scope import RelevantEvents, Scope
+from tracekit.order.global_states.search import Lattice
+from tracekit.order.global_states.totals import Extreme, extreme, possible
 from tracekit.order.happens_before import HappensBefore
-from tracekit.order.scope import RelevantEvents, Scope
-from tracekit.order.search import Lattice
-from tracekit.order.synchronised import synchronise
-from tracekit.order.totals import Extreme, extreme, possible
+from tracekit.order.physical_clocks.synchronised import synchronise
 from tracekit.trace.schema import Kind
 
 Window = tuple[Cut, Cut]
@@ -127,10 +127,10 @@ def possibly(
 
     Parameters
     ----------
-    expression: see `tracekit.order.expressions`.
+    expression: see `tracekit.order.global_states.expressions`.
     within: consider only the cuts between these two.
     skew_ns: consider only cuts that agree with clocks that differ by at most this
-        (`tracekit.order.synchronised`). The clock is ``time_ns``, or for 0 ``true_time_ns`` if that
+        (`tracekit.order.physical_clocks.synchronised`). The clock is ``time_ns``, or for 0 ``true_time_ns`` if that
         is recorded. With None, clocks are ignored.
     limit, budget_s: how many cuts may be enumerated, and for how long, before the result is
         undecided.
@@ -218,7 +218,7 @@ def extremes(
     Parameters
     ----------
     total: for example ``sum(shop.stock) + in_flight(shop.items)``; see
-        `tracekit.order.expressions`.
+        `tracekit.order.global_states.expressions`.
     within, skew_ns: see `possibly`.
     budget_s: the time limit for the minimum cuts.
 
@@ -463,7 +463,7 @@ def _earliest(events: _Events, conjunction: Conjunction) -> NDArray[np.int64] | 
     first, last, starts = _runs(events, conjunction)
     counts = np.full(len(events.starts) - 1, -1, np.int64)
     counts[list(conjunction)] = 0
-    loops = kernels("predicates", work=len(first) + len(conjunction))
+    loops = kernels("order.predicates", work=len(first) + len(conjunction))
     exists = loops.earliest_cut(
         events.rows, events.starts, events.last_join, events.vectors, first, last, starts, counts
     )
@@ -475,7 +475,7 @@ def _unavoidable(events: _Events, conjunction: Conjunction) -> NDArray[np.int64]
     first, last, starts = _runs(events, conjunction)
     run = np.full(len(events.starts) - 1, -1, np.int64)
     run[list(conjunction)] = 0
-    loops = kernels("predicates", work=len(first) + len(conjunction))
+    loops = kernels("order.predicates", work=len(first) + len(conjunction))
     if not loops.unavoidable_runs(
         events.rows, events.starts, events.last_join, events.vectors, first, last, starts, run
     ):

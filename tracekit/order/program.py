@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import order_by
 from tracekit.base.immutable import immutable
 from tracekit.kernels.engine import kernels
-from tracekit.trace.assemble import file_order
+from tracekit.trace.building.assemble import file_order
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
@@ -42,7 +42,7 @@ class ProgramOrder:
         n = len(trace)
         processes = len(trace.processes)
         starts = np.zeros(processes + 1, np.int64)
-        loops = kernels("order", work=n)
+        loops = kernels("order.events", work=n)
         status = loops.program_order(trace.process, trace.seq, starts)
         if status == loops.COUNTED:
             return cls(trace.process, starts, trace.seq, in_file_order=True, counted=True)
@@ -62,7 +62,9 @@ class ProgramOrder:
         Equal seqs keep their file order.
         """
         rows = np.empty(len(self.process), np.int64)
-        kernels("order", work=len(rows)).rows_in_order(self.process, self.starts, self.index, rows)
+        kernels("order.events", work=len(rows)).rows_in_order(
+            self.process, self.starts, self.index, rows
+        )
         return rows
 
     @property
@@ -84,7 +86,7 @@ class ProgramOrder:
         starts = np.zeros(len(self.starts), np.int64)
         last = np.empty(len(process), np.int32)
         events = np.empty(int(np.count_nonzero(chosen)), np.int64)
-        kernels("order", work=len(process)).last_of(
+        kernels("order.events", work=len(process)).last_of(
             self.walk, process, chosen, starts, events, last
         )
         return starts, events, last

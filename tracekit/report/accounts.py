@@ -16,7 +16,7 @@ from tracekit.base.statements import Assumed, code_of, facts_of
 from tracekit.base.words import as_sentence, clean, count, listed
 from tracekit.report.finding import LABEL, labelled_block
 from tracekit.results import Verdict
-from tracekit.trace.accounts import (
+from tracekit.trace.provenance.accounts import (
     DRAFTED,
     NEAR_MISS,
     UNMATCHED,
@@ -25,7 +25,7 @@ from tracekit.trace.accounts import (
     joint_uses,
     rank_unmatched,
 )
-from tracekit.trace.guesses import Guess, guesses_among
+from tracekit.trace.provenance.guesses import Guess, guesses_among
 from tracekit.trace.run import PROGRESS
 
 SHOWN_SHAPES = 3

@@ -12,7 +12,7 @@ from functools import cached_property
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import count
 from tracekit.execution import Execution
-from tracekit.order.beginning import INCIDENTAL, common_beginning
+from tracekit.order.global_states.beginning import INCIDENTAL, common_beginning
 from tracekit.report.times import Times
 from tracekit.results import WitnessEvent
 from tracekit.trace.schema import NEMESIS, Kind

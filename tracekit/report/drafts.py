@@ -11,11 +11,11 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from tracekit.analysis.result import RunResult
-from tracekit.analysis.weighing import reads
+from tracekit.analysis.verdicts.weighing import reads
 from tracekit.base.statements import facts_of
 from tracekit.inputs.read.language.verbs import find_verb
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.accounts import Account, joint_uses
+from tracekit.trace.provenance.accounts import Account, joint_uses
 
 
 def hide_undecided(result: RunResult, unasked: Sequence[CheckResult]) -> RunResult:

@@ -11,7 +11,7 @@ from collections.abc import Callable, Container, Iterable
 
 from tracekit.base.words import clean, wrapped
 from tracekit.results import PARTS_OF_SUM, PER, Verdict, Violation
-from tracekit.trace.runner_tests import RunnerTest, name_with_verdict
+from tracekit.trace.origins.runner_tests import RunnerTest, name_with_verdict
 
 Style = Callable[[str, str], str]
 """Colors a string according to its role: ``style(text, "violated")``."""

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import State
-from tracekit.analysis.strength import OperationCount
+from tracekit.analysis.verdicts.strength import OperationCount
 from tracekit.base.statements import facts_of
 from tracekit.base.words import count
 from tracekit.checks.consistency.ladder import FAMILIES, implied

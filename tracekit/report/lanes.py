@@ -12,7 +12,7 @@ import numpy as np
 from tracekit.base.arrays import Rows, isin
 from tracekit.base.words import clean
 from tracekit.execution import Execution
-from tracekit.order.matching import Origin
+from tracekit.order.messages.matching import Origin
 from tracekit.report.finding import Style, plain
 from tracekit.trace.schema import Kind
 

@@ -7,7 +7,7 @@ import numpy as np
 from tracekit.base.arrays import Rows, order_by
 from tracekit.base.words import clean, count
 from tracekit.execution import Execution
-from tracekit.order.selection import seconds
+from tracekit.order.global_states.selection import seconds
 from tracekit.trace.columns import Column
 
 SHOWN = 200

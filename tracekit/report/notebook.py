@@ -5,7 +5,7 @@ from __future__ import annotations
 import html
 from typing import TYPE_CHECKING
 
-from tracekit.analysis.blame import causes_first
+from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.result import RunResult
 from tracekit.base.immutable import immutable_value
 from tracekit.execution import Execution

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import order_by
 from tracekit.base.words import clean, count, shorten
 from tracekit.execution import Execution
-from tracekit.order.real_time import physical_clock
+from tracekit.order.precedence.real_time import physical_clock
 from tracekit.order.spans import find_instances
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind

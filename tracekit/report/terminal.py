@@ -9,7 +9,7 @@ from collections import defaultdict
 from collections.abc import Container, Sequence
 from dataclasses import replace
 
-from tracekit.analysis.blame import causes_first
+from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base.statements import facts_of

@@ -6,7 +6,7 @@ import numpy as np
 
 from tracekit.base.arrays import Rows
 from tracekit.execution import Execution
-from tracekit.order.real_time import PHYSICAL_CLOCKS, axis_clock
+from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS, axis_clock
 from tracekit.trace.columns import Column
 
 LABELS = {

@@ -12,11 +12,11 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.errors import TracekitError
-from tracekit.trace.assemble import assemble
+from tracekit.trace.building.assemble import assemble
+from tracekit.trace.building.steps import micro_operation
 from tracekit.trace.columns import AnyColumn, from_arrow, supported
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, Type
-from tracekit.trace.steps import micro_operation
 from tracekit.trace.trace import SetAsides, Trace
 
 ARROW_TYPES: dict[Type, pa.DataType | None] = {

@@ -17,8 +17,8 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.arrow_functions import call_function, cast, from_integers, match_regex
+from tracekit.base.packed import Packed, Writable, expanded, in_runs, indices
 from tracekit.base.threads import parallel_map, slices
-from tracekit.trace.packed import Packed, Writable, expanded, in_runs, indices
 
 
 @dataclass(frozen=True, eq=False)

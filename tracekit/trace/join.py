@@ -19,14 +19,14 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import unique
 from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
-from tracekit.trace.accounts import about_whole_run, joint_accounts
+from tracekit.trace.building.vectors import VECTORS, reorder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, concatenate_alike, from_arrow
-from tracekit.trace.guesses import SETTLED, joint_guesses
+from tracekit.trace.origins.subjects import joint_claims, joint_questions
+from tracekit.trace.provenance.accounts import about_whole_run, joint_accounts
+from tracekit.trace.provenance.guesses import SETTLED, joint_guesses
 from tracekit.trace.run import DECLARED, TEST, Run
 from tracekit.trace.schema import NEMESIS, Kind
-from tracekit.trace.subjects import joint_claims, joint_questions
 from tracekit.trace.trace import SetAsides, Trace, process_order
-from tracekit.trace.vectors import VECTORS, reorder
 
 
 def as_log(trace: Trace) -> Trace:
@@ -136,7 +136,7 @@ def _join(traces: Sequence[Trace], *, is_asked: bool, by_time: bool = False) -> 
     _require_continuation(traces, set(shared))
     run = _concatenate_logs(_with_one_system(traces) if is_asked else traces, guesses)
     if shared:
-        from tracekit.trace.interleaving import number_by_time
+        from tracekit.trace.building.interleaving import number_by_time
 
         return number_by_time(run, traces, shared, may_overlap=by_time)
     return run

@@ -14,10 +14,10 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import pyarrow as pa
 
+from tracekit.base.memory import installed, too_large
 from tracekit.errors import TracekitError
-from tracekit.trace.accounts import Account, Shape, accounts_from_json
-from tracekit.trace.arrow_types import as_field, as_strings, needs_conversion, schema_spelling
-from tracekit.trace.assemble import ROW_REASONS, assemble, limit_columns, validate_columns
+from tracekit.trace.building.assemble import ROW_REASONS, assemble, limit_columns, validate_columns
+from tracekit.trace.building.vectors import VECTORS, NamedClocks
 from tracekit.trace.columns import (
     AnyColumn,
     Column,
@@ -28,12 +28,18 @@ from tracekit.trace.columns import (
     is_text,
     supported,
 )
-from tracekit.trace.guesses import ANY_FIELD
-from tracekit.trace.memory import installed, too_large
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
+from tracekit.trace.files.storage import RemotePath, as_path
+from tracekit.trace.provenance.accounts import Account, Shape, accounts_from_json
+from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, REQUIRED, VERSION, Kind, Type
-from tracekit.trace.storage import RemotePath, as_path
+from tracekit.trace.tables.arrow_types import (
+    as_field,
+    as_strings,
+    needs_conversion,
+    schema_spelling,
+)
 from tracekit.trace.trace import (
     ROW_COUNT,
     ROW_NUMBER,
@@ -43,13 +49,12 @@ from tracekit.trace.trace import (
     metadata_of,
     rests_on_row_order,
 )
-from tracekit.trace.vectors import VECTORS, NamedClocks
 
 # Arrow's Parquet module imports its clients for cloud storage, which text files should not pay for.
 if TYPE_CHECKING:
     import pyarrow.parquet as pq
 
-    from tracekit.trace.row_groups import Reader, SharedFile
+    from tracekit.trace.tables.row_groups import Reader, SharedFile
 
 MAGIC = b"PAR1"
 BYTES_PER_EVENT = 64
@@ -118,7 +123,7 @@ def _limit_strings(file: SharedFile, place: str) -> None:
     """Raises TracekitError TK114 unless the strings fit in memory with a copy for each row."""
     import pyarrow.compute as pc
 
-    from tracekit.trace.row_groups import TEXT_BATCH
+    from tracekit.trace.tables.row_groups import TEXT_BATCH
 
     size = 0
     room = installed() // 2
@@ -185,7 +190,7 @@ def from_table(table: pa.Table) -> Trace:
 
     O(n). Raises TracekitError like `read_parquet`.
     """
-    from tracekit.trace.table_metadata import declarations_in
+    from tracekit.trace.tables.table_metadata import declarations_in
 
     metadata = {
         "tracekit.version": str(VERSION),
@@ -243,7 +248,7 @@ def _converted(table: pa.Table) -> pa.Table:
 def _read(
     file: SharedFile, place: str, columns: Collection[str] | None, progress: Progress | None
 ) -> Trace:
-    from tracekit.trace.row_groups import BATCH
+    from tracekit.trace.tables.row_groups import BATCH
 
     with file:
         if not _has_own_types(file.schema_arrow):
@@ -286,8 +291,8 @@ def _assemble(
     read: returns the columns with some names. It extends the components of the clocks, and the
         clocks that it skips.
     """
-    from tracekit.trace.row_order import in_written_order
-    from tracekit.trace.table_metadata import (
+    from tracekit.trace.tables.row_order import in_written_order
+    from tracekit.trace.tables.table_metadata import (
         as_filtered,
         declarations_in,
         removed_rows,
@@ -378,7 +383,7 @@ def open_parquet(path: Path, *, dictionaries: bool = True) -> SharedFile:
     """
     import pyarrow.parquet as pq
 
-    from tracekit.trace.row_groups import SharedFile
+    from tracekit.trace.tables.row_groups import SharedFile
 
     if not path.is_file():
         raise TracekitError("TK101", "the file does not exist", at=str(path))
@@ -552,7 +557,7 @@ def _read_columns(
     processes: list[str],
     skipped: list[SetAside],
 ) -> dict[str, AnyColumn]:
-    from tracekit.trace.row_groups import members_by_group, read_columns
+    from tracekit.trace.tables.row_groups import members_by_group, read_columns
 
     rows = file.metadata.num_rows
     schema = file.schema_arrow
@@ -664,7 +669,7 @@ def write_parquet(trace: Trace, path: str | os.PathLike[str]) -> None:
 
 def to_table(trace: Trace) -> pa.Table:
     """Returns the trace as the Arrow table, with metadata, that a native file holds."""
-    from tracekit.trace.table_metadata import with_pandas_attrs
+    from tracekit.trace.tables.table_metadata import with_pandas_attrs
 
     arrays: dict[str, Any] = {
         "process": pa.DictionaryArray.from_arrays(

@@ -23,9 +23,9 @@ from typing import Any
 import orjson
 
 from tracekit.base.descriptors import O_BINARY, unlock
-from tracekit.trace.context import HEADER, Context, header_of, parse_context
-from tracekit.trace.raft_state import RaftState, describe_change, read_fields, read_log
-from tracekit.trace.recovery import ClockState, lock, recover_state
+from tracekit.trace.recording.context import HEADER, Context, header_of, parse_context
+from tracekit.trace.recording.raft_state import RaftState, describe_change, read_fields, read_log
+from tracekit.trace.recording.recovery import ClockState, lock, recover_state
 from tracekit.trace.run import Run
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
 

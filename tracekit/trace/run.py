@@ -19,9 +19,9 @@ SAMPLED = "sampled"
 recorded."""
 EXCERPT = "tracekit.excerpt"
 """A key of `Run.other`. It marks the output of ``tracekit shrink``; see
-`tracekit.trace.excerpt`."""
+`tracekit.trace.origins.excerpt`."""
 TEST = "tracekit.test"
-"""A key of `Run.other`. It marks the run of a test; see `tracekit.trace.runner_tests`."""
+"""A key of `Run.other`. It marks the run of a test; see `tracekit.trace.origins.runner_tests`."""
 
 DESCRIBED = "tracekit.described"
 """A key of `Run.other`. It marks a run of which only the lines that the user has described were

@@ -18,13 +18,19 @@ from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable, immutable_value
 from tracekit.base.statements import Statement, facts_of
 from tracekit.base.words import count
-from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
-from tracekit.trace.fingerprints import Fingerprint, digest_of
-from tracekit.trace.guesses import PASS, SETTLED, VIOLATION, guesses_among, in_every_reading
+from tracekit.trace.provenance.accounts import Account
+from tracekit.trace.provenance.fingerprints import Fingerprint, digest_of
+from tracekit.trace.provenance.guesses import (
+    PASS,
+    SETTLED,
+    VIOLATION,
+    guesses_among,
+    in_every_reading,
+)
+from tracekit.trace.provenance.skip_codes import count_by_code, skip_code
 from tracekit.trace.run import DECLARED, EXCERPT, UNORDERED, Run, about_subjects
 from tracekit.trace.schema import NEMESIS, VERSION, Kind
-from tracekit.trace.skip_codes import count_by_code, skip_code
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -39,7 +45,7 @@ CSV_ESCAPED = "tracekit.escaped"
 ROW_COUNT = "tracekit.rows"
 """The metadata entry that says how many rows a table had when it was written."""
 ROW_NUMBER = "tracekit.row"
-"""The column that keeps a table's order through sorting (`tracekit.trace.row_order`)."""
+"""The column that keeps a table's order through sorting (`tracekit.trace.tables.row_order`)."""
 
 WEIGHT = "tracekit.weight"
 """In the sample of a large run, how many rows of the run a row stands for. It is 0 for examples."""
@@ -55,7 +61,7 @@ OUTCOME_WORD = "tracekit.outcome"
 """The column with the log's word for how a call ended, and its meaning (`tracekit.base.outcomes`)."""
 MAY_BE_TORN = "may_be_torn"
 """In the events of a last line without a line feed, the name of the field that it ends in
-(`tracekit.trace.torn`)."""
+(`tracekit.trace.damage.torn`)."""
 
 NOT_AN_EVENT = "not a history line"
 NO_EVENT = "other output"

@@ -15,9 +15,9 @@ import pyarrow as pa
 from tracekit.base.spelling import near_miss
 from tracekit.base.statements import Assumed
 from tracekit.base.words import listed
-from tracekit.trace.assemble import fits
+from tracekit.trace.building.assemble import fits
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, matching
-from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.provenance.guesses import Alternative, Guess
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields, vocabularies

@@ -19,8 +19,8 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.protocols import Simulation
 from tracekit.trace.columns import from_values
+from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.join import join
-from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 

@@ -16,7 +16,7 @@ from tests.analysis.parts.forcing import analyze, findings, force_parts
 from tests.s3_server import free_port, serve_s3
 from tracekit.analysis.parts import cluster as engine
 from tracekit.errors import TracekitError
-from tracekit.trace import storage
+from tracekit.trace.files import storage
 from tracekit.version import TOOL
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("in_own_folder")]

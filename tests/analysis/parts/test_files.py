@@ -26,9 +26,9 @@ from tracekit.analysis import analyst
 from tracekit.analysis.parts import large_input, schedule, scratch
 from tracekit.analysis.parts.estimate import FileBytes
 from tracekit.analysis.parts.splitter import Splitter
+from tracekit.base import memory
 from tracekit.base.words import parse_size, size
 from tracekit.cli.main import main
-from tracekit.trace import memory
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 SCHEMA = json.loads((Path(tracekit.__file__).parent / "result.schema.json").read_text())

@@ -8,7 +8,7 @@ import pytest
 import tracekit
 from tests.analysis.progress.labs import COMMIT, HEARTBEAT, LINES, NO_COMMIT, START, agree, quoted
 from tracekit.inputs.read.language.line import parse_line
-from tracekit.trace.accounts import TemplateUse
+from tracekit.trace.provenance.accounts import TemplateUse
 
 OTHER_LAYOUTS = [
     pytest.param(name, marks=pytest.mark.slow) for name in ("untimed", "files", "json")

@@ -15,7 +15,7 @@ from tests.strategies import PROCESSES, examples, executions, trace_of, with_seq
 from tracekit.execution import Execution, Options
 from tracekit.kernels import engine
 from tracekit.order.program import ProgramOrder
-from tracekit.order.recovered import Contradictions
+from tracekit.order.vector_clocks.recovered import Contradictions
 from tracekit.registry import checks
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.run import Run

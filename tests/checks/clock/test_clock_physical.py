@@ -14,7 +14,7 @@ from tests.strategies import PROCESSES, examples, executions, with_seq
 from tracekit.analysis.whole import analyze
 from tracekit.execution import Execution
 from tracekit.kernels import engine
-from tracekit.order.skew import UNDECLARED, Skew
+from tracekit.order.physical_clocks.skew import UNDECLARED, Skew
 from tracekit.results import CheckResult, Verdict
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.run import Run

@@ -26,9 +26,9 @@ from tracekit.execution import Budget, Execution
 from tracekit.history import canonical
 from tracekit.inputs.read.formats.checkers import awdit, plume, sessions
 from tracekit.inputs.whole.one_file import read_trace
-from tracekit.kernels import visibility
 from tracekit.kernels.engine import kernels
-from tracekit.trace import steps
+from tracekit.kernels.isolation import visibility
+from tracekit.trace.building import steps
 from tracekit.trace.columns import Column
 
 

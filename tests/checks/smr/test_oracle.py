@@ -121,7 +121,7 @@ def test_the_generated_runs_break_every_rule() -> None:
 
 def test_many_restarts_cost_no_more_than_their_logarithm() -> None:
     """Half of the events are restarts that keep nothing, the others execute one request."""
-    from tracekit.kernels.smr import executed_again
+    from tracekit.kernels.replication.smr import executed_again
 
     n = 3000
     request = np.where(np.arange(n) % 2 == 0, 0, -1)

@@ -20,7 +20,7 @@ from tests.inputs.read.descriptions.support import (
     write,
 )
 from tracekit.trace.columns import Column
-from tracekit.trace.fixed_point import AMOUNTS
+from tracekit.trace.values.fixed_point import AMOUNTS
 
 
 @pytest.fixture(autouse=True)

@@ -12,7 +12,7 @@ import pytest
 
 import tracekit
 from tests.samples import result_of
-from tracekit.analysis.blame import causes_first
+from tracekit.analysis.blame.ranking import causes_first
 
 FOLDER = Path(__file__).parents[3] / "sample_traces"
 SAMPLES = tomllib.loads((FOLDER / "MANIFEST.toml").read_text())["sample"]

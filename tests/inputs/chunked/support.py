@@ -11,7 +11,7 @@ from typing import Any
 from tracekit.inputs.chunked import LogReader
 from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.recognize.choice import parse_choice
-from tracekit.trace.guesses import guesses_among
+from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.trace import Trace
 
 

@@ -33,7 +33,7 @@ from tracekit.inputs.recognize.choice import INFER, ByDraft, ByMapping, parse_ch
 from tracekit.inputs.recognize.drafting import draft_by_kind
 from tracekit.inputs.whole.one_file import read_file, read_traces
 from tracekit.results import Verdict
-from tracekit.trace.guesses import guesses_among
+from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
 

@@ -16,7 +16,7 @@ from tracekit.inputs.chunked import kept_lines
 from tracekit.inputs.chunked.kept_lines import KeptLines, read_sifted
 from tracekit.inputs.recognize.choice import parse_choices
 from tracekit.inputs.whole.one_file import read_file, read_traces
-from tracekit.trace.guesses import guesses_among
+from tracekit.trace.provenance.guesses import guesses_among
 
 MAPPED = sorted(
     folder.name for folder in REAL.iterdir() if folder.name not in ("etcd", "zookeeper")

@@ -27,8 +27,8 @@ from tracekit.inputs.find.paths import existing, expand_glob, find_files
 from tracekit.inputs.open import compression
 from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.open.text import HEAD, head_of, open_stream
-from tracekit.trace import s3
-from tracekit.trace.storage import as_path
+from tracekit.trace.files import s3
+from tracekit.trace.files.storage import as_path
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 FRESH = rounds(1, 3)

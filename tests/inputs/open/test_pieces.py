@@ -25,7 +25,8 @@ from tracekit.inputs.parse.json.columns import JsonColumn, Source
 from tracekit.inputs.read.formats.jepsen import history, scan
 from tracekit.inputs.read.formats.native import json_lines, recording, recording_csv
 from tracekit.inputs.read.tables import csv_rows
-from tracekit.kernels import engine, json_values
+from tracekit.kernels import engine
+from tracekit.kernels.json import json_values
 from tracekit.trace.trace import SetAsides, Trace
 
 Reader = Callable[[Path], list[Trace]]
@@ -157,7 +158,7 @@ def test_the_kernel_writes_maps_sets_and_symbols_as_the_parser_does(work: int) -
     source = Source(
         "".join(forms).encode(),
         0,
-        engine.kernels("edn", work),
+        engine.kernels("json.edn", work),
         lambda text: left.append(text) or parse(text),
     )  # type: ignore[func-returns-value]
     column = JsonColumn.of(
@@ -258,6 +259,6 @@ def test_the_kernel_finds_the_rows_that_arrow_finds() -> None:
     for _ in range(500):
         data = "".join(random.choices('""",,,ab \n\n\r\0', k=random.randrange(30))).encode()
         table, wrong = csv_rows._parse(memoryview(data), header)
-        assert engine.kernels("csv_rows", 0).rows(data, 0, ord(","), 0, np.empty((0, 2), np.int64))[
-            0
-        ] == len(table) + len(wrong)
+        assert engine.kernels("text.csv_rows", 0).rows(
+            data, 0, ord(","), 0, np.empty((0, 2), np.int64)
+        )[0] == len(table) + len(wrong)

@@ -12,13 +12,13 @@ import numpy as np
 import pytest
 
 from tracekit import read_trace
+from tracekit.base import memory
+from tracekit.base.memory import ShortageError
 from tracekit.cli.main import main
 from tracekit.execution import Execution
 from tracekit.order import happens_before
-from tracekit.trace import memory
-from tracekit.trace.memory import ShortageError
+from tracekit.trace.building.vectors import Entries
 from tracekit.trace.trace import Trace
-from tracekit.trace.vectors import Entries
 
 PROCESSES = 2000
 LISTS_SIZE = 4 * PROCESSES * (PROCESSES + 1) // 2
@@ -32,7 +32,7 @@ WRITERS = {
 
 @pytest.fixture(autouse=True)
 def check_small_clocks(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tracekit.trace.vectors.MIN_CHECKED", 1 << 20)
+    monkeypatch.setattr("tracekit.trace.building.vectors.MIN_CHECKED", 1 << 20)
 
 
 def write_chain(folder: Path, style: str) -> Path:
@@ -71,7 +71,7 @@ def test_the_command_says_where_what_and_what_to_do(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = write_chain(tmp_path, "shiviz")
-    monkeypatch.setattr("tracekit.trace.vectors.can_allocate", lambda size: False)
+    monkeypatch.setattr("tracekit.trace.building.vectors.can_allocate", lambda size: False)
     with pytest.raises(SystemExit) as raised:
         main(["analyze", str(path)])
     assert raised.value.code == 2

@@ -18,9 +18,9 @@ from tracekit.inputs.parse.json import cells as json_cells
 from tracekit.inputs.parse.regex import matches
 from tracekit.inputs.parse.regex.expressions import compile_expression
 from tracekit.inputs.read.formats.shiviz import DELIMITER, EXPRESSIONS
-from tracekit.kernels import recovery
-from tracekit.order import recovered
+from tracekit.kernels.order import recovery
 from tracekit.order.program import ProgramOrder
+from tracekit.order.vector_clocks import recovered
 from tracekit.report.html.lists import lists_as_json
 from tracekit.report.html.packing import plain
 from tracekit.trace.builder import TraceBuilder

@@ -28,7 +28,7 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.recognize.catalog import formats
 from tracekit.inputs.whole.one_file import read_trace, read_traces
 from tracekit.registry import exports
-from tracekit.trace.accounts import Account
+from tracekit.trace.provenance.accounts import Account
 
 BINARY = {"cobra", "dbcop-bincode", "dbcop-json", "etcd-wal", "otlp-protobuf", "zookeeper-txnlog"}
 """The formats without lines, which have tests of their own."""

@@ -14,7 +14,7 @@ from tracekit.execution import Execution
 from tracekit.history.operations import Operations, Outcome
 from tracekit.history.sessions import READS
 from tracekit.inputs.recognize.mentions import MAX_LENGTH
-from tracekit.order.real_time import physical_clock
+from tracekit.order.precedence.real_time import physical_clock
 from tracekit.results import Violation
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.trace import Trace

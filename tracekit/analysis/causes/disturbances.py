@@ -15,8 +15,8 @@ from tracekit.checks.leaders.check import leaderships
 from tracekit.checks.leaders.reigns import Reign
 from tracekit.checks.leaders.roles import has_leaders
 from tracekit.execution import Execution
-from tracekit.order.episodes import FAULTS, Episode, episodes
-from tracekit.order.real_time import axis_clock, physical_clock
+from tracekit.order.faults.episodes import FAULTS, Episode, episodes
+from tracekit.order.precedence.real_time import axis_clock, physical_clock
 from tracekit.trace.schema import Kind
 
 STATES = {

@@ -14,8 +14,8 @@ from tracekit.analysis.causes.replicas import ServerEvents
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles
 from tracekit.results import Violation
-from tracekit.trace.assemble import assemble
 from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.join import in_sequence
 from tracekit.trace.trace import Trace

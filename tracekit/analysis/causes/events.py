@@ -15,7 +15,7 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by
 from tracekit.execution import Execution
 from tracekit.inputs.recognize.mentions import MAX_SIGHTINGS, containing, is_searchable, names_write
 from tracekit.inputs.recognize.server_line import Stage
-from tracekit.order.shared_clock import compare_clocks
+from tracekit.order.physical_clocks.shared_clock import compare_clocks
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import FIELD, Kind
 

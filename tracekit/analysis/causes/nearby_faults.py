@@ -7,8 +7,8 @@ from tracekit.analysis.causes.disturbances import STATES, Disturbances
 from tracekit.base.arrays import unique
 from tracekit.base.words import duration, listed
 from tracekit.execution import Execution
-from tracekit.order.episodes import Episode
-from tracekit.order.shared_clock import compare_clocks
+from tracekit.order.faults.episodes import Episode
+from tracekit.order.physical_clocks.shared_clock import compare_clocks
 
 Remark = tuple[int, str]
 """The row at which a fault began, and a sentence about it."""

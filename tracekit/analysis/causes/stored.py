@@ -11,7 +11,7 @@ from typing import Any
 
 from tracekit.base.statements import Link, Statement, code_of
 from tracekit.results import Cause, CheckResult, Edge, WitnessEvent
-from tracekit.trace.excerpt import Mark
+from tracekit.trace.origins.excerpt import Mark
 
 
 def to_stored(cause: Cause) -> dict[str, Any]:

@@ -37,10 +37,10 @@ from tracekit.history.operations import client_rows
 from tracekit.inputs.chunked.adapter import doubt
 from tracekit.inputs.config import Config
 from tracekit.inputs.recognize.catalog import formats
-from tracekit.order.matching import Messages, may_deduce
-from tracekit.order.shared_clock import compare_clocks
-from tracekit.trace.guesses import guesses_among
+from tracekit.order.messages.matching import Messages, may_deduce
+from tracekit.order.physical_clocks.shared_clock import compare_clocks
 from tracekit.trace.join import in_folder
+from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import WEIGHT, Trace
 

@@ -60,8 +60,8 @@ from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.inputs.config import Config
 from tracekit.results import CheckResult, Violation
-from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.join import first_seqs
+from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.trace import Trace
 
 FIRST_WINDOW = 10

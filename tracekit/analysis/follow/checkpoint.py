@@ -29,8 +29,8 @@ from tracekit.analysis.follow.checker import Progress
 from tracekit.analysis.follow.checkpoint_encoding import decode, encode
 from tracekit.analysis.follow.checkpoint_task import SCHEMA, Task
 from tracekit.errors import TracekitError
-from tracekit.trace.output import unwritable, write_whole
-from tracekit.trace.recovery import lock
+from tracekit.trace.files.output import unwritable, write_whole
+from tracekit.trace.recording.recovery import lock
 
 UNUSABLE = (
     ValueError,

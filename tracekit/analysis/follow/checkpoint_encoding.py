@@ -28,8 +28,8 @@ from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.parts.traffic import SentIds
 from tracekit.base.statements import Statement
 from tracekit.results import CheckResult, Violation
-from tracekit.trace.accounts import Account, Shape, TemplateUse
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.accounts import Account, Shape, TemplateUse
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 

@@ -27,8 +27,8 @@ from tracekit.analysis.parts.windows import Windows
 from tracekit.base.statements import Assumed, Link, Why
 from tracekit.history.models.choice import Chosen
 from tracekit.results import Cause, CheckResult, Edge, Verdict, Violation, WitnessEvent
-from tracekit.trace.accounts import Account, Shape, TemplateUse
-from tracekit.trace.guesses import Alternative
+from tracekit.trace.provenance.accounts import Account, Shape, TemplateUse
+from tracekit.trace.provenance.guesses import Alternative
 from tracekit.trace.run import Run
 from tracekit.trace.trace import SetAside, SetAsides
 

@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import NamedTuple, Protocol
 
-from tracekit.analysis.blame import in_causal_order
+from tracekit.analysis.blame.ranking import in_causal_order
 from tracekit.analysis.follow.checker import Checker
 from tracekit.analysis.follow.checkpoint import CheckpointFile
 from tracekit.analysis.follow.inputs import Arrival, Input
@@ -23,11 +23,11 @@ from tracekit.analysis.parts.merging import identity
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall
 from tracekit.base.immutable import immutable_value
+from tracekit.base.memory import release_freed
 from tracekit.base.threads import Task, sparing_one_processor
 from tracekit.base.words import count, listed
 from tracekit.errors import TracekitError
 from tracekit.results import CheckResult, Verdict, Violation
-from tracekit.trace.memory import release_freed
 
 POLL_S = 0.1
 REST = 1

@@ -21,9 +21,9 @@ from tracekit.inputs.read.chunk_scope import not_in_chunks
 from tracekit.inputs.recognize.choice import has_lines
 from tracekit.inputs.whole.many_files import Origins
 from tracekit.inputs.whole.runs import as_run, join_aligned
-from tracekit.trace.accounts import DRAFTED
-from tracekit.trace.guesses import in_every_reading
-from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.damage.repetitions import without_repetitions
+from tracekit.trace.provenance.accounts import DRAFTED
+from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import WEIGHT, SetAside, SetAsides, Trace

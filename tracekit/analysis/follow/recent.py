@@ -17,7 +17,7 @@ from tracekit.base.immutable import immutable
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.open.text import clean_text
 from tracekit.inputs.parse.lines import after_last_line, split_lines, with_line_feeds
-from tracekit.order.episodes import FAULTS
+from tracekit.order.faults.episodes import FAULTS
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace

@@ -39,8 +39,8 @@ from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles, find_texts
 from tracekit.inputs.lines.texts import Text
 from tracekit.inputs.open.memory_files import MemoryPath
-from tracekit.order.chronology import Chronology
-from tracekit.order.episodes import FAULTS
+from tracekit.order.faults.episodes import FAULTS
+from tracekit.order.precedence.chronology import Chronology
 from tracekit.results import Verdict
 from tracekit.trace.columns import Column
 from tracekit.trace.run import AVAILABILITY, PROGRESS

@@ -24,11 +24,11 @@ from tracekit.analysis.parts.analysis import comparable_models
 from tracekit.analysis.parts.judging import Job
 from tracekit.analysis.parts.merging import Merged, identity
 from tracekit.analysis.parts.windows import Windows
+from tracekit.analysis.rechecks.unused_templates import declares_all, require_violation
 from tracekit.analysis.request import Request
 from tracekit.analysis.result import RunResult, SplitSummary, TraceSummary
 from tracekit.analysis.summary.unread import add_lines
-from tracekit.analysis.unused_templates import declares_all, require_violation
-from tracekit.analysis.weighing import weigh
+from tracekit.analysis.verdicts.weighing import weigh
 from tracekit.analysis.whole import conclude, describe_unchecked
 from tracekit.base.statements import Statement, Why, has_code
 from tracekit.base.words import listed

@@ -23,9 +23,9 @@ from tracekit.inputs.lines.shapes import find_shapes
 from tracekit.inputs.lines.times import NEVER
 from tracekit.inputs.parse.columns import coded
 from tracekit.inputs.parse.values import Codes, Values
-from tracekit.trace.accounts import Account
-from tracekit.trace.assemble import file_order
+from tracekit.trace.building.assemble import file_order
 from tracekit.trace.columns import Column, matching
+from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

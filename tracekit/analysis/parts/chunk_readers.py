@@ -18,11 +18,11 @@ from tracekit.base.immutable import immutable
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.find.rotation import JoinedPath
 from tracekit.inputs.find.table_parts import partition_columns, parts_of
-from tracekit.trace.arrow_types import schema_spelling
 from tracekit.trace.columns import numbers_of
+from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.parquet import damaged, from_rows, open_parquet
-from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.schema import REQUIRED
+from tracekit.trace.tables.arrow_types import schema_spelling
 from tracekit.trace.trace import ROW_NUMBER, SetAsides, Trace, has_times
 
 

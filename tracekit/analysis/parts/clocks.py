@@ -1,6 +1,6 @@
 """Decides once for a large run whether its messages refute that all processes share a clock.
 
-A part without the messages cannot tell (`tracekit.order.shared_clock`). If no message arrives before
+A part without the messages cannot tell (`tracekit.order.physical_clocks.shared_clock`). If no message arrives before
 it was sent, no chain of messages does either, as long as each process's own clock goes forward.
 """
 
@@ -16,9 +16,9 @@ from tracekit.analysis.parts.scratch import StoredChunk
 from tracekit.analysis.parts.shuffling import load_part
 from tracekit.analysis.parts.splitter import Labels, Partitioner, labels_of
 from tracekit.execution import Execution
-from tracekit.order.matching import Messages, may_deduce
-from tracekit.order.real_time import ordering_clock
-from tracekit.order.shared_clock import Basis, compare_clocks
+from tracekit.order.messages.matching import Messages, may_deduce
+from tracekit.order.physical_clocks.shared_clock import Basis, compare_clocks
+from tracekit.order.precedence.real_time import ordering_clock
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 

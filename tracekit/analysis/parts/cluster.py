@@ -19,10 +19,10 @@ from typing import Any, TypeVar
 
 from tracekit.base import installation
 from tracekit.base.immutable import immutable
+from tracekit.base.memory import BASE, MINIMUM, keep_freed, set_limit
 from tracekit.base.threads import Task
 from tracekit.base.words import size
 from tracekit.errors import TracekitError
-from tracekit.trace.memory import BASE, MINIMUM, keep_freed, set_limit
 
 R = TypeVar("R")
 

@@ -11,7 +11,7 @@ from tracekit.analysis.parts.rows import without_columns
 from tracekit.analysis.parts.sample import CLOCKS
 from tracekit.analysis.parts.scratch import Scratch, StoredChunk
 from tracekit.analysis.parts.splitter import Splitter
-from tracekit.analysis.weighing import weigh
+from tracekit.analysis.verdicts.weighing import weigh
 from tracekit.analysis.whole import frozen, run_checks
 from tracekit.base.immutable import immutable
 from tracekit.checks.consistency import effort

@@ -28,6 +28,7 @@ from tracekit.analysis.parts.scanning import Log, log_in_memory, log_of, scan_ch
 from tracekit.analysis.parts.schedule import Sizes
 from tracekit.analysis.parts.scratch import scratch_folder
 from tracekit.analysis.result import RunResult
+from tracekit.base.memory import BASE, ShortageError, too_large
 from tracekit.base.usercode import names_file
 from tracekit.base.words import size
 from tracekit.errors import ErrorKind, TracekitError
@@ -52,10 +53,9 @@ from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.one_file import Reader
 from tracekit.inputs.whole.runs import Inputs, read_runs
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import guesses_among
 from tracekit.trace.join import shared_without_seq
-from tracekit.trace.memory import BASE, ShortageError, too_large
 from tracekit.trace.parquet import MAGIC
+from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.trace import WEIGHT, Trace
 
 # The largest chunk of a table, and of a text. Larger ones are no faster.

@@ -18,8 +18,8 @@ from tracekit.base.immutable import immutable
 from tracekit.errors import TracekitError
 from tracekit.order.program import ProgramOrder
 from tracekit.trace.columns import Column
+from tracekit.trace.damage.repetitions import guess_separate_events
 from tracekit.trace.join import in_folder
-from tracekit.trace.repetitions import guess_separate_events
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import WEIGHT, Outline, Trace
 from tracekit.vocabulary.near_misses import misspellings

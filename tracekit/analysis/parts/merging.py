@@ -8,14 +8,14 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from tracekit.analysis.blame import SYMPTOMS
-from tracekit.analysis.excuses import is_excusable, make_inexcusable
+from tracekit.analysis.blame.ranking import SYMPTOMS
 from tracekit.analysis.parts.scratch import StoredChunk
+from tracekit.analysis.verdicts.excuses import is_excusable, make_inexcusable
 from tracekit.base.statements import Assumed, Statement, Why, code_of, facts_of
 from tracekit.base.words import listed
 from tracekit.checks.consistency.tally import add_tallies, has_tally
 from tracekit.results import CheckResult, Verdict, Violation
-from tracekit.trace.guesses import Guess, guesses_among
+from tracekit.trace.provenance.guesses import Guess, guesses_among
 
 MAX_STATEMENTS = 8
 """How many reasons, steps and assumptions of a check are kept."""
@@ -145,7 +145,7 @@ class Merged:
 
     def result(self) -> CheckResult:
         """Violated if one part is, else unknown if one is, and else it holds."""
-        # `tracekit.analysis.blame` turns these times into ranks.
+        # `tracekit.analysis.blame.ranking` turns these times into ranks.
         result = replace(self.sums, position=self.moments[0]) if self.moments else self.sums
         # That a part had nothing to examine is not true of the run.
         if self.held or (self.parts > 1 and result.suspected):

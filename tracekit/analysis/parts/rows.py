@@ -12,11 +12,11 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, factorize
 from tracekit.order.program import ProgramOrder
-from tracekit.trace.assemble import describe
+from tracekit.trace.building.assemble import describe
+from tracekit.trace.building.vectors import VECTORS, reorder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.join import concatenate
 from tracekit.trace.trace import RUN_SEQ, Outline, Trace, process_order
-from tracekit.trace.vectors import VECTORS, reorder
 
 LOST = "tracekit.lost"
 """How far a row's `seq` is ahead of its position among the recorded events. A run without gaps has

@@ -17,7 +17,7 @@ from tracekit.analysis.parts.splitter import first_of_each, last_of_each
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.history.operations import client_rows
 from tracekit.inputs.read.descriptions.linking.names import NAMES
-from tracekit.order import real_time
+from tracekit.order.precedence import real_time
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.trace import OUTCOME_WORD, WEIGHT, Trace
 

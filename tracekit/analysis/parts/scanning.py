@@ -28,10 +28,10 @@ from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
 from tracekit.inputs.recognize.choice import Choice
-from tracekit.order.real_time import ordering_clock
-from tracekit.trace.guesses import Alternative, Guess
+from tracekit.order.precedence.real_time import ordering_clock
 from tracekit.trace.parquet import Progress, open_parquet, skipped_before
-from tracekit.trace.table_metadata import declarations_in, removed_rows
+from tracekit.trace.provenance.guesses import Alternative, Guess
+from tracekit.trace.tables.table_metadata import declarations_in, removed_rows
 from tracekit.trace.trace import Trace
 
 Scanned = tuple[ChunkReader, list[ChunkSummary]]

@@ -33,13 +33,13 @@ from tracekit.analysis.parts.traffic import BY_ID, Traffic, traffic_of
 from tracekit.analysis.parts.windows import Windows
 from tracekit.analysis.result import SplitSummary
 from tracekit.base.immutable import immutable
+from tracekit.base.memory import BASE
 from tracekit.base.statements import Statement, Why, code_of, has_code
 from tracekit.base.words import size
 from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.memory import BASE
 
 # Larger parts are no faster, unless there would be more than a few. Every chunk writes a chunk for
 # every bucket.

@@ -20,11 +20,11 @@ import pyarrow as pa
 from tracekit.analysis.parts.rows import FEW_STRINGS
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.packed import MIN_PACKED
 from tracekit.errors import TracekitError
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, numbers_of, pack
-from tracekit.trace.packed import MIN_PACKED
-from tracekit.trace.row_groups import WIDE
-from tracekit.trace.storage import as_path, file_system, is_remote
+from tracekit.trace.files.storage import as_path, file_system, is_remote
+from tracekit.trace.tables.row_groups import WIDE
 from tracekit.trace.trace import Trace
 
 ROW = "tracekit.row"

@@ -14,10 +14,10 @@ from tracekit.base.arrays import Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.history.operations import client_rows
 from tracekit.order.program import ProgramOrder
-from tracekit.trace.accounts import Account, Shape
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import Guess
-from tracekit.trace.repetitions import equal_rows, guess_separate_events
+from tracekit.trace.damage.repetitions import equal_rows, guess_separate_events
+from tracekit.trace.provenance.accounts import Account, Shape
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import WEIGHT, SetAsides, Trace
 

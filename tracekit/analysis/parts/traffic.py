@@ -22,7 +22,7 @@ from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.execution import Execution
-from tracekit.order.matching import Messages
+from tracekit.order.messages.matching import Messages
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

@@ -9,8 +9,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from tracekit.analysis import whole
-from tracekit.analysis.excuses import is_excusable
 from tracekit.analysis.result import RunResult
+from tracekit.analysis.verdicts.excuses import is_excusable
 from tracekit.base.statements import Why, code_of, has_code
 from tracekit.inputs.config import Config
 from tracekit.inputs.find.paths import Files

@@ -13,9 +13,9 @@ from tracekit.base.statements import Statement, Why
 from tracekit.checks import WORK_FOR
 from tracekit.execution import Execution
 from tracekit.inputs.find.paths import STORED
-from tracekit.order.real_time import ordering_clock
+from tracekit.order.precedence.real_time import ordering_clock
 from tracekit.results import CheckResult, Verdict, Violation, WitnessEvent
-from tracekit.trace.accounts import DRAFTED, Account, has_other_lines
+from tracekit.trace.provenance.accounts import DRAFTED, Account, has_other_lines
 from tracekit.trace.run import AVAILABILITY, ONLY_CHANGES, PROGRESS
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace

@@ -19,7 +19,7 @@ from tracekit.base.arrays import Int64, unique
 from tracekit.base.words import shorten_within
 from tracekit.inputs.lines.files import MAX_QUOTED, LogFiles, looks_like_log
 from tracekit.inputs.lines.texts import Text
-from tracekit.trace.accounts import DRAFTED
+from tracekit.trace.provenance.accounts import DRAFTED
 
 MAX_QUOTES = 4
 

@@ -8,8 +8,8 @@ from tracekit.base.arrays import Int64
 from tracekit.base.words import listed
 from tracekit.checks.rules.work import NO_ROWS, chronology_of
 from tracekit.execution import Execution
-from tracekit.order.episodes import FAULTS, Episode, episodes
-from tracekit.order.fault_periods import CONDITIONS, MOMENTARY, lasting_episodes
+from tracekit.order.faults.episodes import FAULTS, Episode, episodes
+from tracekit.order.faults.fault_periods import CONDITIONS, MOMENTARY, lasting_episodes
 from tracekit.trace.schema import NEMESIS, Kind
 
 STOPPED = {

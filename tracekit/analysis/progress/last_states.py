@@ -15,9 +15,9 @@ from tracekit.analysis.progress.story import as_notes
 from tracekit.analysis.stall import Stall, State
 from tracekit.base.arrays import Int64
 from tracekit.base.words import listed
-from tracekit.trace.code_places import place_of
-from tracekit.trace.runner_tests import PASSED, marked_test
+from tracekit.trace.origins.runner_tests import PASSED, marked_test
 from tracekit.trace.trace import Trace, having
+from tracekit.trace.values.code_places import place_of
 
 Sentence = tuple[str, int]
 UNSEEN_FAULTS = "The states do not show which servers the test had cut off."

@@ -13,7 +13,7 @@ from tracekit.analysis.progress.overdue import Overdue
 from tracekit.checks.rules.work import OPEN, Work
 from tracekit.inputs.read.descriptions.templates import fixed_words, stem_of
 from tracekit.inputs.read.language.line import Clause, parse_line
-from tracekit.trace.accounts import Account, Shape
+from tracekit.trace.provenance.accounts import Account, Shape
 
 EXCUSES = {"crash", "restart", "disconnect", "reconnect", "stopping", "fatal", "new-run", "header"}
 """The verbs that may explain any wait, even from an earlier line."""

@@ -12,9 +12,9 @@ from tracekit.analysis.stall import Outage, Stall, State
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.rules.work import Work, chronology_of
-from tracekit.trace.accounts import has_other_lines
+from tracekit.trace.origins.runner_tests import PASSED, marked_test
+from tracekit.trace.provenance.accounts import has_other_lines
 from tracekit.trace.run import ONLY_CHANGES
-from tracekit.trace.runner_tests import PASSED, marked_test
 
 
 class Obstacle(NamedTuple):

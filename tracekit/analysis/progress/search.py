@@ -49,7 +49,7 @@ from tracekit.checks.rules.work import MIN_RETRIES, OPEN, Work, chronology_of
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import find_texts
 from tracekit.inputs.lines.texts import Text
-from tracekit.trace.accounts import DRAFTED, has_other_lines, joint_uses
+from tracekit.trace.provenance.accounts import DRAFTED, has_other_lines, joint_uses
 from tracekit.trace.trace import Trace
 
 MAY_BE_INTENDED = "The test passed. If it cut off servers, describe those lines (=> disconnect)."

@@ -18,7 +18,7 @@ from tracekit.analysis.stall import Note, Stall, State
 from tracekit.base.arrays import Bool, isin
 from tracekit.base.words import count, duration, with_subjects
 from tracekit.checks.rules.work import NO_EVENT, OPEN
-from tracekit.trace.accounts import DRAFTED, NEAR_MISS, Account
+from tracekit.trace.provenance.accounts import DRAFTED, NEAR_MISS, Account
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

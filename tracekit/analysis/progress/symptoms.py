@@ -19,7 +19,7 @@ from tracekit.checks import WORK_FOR
 from tracekit.checks.rules.work import MIN_RETRIES, chronology_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
-from tracekit.order.fault_periods import CONDITIONS
+from tracekit.order.faults.fault_periods import CONDITIONS
 from tracekit.trace.run import AVAILABILITY
 
 MAX_LOGS = 20

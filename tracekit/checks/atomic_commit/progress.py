@@ -21,7 +21,7 @@ from tracekit.checks.atomic_commit.transactions import (
 from tracekit.checks.rules.pieces import are_followed, choose_owners, look_up
 from tracekit.checks.rules.work import NO_EVENT, OPEN, Wait, Work, chronology_of, lacks_line
 from tracekit.execution import Execution
-from tracekit.trace.accounts import has_other_lines
+from tracekit.trace.provenance.accounts import has_other_lines
 
 LABEL = r"(?i:t|tx\w*|trans\w*|[gtx]?id|order)\W{0,4}"
 """Matches what tells a transaction's number from the other numbers in a line."""

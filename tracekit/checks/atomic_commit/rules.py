@@ -40,7 +40,7 @@ from tracekit.checks.atomic_commit.transactions import (
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.rule import MAX_NAMED, Finding, compared, every, one, rule
 from tracekit.execution import Execution
-from tracekit.order.real_time import physical_clock
+from tracekit.order.precedence.real_time import physical_clock
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 

@@ -20,7 +20,7 @@ from tracekit.checks.rules.causal_order import NEVER, Deliveries, find_awaited
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.rule import Finding, never, rule, together
 from tracekit.order.happens_before import SAME_PROCESS, HappensBefore
-from tracekit.order.matching import Messages, Origin
+from tracekit.order.messages.matching import Messages, Origin
 from tracekit.results import Violation
 
 

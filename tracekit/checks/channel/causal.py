@@ -17,10 +17,10 @@ from tracekit.checks.rules.gaps import earlier_receipts
 from tracekit.checks.rules.rule import Finding, never, together
 from tracekit.execution import Execution
 from tracekit.order.happens_before import HappensBefore
-from tracekit.order.multicasts import find_copies
+from tracekit.order.messages.multicasts import find_copies
 from tracekit.results import Violation
+from tracekit.trace.building.vectors import own_components
 from tracekit.trace.schema import Kind
-from tracekit.trace.vectors import own_components
 
 
 def _is_declared(execution: Execution) -> bool:

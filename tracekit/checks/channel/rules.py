@@ -22,7 +22,7 @@ from tracekit.checks.rules.rows import Codes, RowView
 from tracekit.checks.rules.rule import Finding, never, rule, together
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
-from tracekit.order.matching import Origin
+from tracekit.order.messages.matching import Origin
 from tracekit.results import Violation
 from tracekit.trace.columns import AnyColumn, ListColumn
 from tracekit.trace.schema import Kind
@@ -391,7 +391,7 @@ def fifo(c: Channels) -> Finding:
     last = np.full(len(channels), -1)
     before = np.full(len(receipts), -1)
     sent = index[receipts.send]
-    kernels("channels", work=len(receipts)).overtaken(channel, sent, last, before)
+    kernels("order.channels", work=len(receipts)).overtaken(channel, sent, last, before)
     late = np.flatnonzero(before >= 0)
     facts = {
         "received in their channel's order": len(receipts) - len(late),

@@ -11,7 +11,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.words import count, listed
-from tracekit.order.matching import Messages
+from tracekit.order.messages.matching import Messages
 
 MAX_NAMED = 5
 RARE = 1 / 4

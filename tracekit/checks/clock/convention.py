@@ -10,7 +10,7 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, plural
-from tracekit.order.recovered import surely_tick
+from tracekit.order.vector_clocks.recovered import surely_tick
 from tracekit.trace.schema import Kind
 
 MIN_EVIDENCE = 3

@@ -36,7 +36,7 @@ from tracekit.checks.clock.unpaired import can_count, find_shortfalls
 from tracekit.checks.clock.vector import VectorClocks
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
-from tracekit.order.hybrid import HybridError, hybrid_errors, largest_causes
+from tracekit.order.physical_clocks.hybrid import HybridError, hybrid_errors, largest_causes
 from tracekit.trace.schema import Kind
 
 COLUMNS = ("hlc.physical_ns", "hlc.logical")

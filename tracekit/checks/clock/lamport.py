@@ -29,8 +29,8 @@ from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.rule import Finding, never, rule
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
-from tracekit.order.candidates import Candidates
-from tracekit.order.matching import NOBODY, Origin
+from tracekit.order.messages.candidates import Candidates
+from tracekit.order.messages.matching import NOBODY, Origin
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
@@ -54,7 +54,7 @@ class LamportClocks(CountingClocks):
         timed = self.timed
         send_of = self.messages.send_of
         codes = np.zeros(len(self.trace), np.int8)
-        loops = kernels("clocks", work=len(self.trace))
+        loops = kernels("order.clocks", work=len(self.trace))
         columns = (
             self.trace.kind,
             self.convention.must,

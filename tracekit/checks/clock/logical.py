@@ -26,7 +26,7 @@ from tracekit.checks.rules.rows import RowView
 from tracekit.checks.rules.rule import Finding, together
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
-from tracekit.order.swapped import may_be_swapped
+from tracekit.order.vector_clocks.swapped import may_be_swapped
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 
@@ -91,7 +91,7 @@ class Errors(Facts):
     def root(self) -> Bool:
         """Which errors are root causes."""
         role = np.zeros(len(self), np.int8)
-        loops = kernels("clocks", work=len(self))
+        loops = kernels("order.clocks", work=len(self))
         loops.separate(self.cause, role)
         is_root: Bool = role == loops.ROOT
         return is_root
@@ -249,7 +249,7 @@ class LogicalClocks(RowView):
         is_same = self.has_same_stamp(rows, before) & ~self.timed.restarted[rows]
         if not is_same.any():
             return rows[:0], rows[:0]
-        from tracekit.order.multicasts import find_copies, find_possible_copies
+        from tracekit.order.messages.multicasts import find_copies, find_possible_copies
 
         rows = rows[is_same]
         before = before[is_same]
@@ -571,7 +571,7 @@ class CountingClocks(LogicalClocks):
         tick: the most by which one event advances the clock.
         """
         timed = self.timed
-        loops = kernels("clocks", work=len(self.trace))
+        loops = kernels("order.clocks", work=len(self.trace))
 
         def count_ticks(rows: slice) -> tuple[int, Int64]:
             counts = np.zeros((len(CLASSES), 2), np.int64)

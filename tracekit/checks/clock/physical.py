@@ -15,8 +15,8 @@ from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.rows import RowView
 from tracekit.checks.rules.rule import MAX_NAMED, Finding, never, rule
 from tracekit.execution import Execution
-from tracekit.order.clocks import Pair, Readings
-from tracekit.order.skew import UNDECLARED, Skew
+from tracekit.order.physical_clocks.drift import Pair, Readings
+from tracekit.order.physical_clocks.skew import UNDECLARED, Skew
 from tracekit.results import Violation
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import having

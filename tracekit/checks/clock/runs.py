@@ -17,7 +17,7 @@ from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.clock.logical import CountingClocks
 from tracekit.checks.rules.rule import Finding, together
 from tracekit.execution import Execution
-from tracekit.order.real_time import ordering_clock, physical_clock
+from tracekit.order.precedence.real_time import ordering_clock, physical_clock
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

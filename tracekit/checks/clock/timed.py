@@ -48,7 +48,7 @@ class Timed:
         before = np.empty(n, np.int64)
         missed = np.zeros(n, np.int64)
         restarted = np.zeros(n, np.bool_)
-        kernels("clocks", work=n).timed(
+        kernels("order.clocks", work=n).timed(
             program.walk, trace.process, trace.seq, trace.kind, present, before, missed, restarted
         )
         return cls(program, present, before, missed, restarted)

@@ -20,10 +20,10 @@ from tracekit.checks.clock.logical import Account, CountingClocks, LogicalClocks
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.gaps import Gaps
 from tracekit.checks.rules.rule import Finding, never
-from tracekit.order.candidates import Ends
-from tracekit.order.matching import NOBODY
+from tracekit.order.messages.candidates import Ends
+from tracekit.order.messages.matching import NOBODY
 from tracekit.results import Violation
-from tracekit.trace.assemble import file_order
+from tracekit.trace.building.assemble import file_order
 from tracekit.trace.schema import Kind
 
 Known = Callable[[Int64, int], Int64]

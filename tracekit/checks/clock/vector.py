@@ -40,13 +40,13 @@ from tracekit.checks.clock.unpaired import count_sends
 from tracekit.checks.rules.facts import Facts, expand_ranges
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
-from tracekit.kernels.clocks import CODES, STARTED
 from tracekit.kernels.engine import kernels
-from tracekit.order.recovered import Contradictions
+from tracekit.kernels.order.clocks import CODES, STARTED
+from tracekit.order.vector_clocks.recovered import Contradictions
 from tracekit.results import Violation
+from tracekit.trace.building.vectors import as_matrix, require_room
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
-from tracekit.trace.vectors import as_matrix, require_room
 
 SUMMARIES = {
     WENT_BACK: "{event} counts {here} of {name}, but the previous event, {earlier}, counted {known}.",
@@ -91,7 +91,7 @@ class VectorClocks(CountingClocks):
         self.strangers = np.flatnonzero(outside & ~self._all_zero(outside))
         present &= trace.process < trace.components
         self.clock = np.empty(len(trace), np.int64)
-        extract = kernels("clocks", work=len(trace)).own_components
+        extract = kernels("order.clocks", work=len(trace)).own_components
         parallel_map(
             lambda rows: extract(
                 trace.process[rows],
@@ -206,7 +206,7 @@ class VectorClocks(CountingClocks):
     def judge(self) -> Errors:
         """Compares each event with the previous one at its process, and with its send. O(n p)."""
         trace = self.trace
-        loops = kernels("clocks", work=len(self.values) + len(self.trace))
+        loops = kernels("order.clocks", work=len(self.values) + len(self.trace))
         codes = np.zeros(len(trace), np.int64)
         walk = self.execution.program_order.walk
         parts = len(slices(len(trace)))
@@ -272,7 +272,7 @@ class VectorClocks(CountingClocks):
     def _state(self) -> Int8:
         """Shape (n,): the flags that the kernel reads."""
         timed = self.timed
-        loops = kernels("clocks", work=0)
+        loops = kernels("order.clocks", work=0)
         of_kind = (
             loops.PRESENT
             + loops.MUST_TICK * self.convention.must

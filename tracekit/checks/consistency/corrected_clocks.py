@@ -22,9 +22,9 @@ from tracekit.base.statements import Assumed, Statement, Why, code_of
 from tracekit.base.words import duration
 from tracekit.execution import Execution, Options
 from tracekit.history.operations import NEVER, Operations
-from tracekit.order.offsets import offsets_of
+from tracekit.order.physical_clocks.offsets import offsets_of
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 
 if TYPE_CHECKING:
     from tracekit.checks.rules.check import CheckFunction

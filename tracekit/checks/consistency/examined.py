@@ -11,7 +11,7 @@ from tracekit.base.arrays import Int64
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.history.operations import BEGINNING, Operations, Outcome
-from tracekit.order.real_time import PHYSICAL_CLOCKS
+from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
 
 MILLISECOND = 10**6
 MINUTE = 60 * 10**9

@@ -27,7 +27,7 @@ from tracekit.checks.consistency.subhistories import (
     infer_initial_values,
 )
 from tracekit.history.models import ABSENT, Choice
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 
 AS_FIRST_READ = "as first read"
 """How the evidence begins of every guess that an object did not start empty."""

@@ -19,7 +19,7 @@ from tracekit.errors import TracekitError, nearest
 from tracekit.execution import Execution
 from tracekit.history.level_names import own_name
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.assemble import advances
+from tracekit.trace.building.assemble import advances
 
 LINEARIZABLE = "consistency.linearizable"
 IMPLIES: Mapping[str, tuple[str, ...]] = {

@@ -37,7 +37,7 @@ from tracekit.history.sessions import (
     sessions_of,
 )
 from tracekit.results import CheckResult, Violation
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.schema import Kind
 
 MAX_LISTED = 20

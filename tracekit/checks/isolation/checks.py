@@ -17,7 +17,7 @@ from tracekit.checks.isolation.levels import LEVELS, Level
 from tracekit.checks.rules.check import Check
 from tracekit.execution import Execution, Options
 from tracekit.results import CheckResult
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 
 
 def without_real_time(execution: Execution) -> Statement | None:

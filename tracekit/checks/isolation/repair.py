@@ -13,8 +13,8 @@ from tracekit.checks.consistency.digraph import adjacency, narrow
 from tracekit.checks.isolation.choices import Choices
 from tracekit.checks.isolation.graph import SETUP_STEPS, Graph
 from tracekit.execution import STEPS_PER_SECOND
-from tracekit.kernels import polygraph
 from tracekit.kernels.engine import kernels
+from tracekit.kernels.isolation import polygraph
 
 STEPS_PER_BUDGET_STEP = 8
 """The steps of the search in one budget step."""
@@ -61,7 +61,7 @@ def repair(choices: Choices, graph: Graph, order: Int64) -> Repair:
     space = limit // STEPS_PER_MEMBER + 1
     repaired = order.copy()
     in_proof = np.zeros(len(choices), np.bool_)
-    run = kernels("polygraph", work=len(order) + 50 * len(edges) + budget.steps // 4)
+    run = kernels("isolation.polygraph", work=len(order) + 50 * len(edges) + budget.steps // 4)
     end, steps = run.repair(
         *graph.forward, *by_tail, edges, queue, repaired, space, limit, in_proof
     )

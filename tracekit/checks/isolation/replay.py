@@ -86,7 +86,9 @@ class Replay:
         wrong = np.empty((len(self._reads), 2), np.int32)
         unseen = np.empty((len(versions.writes), 2), np.int32)
 
-        run = kernels("replay", work=4 * (len(wrong) + len(unseen)) + self.budget.steps // 4)
+        run = kernels(
+            "isolation.replay", work=4 * (len(wrong) + len(unseen)) + self.budget.steps // 4
+        )
         first_commit = len(nodes) - nodes.txns if nodes.split else 0
         wrong_count, unseen_count = run.replay(
             np.ascontiguousarray(order),

@@ -23,8 +23,8 @@ from tracekit.execution import Execution
 from tracekit.history.empty_columns import is_empty
 from tracekit.history.models.responses import ACKNOWLEDGEMENTS, are_exceptions
 from tracekit.history.operations import BEGINNING, NEVER, Outcome, overlapping
+from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import Column, numbers_of
-from tracekit.trace.steps import recorded_steps
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.history import describe_step, meaning_of
 

@@ -24,7 +24,7 @@ from tracekit.checks.isolation.versions import Versions, lost_updates, non_repea
 from tracekit.execution import Budget, Execution, Options
 from tracekit.history.operations import NEVER
 from tracekit.results import CheckResult, Violation
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 
 MAX_CERTIFIED = 100_000
 """The commit order is not reported for more transactions than this."""

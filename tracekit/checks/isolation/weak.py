@@ -230,7 +230,7 @@ class _Sweep:
             narrow(writes.key[by_writer]),
         )
         pairs = np.empty((len(reads), 2), np.int32)
-        run = kernels("visibility", work=16 * len(seen))
+        run = kernels("isolation.visibility", work=16 * len(seen))
         while (size := run.seen_directly(*arguments, pairs)) > len(pairs):
             pairs = np.empty((size, 2), np.int32)
 

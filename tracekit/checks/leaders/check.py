@@ -37,7 +37,7 @@ from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.check import check
 from tracekit.checks.rules.facts import Facts, Groups
 from tracekit.execution import Execution, Options
-from tracekit.order.real_time import physical_clock
+from tracekit.order.precedence.real_time import physical_clock
 from tracekit.results import CheckResult
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.server import NOT_SERVING

@@ -19,7 +19,7 @@ from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.rule import Finding, rule
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
-from tracekit.order.real_time import physical_clock
+from tracekit.order.precedence.real_time import physical_clock
 from tracekit.trace.trace import Trace
 
 MAX_LISTED = 3

@@ -11,7 +11,7 @@ from tracekit.base.immutable import immutable
 from tracekit.checks.leaders.roles import Roles
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.timeline import Timeline
-from tracekit.order.real_time import physical_clock
+from tracekit.order.precedence.real_time import physical_clock
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import server
 

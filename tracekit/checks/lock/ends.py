@@ -12,7 +12,7 @@ from tracekit.checks.lock.events import END, EXTEND, Events, Locks
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.real_time import RealTime
-from tracekit.order.shared_clock import MAX_READING
+from tracekit.order.physical_clocks.shared_clock import MAX_READING
 
 MILLION = 1_000_000
 

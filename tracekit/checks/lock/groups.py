@@ -19,7 +19,7 @@ from tracekit.base.arrays import factorize
 from tracekit.base.linking import link
 from tracekit.base.statements import Assumed
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 FOLLOWS = "lock.follows"

@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import isin, order_by
 from tracekit.checks.lock.events import SHARED, Locks
 from tracekit.checks.lock.holdings import Holdings, decided, held
-from tracekit.order.shared_clock import MAX_READING
+from tracekit.order.physical_clocks.shared_clock import MAX_READING
 from tracekit.results import Violation
 
 MAX_HOLDINGS = 12

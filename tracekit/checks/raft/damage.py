@@ -9,7 +9,7 @@ from tracekit.base.words import listed
 from tracekit.checks.raft.logs import SHORT
 from tracekit.checks.raft.view import Raft
 from tracekit.checks.rules.answers import NO, YES
-from tracekit.kernels.raft import DEPTH, TERM
+from tracekit.kernels.replication.raft import DEPTH, TERM
 
 
 def damage_of(raft: Raft, at: int, entry: int) -> str:

@@ -10,15 +10,15 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, isin
 from tracekit.base.immutable import immutable
+from tracekit.base.packed import Expanding, in_runs
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import listed
 from tracekit.checks.raft.logs import Logs
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers, answer
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.fields import is_recorded
-from tracekit.kernels.raft import DEPTH, FIRST_ENTRY, LOG_FROM, PARENT, ROOT
+from tracekit.kernels.replication.raft import DEPTH, FIRST_ENTRY, LOG_FROM, PARENT, ROOT
 from tracekit.trace.columns import Column
-from tracekit.trace.packed import Expanding, in_runs
 
 
 class Configuration(NamedTuple):

@@ -10,7 +10,7 @@ from tracekit.checks.raft.logs import Logs
 from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.rules.answers import YES, Answers, answer, unless
 from tracekit.checks.rules.facts import Facts
-from tracekit.kernels.raft import DEPTH
+from tracekit.kernels.replication.raft import DEPTH
 from tracekit.trace.schema import Kind
 
 

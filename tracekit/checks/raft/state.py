@@ -16,16 +16,16 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, isin, union, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.nobody import find_nobodies
+from tracekit.base.packed import packed_property
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.answers import Answers, unless
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
 from tracekit.trace.columns import Column, ListColumn
-from tracekit.trace.packed import packed_property
-from tracekit.trace.raft_entries import first_terms
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
+from tracekit.trace.values.raft_entries import first_terms
 from tracekit.vocabulary.raft import COUNTS_FROM_ZERO, INDEXES
 
 NOBODY = NO_ROLE = -2

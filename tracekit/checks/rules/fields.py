@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
-from tracekit.trace.assemble import describe, fits
+from tracekit.trace.building.assemble import describe, fits
 from tracekit.vocabulary import domain_fields
 
 ORDER_FIELDS = frozenset({"message", "peer", "index"})

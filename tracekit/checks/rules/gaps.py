@@ -38,12 +38,12 @@ from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count
 from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution
+from tracekit.order.precedence.real_time import rank_clocks
 from tracekit.order.program import ProgramOrder
-from tracekit.order.real_time import rank_clocks
-from tracekit.trace.guesses import ANY_FIELD
+from tracekit.trace.building.vectors import own_components
+from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import SkipKind, Trace
-from tracekit.trace.vectors import own_components
 
 ANY_PROCESS = -1
 """In place of a process code: the event could be at any process."""

@@ -9,11 +9,11 @@ from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
 from tracekit.checks.rules.answers import MAYBE, NO, YES, Answers
 from tracekit.checks.rules.timeline import Timeline
-from tracekit.order.offsets import UNBOUNDED, Offsets, offsets_of
-from tracekit.order.real_time import PHYSICAL_CLOCKS, has_file_order
-from tracekit.order.shared_clock import MAX_READING, Basis, Clocks, compare_clocks
-from tracekit.order.skew import UNDECLARED, Skew
-from tracekit.trace.guesses import Guess
+from tracekit.order.physical_clocks.offsets import UNBOUNDED, Offsets, offsets_of
+from tracekit.order.physical_clocks.shared_clock import MAX_READING, Basis, Clocks, compare_clocks
+from tracekit.order.physical_clocks.skew import UNDECLARED, Skew
+from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS, has_file_order
+from tracekit.trace.provenance.guesses import Guess
 
 BY_MESSAGES = (
     "clock offsets estimated from messages, assuming no drift or jumps (some messages are stamped "

@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, factorize, inverse_permutation, isin, order_by
 from tracekit.base.arrow_functions import call_function
+from tracekit.base.packed import Expanding, Packed, in_runs
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import with_subjects
 from tracekit.checks.rules import witness
@@ -26,11 +27,10 @@ from tracekit.checks.rules.gaps import DeclaredWhole, Gaps, whole_run
 from tracekit.checks.rules.sections import sections_of
 from tracekit.execution import Execution, transient
 from tracekit.results import Violation
-from tracekit.trace.code_places import place_of
 from tracekit.trace.columns import Column, ListColumn
-from tracekit.trace.packed import Expanding, Packed, in_runs
 from tracekit.trace.run import ONLY_CHANGES
 from tracekit.trace.schema import Kind
+from tracekit.trace.values.code_places import place_of
 
 
 def _by_position(execution: Execution) -> tuple[Int64, Int64 | Packed, Bool]:

@@ -11,7 +11,7 @@ import numpy as np
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.statements import Link, Statement
 from tracekit.execution import Execution
-from tracekit.order.real_time import ordering_clock, rank_clocks
+from tracekit.order.precedence.real_time import ordering_clock, rank_clocks
 from tracekit.results import Edge, Violation
 from tracekit.trace.trace import Trace
 

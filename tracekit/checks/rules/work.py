@@ -16,7 +16,7 @@ from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.base.words import plural
 from tracekit.execution import Execution
-from tracekit.order.chronology import Chronology
+from tracekit.order.precedence.chronology import Chronology
 from tracekit.trace.trace import Trace
 
 OPEN = NO_EVENT = -1

@@ -103,7 +103,7 @@ def _executed_again(machines: Machines, executed: Bool) -> Int64:
     request = np.where(executed, steps.codes("replica", "request"), -1)[chosen]
     again = np.empty(len(chosen), np.int64)
     earlier = np.full(n, -1)
-    loops = kernels("smr", work=len(machines.rows))
+    loops = kernels("replication.smr", work=len(machines.rows))
     loops.executed_again(
         steps.replica[chosen], request, state[chosen], int(request.max(initial=-1)) + 1, again
     )

@@ -21,7 +21,7 @@ from tracekit.checks.rules.answers import Answers, answer, unless
 from tracekit.checks.snapshot.reading import INIT, RECORD, Snapshots
 from tracekit.checks.snapshot.traffic import UNRECORDED
 from tracekit.execution import Execution
-from tracekit.trace.fixed_point import FixedPoint, decimal_places
+from tracekit.trace.values.fixed_point import FixedPoint, decimal_places
 
 TERMS_IN_CHANNEL = 8
 """A channel's amount may be the sum of rounded ones. Their errors mostly cancel, so this many worst

@@ -15,9 +15,9 @@ from tracekit.checks.snapshot.recorded import Recorded
 from tracekit.checks.snapshot.traffic import UNRECORDED, Notes
 from tracekit.checks.snapshot.violations import describe_violation
 from tracekit.results import Violation
+from tracekit.trace.building.vectors import own_components
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.schema import Kind
-from tracekit.trace.vectors import own_components
 
 LIKE_A_MARKER = "(?i)marker|snapshot|checkpoint"
 """The names of messages that probably belong to the algorithm, although they do not begin with

@@ -17,7 +17,7 @@ from tracekit.checks.rules.facts import expand_ranges
 from tracekit.checks.rules.fields import missing_fields
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Messages, Notes, Pairs, Traffic
-from tracekit.order.matching import Origin
+from tracekit.order.messages.matching import Origin
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import Kind
 

@@ -17,13 +17,13 @@ from tracekit.analysis.follow.logs import Log
 from tracekit.analysis.follow.sources import Feed
 from tracekit.analysis.follow.stalls import Change
 from tracekit.analysis.stall import Stall
+from tracekit.base.memory import BASE
 from tracekit.base.threads import Task
 from tracekit.cli.follow import Terminal
 from tracekit.errors import TracekitError
 from tracekit.inputs.recognize.choice import ByFormat
 from tracekit.record.history import History
 from tracekit.results import Violation
-from tracekit.trace.memory import BASE
 from tracekit.trace.run import Run
 from tracekit.trace.schema import VERSION
 

@@ -15,7 +15,7 @@ from tracekit.checks.consistency.history import transactional
 from tracekit.checks.isolation.transactions import F, Transactions
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
-from tracekit.order.real_time import physical_clock
+from tracekit.order.precedence.real_time import physical_clock
 from tracekit.trace.columns import Column
 from tracekit.trace.parquet import to_table
 from tracekit.trace.schema import Kind

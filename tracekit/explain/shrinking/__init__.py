@@ -7,8 +7,8 @@
     anonymous.py   replaces names, keys and values
     aliases.py     the replacement of each string and number
 
-`tracekit.trace.excerpt` defines the mark that an excerpt carries.
-`tracekit.analysis.weighing` keeps it from passing.
+`tracekit.trace.origins.excerpt` defines the mark that an excerpt carries.
+`tracekit.analysis.verdicts.weighing` keeps it from passing.
 """
 
 from tracekit.explain.shrinking.excerpt import Excerpt, excerpt_of

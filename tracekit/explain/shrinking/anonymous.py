@@ -29,13 +29,13 @@ from tracekit.history.canonical import json_text
 from tracekit.history.models import MODELS, parse_model
 from tracekit.history.models.choice import Chosen
 from tracekit.history.models.jepsen import workload_named
-from tracekit.order.expressions import fields_of, parse
+from tracekit.order.global_states.expressions import fields_of, parse
 from tracekit.results import Cause, Violation
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
-from tracekit.trace.fixed_point import AMOUNTS, FixedPoint
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD, NEMESIS, Type
 from tracekit.trace.trace import Trace
+from tracekit.trace.values.fixed_point import AMOUNTS, FixedPoint
 from tracekit.vocabulary import domain_fields, vocabularies
 from tracekit.vocabulary.history import MICRO_OPERATIONS
 

@@ -34,8 +34,8 @@ from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.registry import exports
 from tracekit.results import CheckResult, Verdict, Violation
-from tracekit.trace.excerpt import Mark, mark_of
-from tracekit.trace.output import same_file, unwritable, write_whole
+from tracekit.trace.files.output import same_file, unwritable, write_whole
+from tracekit.trace.origins.excerpt import Mark, mark_of
 from tracekit.trace.run import PROGRESS
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import RUN_SEQ, Trace

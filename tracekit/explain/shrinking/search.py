@@ -10,7 +10,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.execution import STEPS_PER_SECOND, Budget, Execution
 from tracekit.explain.shrinking.target import Target, cost, select
-from tracekit.order.matching import Messages, Origin, may_deduce
+from tracekit.order.messages.matching import Messages, Origin, may_deduce
 from tracekit.trace.trace import Trace
 
 Progress = Callable[[str, int, int], None]

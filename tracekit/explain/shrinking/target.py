@@ -16,7 +16,7 @@ from tracekit.errors import TracekitError
 from tracekit.execution import STEPS_PER_SECOND, Budget, Execution, Options, counting_budgets
 from tracekit.results import CheckResult, Violation
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
-from tracekit.trace.excerpt import Mark
+from tracekit.trace.origins.excerpt import Mark
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 

@@ -11,7 +11,7 @@ from tracekit.base.outcomes import TIMEOUT
 from tracekit.base.words import duration
 from tracekit.checks.consistency.history import History
 from tracekit.history.operations import BEGINNING, NEVER, Outcome
-from tracekit.order.real_time import PHYSICAL_CLOCKS
+from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
 from tracekit.results import Violation, WitnessEvent
 
 MAX_MENTIONED = 2

@@ -28,7 +28,7 @@ from tracekit.history.models.user import load, model_of
 from tracekit.history.models.values import coded, frozen
 from tracekit.history.models.workloads import WORKLOADS
 from tracekit.history.operations import Operations, Outcome
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 
 MODELS: Mapping[str, Model] = {
     model.name: model

@@ -21,7 +21,7 @@ from tracekit.inputs.parse.times.dates import zone_offset
 from tracekit.inputs.parse.times.rollovers import DAY, HOUR, YEAR, nearest_multiple
 from tracekit.inputs.parse.times.zones import doubt_one_zone
 from tracekit.inputs.read.formats.jepsen.line_times import keep_line_order, past_rollovers
-from tracekit.trace.guesses import Alternative, Guess, in_every_reading
+from tracekit.trace.provenance.guesses import Alternative, Guess, in_every_reading
 from tracekit.trace.trace import Trace
 
 MAX_ZONE_HOURS = 14

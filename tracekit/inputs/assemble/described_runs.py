@@ -17,8 +17,8 @@ from tracekit.inputs.read.descriptions.doubts.near_misses import doubts_of_near_
 from tracekit.inputs.read.descriptions.linking.names import pattern_of
 from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.rows.table import without_extensions
-from tracekit.trace.accounts import Account
-from tracekit.trace.guesses import PASS, Alternative, Guess
+from tracekit.trace.provenance.accounts import Account
+from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.run import TEST, UNLINKED
 from tracekit.trace.trace import Trace
 

@@ -11,9 +11,9 @@ from tracekit.base.statements import Assumed
 from tracekit.base.usercode import names_file
 from tracekit.inputs.assemble.aligning import MAX_ZONE_HOURS, on_nearest_days, time_range
 from tracekit.inputs.assemble.series import follow_each_other
-from tracekit.trace.accounts import DRAFTED
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.join import first_seqs
+from tracekit.trace.provenance.accounts import DRAFTED
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace

@@ -19,8 +19,8 @@ from tracekit.inputs.read.mappings.rows.table import EXTENSIONS, FILE, stem
 from tracekit.inputs.read.mappings.shipped import FOLDER, FORMATS
 from tracekit.inputs.recognize.choice import ByMapping, Choice
 from tracekit.inputs.recognize.near_traces import readers_of
-from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.join import first_seqs
+from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.trace import Trace
 
 TIMESTAMP = rf"[._-]?(?:\d{{10,}}|{DATE})"

@@ -1,4 +1,4 @@
-"""Gathers the evidence of a log's order, and lets `tracekit.order.real_time` decide.
+"""Gathers the evidence of a log's order, and lets `tracekit.order.precedence.real_time` decide.
 
 If its reader has given a log no times, they may still be in a column or in the text of its lines.
 """
@@ -12,11 +12,11 @@ from pathlib import Path
 
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.parse.times.looks import CLOCK, NAME, SINCE_1970
-from tracekit.order.evidence import Evidence
-from tracekit.order.real_time import doubt_order, physical_clock, settle_order
-from tracekit.order.reordering import has_fact
-from tracekit.trace.guesses import SETTLED, Guess, in_every_reading
+from tracekit.order.precedence.evidence import Evidence
+from tracekit.order.precedence.real_time import doubt_order, physical_clock, settle_order
+from tracekit.order.precedence.reordering import has_fact
 from tracekit.trace.join import has_line_order
+from tracekit.trace.provenance.guesses import SETTLED, Guess, in_every_reading
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import RECORD_KEY, Trace
 from tracekit.vocabulary import find_field

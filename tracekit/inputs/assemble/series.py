@@ -2,7 +2,7 @@
 
 A *series* is a list of logs that share processes, follow each other in time, and restart no
 counter. Tests that ran back to back are a series too, so only `is_one_log` proves more.
-`tracekit.analysis.continuations` settles the rest.
+`tracekit.analysis.rechecks.continuations` settles the rest.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ from tracekit.inputs.assemble.aligning import on_nearest_days, time_range
 from tracekit.inputs.find.table_parts import natural_order
 from tracekit.inputs.parse.times.rollovers import HOUR
 from tracekit.inputs.read.formats.jepsen.line_times import STARTS_TEST
-from tracekit.trace.accounts import DRAFTED
+from tracekit.trace.building.vectors import require_room
 from tracekit.trace.columns import Column
 from tracekit.trace.join import first_seqs, has_line_order
+from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.run import EXCERPT
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import Trace
-from tracekit.trace.vectors import require_room
 
 MAX_CANDIDATES = 256
 """A log is compared with this many of the series that ended last before it."""

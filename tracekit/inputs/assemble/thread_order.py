@@ -12,8 +12,8 @@ import numpy as np
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import count
 from tracekit.execution import Execution
-from tracekit.order.swapped import is_in_line_order, sort_by_own_component
-from tracekit.trace.guesses import in_every_reading
+from tracekit.order.vector_clocks.swapped import is_in_line_order, sort_by_own_component
+from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.trace import Trace
 
 

@@ -12,6 +12,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, unique
+from tracekit.base.memory import shared
 from tracekit.base.spelling import letters_of
 from tracekit.base.words import clean, shorten
 from tracekit.inputs.open.text import HEAD, head_of, read_start, read_text
@@ -30,9 +31,8 @@ from tracekit.inputs.parse.times.looks import COLUMNS, NAME
 from tracekit.inputs.parse.times.rollovers import DAY, MAX_UPTIME
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.tables.as_text import as_json_lines
-from tracekit.order.evidence import Evidence, Trust, measure_precision
+from tracekit.order.precedence.evidence import Evidence, Trust, measure_precision
 from tracekit.trace.columns import Column, matching
-from tracekit.trace.memory import shared
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace

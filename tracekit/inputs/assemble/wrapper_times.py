@@ -16,15 +16,15 @@ from tracekit.inputs.open.wrappers.unwrapping import Unwrapped
 from tracekit.inputs.parse.times import rollovers
 from tracekit.inputs.parse.times.columns import SAMPLE, parse_stamps
 from tracekit.inputs.read.formats.jepsen import line_times
-from tracekit.order.evidence import Codes, Evidence, measure_precision
-from tracekit.order.real_time import (
+from tracekit.order.precedence.evidence import Codes, Evidence, measure_precision
+from tracekit.order.precedence.real_time import (
     break_ties,
     is_too_coarse,
     nearest_zones,
     order_sources,
     use_finer_times,
 )
-from tracekit.order.reordering import has_fact, with_statement
+from tracekit.order.precedence.reordering import has_fact, with_statement
 from tracekit.trace.columns import Column
 from tracekit.trace.join import has_line_order, without_line_order
 from tracekit.trace.run import DECLARED

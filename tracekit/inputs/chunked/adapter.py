@@ -13,7 +13,14 @@ from tracekit.base.statements import Assumed
 from tracekit.inputs.chunked.raw import RawChunk
 from tracekit.inputs.parse.lines import after_last_line
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.trace.guesses import ANY_FIELD, PASS, READ_WHOLE, VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import (
+    ANY_FIELD,
+    PASS,
+    READ_WHOLE,
+    VIOLATION,
+    Alternative,
+    Guess,
+)
 from tracekit.trace.trace import Trace
 
 

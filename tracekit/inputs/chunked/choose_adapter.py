@@ -34,7 +34,7 @@ from tracekit.inputs.recognize.choose_reader import choose_reader, validate_choi
 from tracekit.inputs.whole.one_file import (
     read_with_best_choice,
 )
-from tracekit.order.reordering import OLDEST_FIRST
+from tracekit.order.precedence.reordering import OLDEST_FIRST
 from tracekit.trace.parquet import MAGIC
 
 if TYPE_CHECKING:

@@ -27,10 +27,10 @@ from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.events.building import OP_NAME
 from tracekit.inputs.read.tables.dialect import MAX_TITLE_LINES
 from tracekit.inputs.recognize.detection import recognise
+from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.join import without_line_order
 from tracekit.trace.trace import Trace
-from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary.dht import EVENTUAL
 
 

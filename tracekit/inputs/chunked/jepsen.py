@@ -24,7 +24,7 @@ from tracekit.inputs.read.chunk_scope import ChunkScope, not_in_chunks
 from tracekit.inputs.read.formats.jepsen import history, log, scan
 from tracekit.inputs.read.formats.jepsen.store import log_beside
 from tracekit.trace.columns import matching
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 

@@ -36,8 +36,8 @@ from tracekit.inputs.read.language.patterns import any_found_in
 from tracekit.inputs.recognize.choice import Choice, restore_choice
 from tracekit.inputs.whole.one_file import read_file
 from tracekit.trace.columns import matching, numbers_of
-from tracekit.trace.guesses import in_every_reading
 from tracekit.trace.parquet import Progress
+from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.trace import IGNORED, SetAsides, Trace
 
 MIN_SIFTED = 1 << 20

@@ -27,7 +27,7 @@ from tracekit.inputs.read.mappings.reader import read_with
 from tracekit.inputs.read.tables.csv_rows import Header, between_rows
 from tracekit.inputs.read.tables.dialect import DELIMITERS
 from tracekit.trace.columns import Column, numbers_of
-from tracekit.trace.guesses import PASS, Alternative, Guess
+from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

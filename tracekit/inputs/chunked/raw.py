@@ -11,9 +11,9 @@ import numpy as np
 
 from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.parse.lines import offsets_of
-from tracekit.trace.accounts import Account
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import with_evidence
+from tracekit.trace.provenance.accounts import Account
+from tracekit.trace.provenance.guesses import with_evidence
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.trace import SetAsides, Trace
 

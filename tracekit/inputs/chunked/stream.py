@@ -20,11 +20,11 @@ from tracekit.inputs.chunked.raw import Line, RawChunk
 from tracekit.inputs.chunked.totals import Totals
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.trace.assemble import file_order
+from tracekit.trace.building.assemble import file_order
 from tracekit.trace.columns import AnyColumn, Column
-from tracekit.trace.guesses import ANY_FIELD, Guess
+from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.join import has_line_order
-from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.provenance.guesses import ANY_FIELD, Guess
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import SetAsides, Trace
 

@@ -13,8 +13,8 @@ from typing import Any
 from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.inputs.read.accounts.ledger import MAX_SHAPES
 from tracekit.inputs.read.accounts.tallies import CARRIED, Tally, tally_of
-from tracekit.trace.accounts import UNMATCHED, Account, Shape, TemplateUse, joint_uses
-from tracekit.trace.guesses import ANY_FIELD, DRAFT, Alternative, Guess
+from tracekit.trace.provenance.accounts import UNMATCHED, Account, Shape, TemplateUse, joint_uses
+from tracekit.trace.provenance.guesses import ANY_FIELD, DRAFT, Alternative, Guess
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.trace import NO_EVENT, SetAside, SetAsides, Trace
 

@@ -17,7 +17,7 @@ from tracekit.inputs.find.samples import find_sample
 from tracekit.inputs.find.table_parts import NEVER_RECORDINGS, parts_of
 from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.recognize.catalog import format_of_folder
-from tracekit.trace.storage import VirtualPath, as_path, identify, is_remote
+from tracekit.trace.files.storage import VirtualPath, as_path, identify, is_remote
 
 OWN_OUTPUT = re.compile(
     rb'[\s\[{]*("schema": "tracekit\.(result|baseline)|"\$schema": "[^"]*sarif|"check_name"|\]\s*$)'

@@ -23,9 +23,9 @@ from tracekit.inputs.open.encodings import as_utf8, detect_encoding
 from tracekit.inputs.open.files import read_binary
 from tracekit.inputs.open.memory_files import MemoryPath, Origin, Tree
 from tracekit.inputs.open.wrappers.prefixes import is_otlp, is_otlp_json
-from tracekit.trace.accounts import Account, Shape
-from tracekit.trace.guesses import ANY_FIELD
 from tracekit.trace.parquet import MAGIC
+from tracekit.trace.provenance.accounts import Account, Shape
+from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.trace import Trace
 
 DATE = r"(?P<day>(?:19|20)\d\d[_.-]?[01]\d[_.-]?[0-3]\d)(?P<later>[T_.-]\d[\d.:_-]*\d?Z?)?"

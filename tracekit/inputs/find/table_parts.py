@@ -17,12 +17,12 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.recognize.detection import is_declared
-from tracekit.trace.accounts import Account, Shape
-from tracekit.trace.arrow_types import plain
-from tracekit.trace.guesses import ANY_FIELD, Alternative, Guess, in_every_reading
 from tracekit.trace.join import without_line_order
 from tracekit.trace.parquet import MAGIC, read_table
+from tracekit.trace.provenance.accounts import Account, Shape
+from tracekit.trace.provenance.guesses import ANY_FIELD, Alternative, Guess, in_every_reading
 from tracekit.trace.schema import FIELD
+from tracekit.trace.tables.arrow_types import plain
 from tracekit.trace.trace import Trace
 
 NEVER_RECORDINGS = {

@@ -23,9 +23,9 @@ from tracekit.inputs.find.paths import STORED, stored_history
 from tracekit.inputs.lines.texts import Text, open_once, open_texts, read_pieces
 from tracekit.inputs.open.text import clean_text, head_of, is_binary
 from tracekit.inputs.open.wrappers.prefixes import has_log_records, numbers_log_records
-from tracekit.trace.accounts import DRAFTED, Account
 from tracekit.trace.columns import matching
 from tracekit.trace.parquet import MAGIC
+from tracekit.trace.provenance.accounts import DRAFTED, Account
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

@@ -11,7 +11,7 @@ import pyarrow as pa
 from tracekit.base.arrays import Int64
 from tracekit.inputs.parse.regex.captures import by_slices, bytes_of
 from tracekit.kernels.engine import kernels
-from tracekit.kernels.whole_words import IN_KNOWN, IN_WORD, STARTS_KNOWN
+from tracekit.kernels.text.whole_words import IN_KNOWN, IN_WORD, STARTS_KNOWN
 
 
 class Occurrences(NamedTuple):
@@ -26,7 +26,7 @@ def find_known_words(lines: pa.Array, words: pa.Array) -> Occurrences:
     """Finds distinct words, none of which is empty. O(bytes), for words of a bounded length."""
     if not len(words):
         return Occurrences(*np.empty((3, 0), np.int64))
-    run = kernels("whole_words", lines.nbytes)
+    run = kernels("text.whole_words", lines.nbytes)
     letters, bounds = bytes_of(words)
     slots = np.full(2 << len(words).bit_length(), -1)
     run.fill_slots(letters, bounds, slots)

@@ -18,7 +18,7 @@ from tracekit.inputs.parse.times.stamps import MONTHS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.kernels.engine import kernels
-from tracekit.kernels.line_shapes import DIGIT, HEX_LETTER, LETTER
+from tracekit.kernels.text.line_shapes import DIGIT, HEX_LETTER, LETTER
 
 SHAPE_LENGTH = 240
 KERNEL_FROM = 1 << 21
@@ -56,5 +56,5 @@ def _hash_words(lines: pa.Array) -> Int64:
     classes[list(b"abcdef")] = HEX_LETTER
     classes[list(string.digits.encode())] = DIGIT
     hashes = np.empty(len(lines), np.int64)
-    kernels("line_shapes", lines.nbytes).hash_words(*bytes_of(lines), classes, hashes)
+    kernels("text.line_shapes", lines.nbytes).hash_words(*bytes_of(lines), classes, hashes)
     return hashes

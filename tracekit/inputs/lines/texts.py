@@ -15,6 +15,7 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
+from tracekit.base.memory import allowed, shared
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.files import size_of
 from tracekit.inputs.open.newest_first import find_reversed
@@ -24,7 +25,6 @@ from tracekit.inputs.open.text import head_of
 from tracekit.inputs.open.wrappers.prefixes import has_log_records, is_wrapped
 from tracekit.inputs.parse.lines import split_lines
 from tracekit.trace.columns import matching
-from tracekit.trace.memory import allowed, shared
 
 if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable

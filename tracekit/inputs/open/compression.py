@@ -15,10 +15,10 @@ from typing import IO, Any
 
 import pyarrow as pa
 
+from tracekit.base.memory import MINIMUM, installed, too_large
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.holes import measure_hole, skip_hole
-from tracekit.trace.memory import MINIMUM, installed, too_large
-from tracekit.trace.storage import RangeReader
+from tracekit.trace.files.storage import RangeReader
 
 BLOCK = 1 << 18
 # Contents may be this many times the size of their file, or this many bytes if that is more.

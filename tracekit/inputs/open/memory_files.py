@@ -23,8 +23,8 @@ from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
 from tracekit.inputs.parse.columns import coded
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import in_every_reading, with_evidence
-from tracekit.trace.storage import VirtualPath
+from tracekit.trace.files.storage import VirtualPath
+from tracekit.trace.provenance.guesses import in_every_reading, with_evidence
 from tracekit.trace.trace import SetAsides, Trace
 
 Tree = Mapping[str, bytes | Sequence[str]]

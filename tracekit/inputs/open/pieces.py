@@ -19,6 +19,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, isin, unique
+from tracekit.base.memory import release_freed
 from tracekit.base.threads import processors
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.compression import limit_in_memory
@@ -31,7 +32,6 @@ from tracekit.inputs.open.text import (
     open_stream,
 )
 from tracekit.inputs.parse.lines import after_last_line, offsets_of, slices
-from tracekit.trace.memory import release_freed
 
 PIECE = 1 << 22
 """About this many bytes make a piece. It is the same on every machine, since the order of messages

@@ -23,7 +23,7 @@ from tracekit.inputs.parse.lines import joined_lines, lines_by_number
 from tracekit.inputs.parse.times.columns import SAMPLE, parse_times
 from tracekit.inputs.parse.times.finding import anywhere, extract_times, find_spelling
 from tracekit.inputs.parse.values import Values
-from tracekit.order.real_time import Direction, choose_direction
+from tracekit.order.precedence.real_time import Direction, choose_direction
 from tracekit.trace.columns import matching
 
 MAX_PREFIX = 1000

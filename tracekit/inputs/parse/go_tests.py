@@ -17,7 +17,7 @@ from tracekit.base.arrays import Int64
 from tracekit.base.words import shorten
 from tracekit.inputs.parse.runner_headers import END, HEADERS
 from tracekit.trace.columns import matching
-from tracekit.trace.runner_tests import FAILED, PASSED, RunnerTest
+from tracekit.trace.origins.runner_tests import FAILED, PASSED, RunnerTest
 
 LINES = {
     "begins": HEADERS["go"],

@@ -17,9 +17,9 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.errors import TracekitError
 from tracekit.kernels.engine import Kernels, kernels
+from tracekit.trace.building.vectors import FEWER_CLOCKS, Entries
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import NEMESIS
-from tracekit.trace.vectors import FEWER_CLOCKS, Entries
 
 BYTES_PER_STEP = 4
 """Scanning this many bytes costs about as much as one event does in other kernels."""
@@ -68,7 +68,7 @@ def read_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | None =
 
     They are JSON objects of integers, which may have escaped quotes.
 
-    kernel: kernels/json_clocks.py, interpreted or compiled. By default, the amount of work decides.
+    kernel: kernels/json/json_clocks.py, interpreted or compiled. By default, the amount of work decides.
     """
     clocks = read_usual_clocks(data, spans, kernel)
     return _parse_unusual(clocks, data, spans) if clocks.bad.any() else clocks
@@ -82,7 +82,7 @@ def read_usual_clocks(
     A clock is also bad if it has a negative or huge number, or an escape in a name.
     """
     length = int((spans[:, 1] - spans[:, 0]).sum())
-    kernel = kernel or kernels("json_clocks", length // BYTES_PER_STEP)
+    kernel = kernel or kernels("json.json_clocks", length // BYTES_PER_STEP)
     most = length // 4 + 1  # An entry takes more than four bytes.
     room = 1 << 12
     hosts = -1

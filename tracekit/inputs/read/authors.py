@@ -22,7 +22,7 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 SECOND = 10**9

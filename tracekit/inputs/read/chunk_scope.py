@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64
 from tracekit.errors import ErrorKind, TracekitError
-from tracekit.trace.guesses import READ_WHOLE
+from tracekit.trace.provenance.guesses import READ_WHOLE
 
 
 @dataclass(eq=False)

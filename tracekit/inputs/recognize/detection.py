@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from pathlib import Path
 
+from tracekit.base.memory import shared
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.files import size_of
 from tracekit.inputs.open.text import (
@@ -19,11 +20,10 @@ from tracekit.inputs.open.wrappers.prefixes import UNREAD_LOG_RECORDS, has_log_r
 from tracekit.inputs.read.format import Format, have_phrases
 from tracekit.inputs.recognize.binaries import refuse_known_binary
 from tracekit.inputs.recognize.catalog import formats, formats_for
-from tracekit.trace.arrow_types import schema_spelling
-from tracekit.trace.memory import shared
+from tracekit.trace.files.storage import VirtualPath
 from tracekit.trace.parquet import MAGIC, open_parquet
 from tracekit.trace.schema import REQUIRED
-from tracekit.trace.storage import VirtualPath
+from tracekit.trace.tables.arrow_types import schema_spelling
 
 GENERIC = ("tracekit-csv", "tracekit-jsonl")
 """Formats that anyone's log may fit by accident."""
@@ -174,7 +174,7 @@ def is_declared(path: Path) -> bool:
     head = head_of(path)
     if not head.startswith(MAGIC):
         return b"tracekit." in head
-    from tracekit.trace.table_metadata import declarations_in
+    from tracekit.trace.tables.table_metadata import declarations_in
 
     with open_parquet(path) as file:
         return "tracekit.version" in declarations_in(file.schema_arrow)

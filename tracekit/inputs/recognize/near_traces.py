@@ -17,9 +17,9 @@ from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.recognize.choice import NATIVE
 from tracekit.inputs.recognize.detection import GENERIC
-from tracekit.trace.accounts import UNREAD
-from tracekit.trace.assemble import UNKNOWN_KIND
+from tracekit.trace.building.assemble import UNKNOWN_KIND
 from tracekit.trace.parquet import MAGIC, open_parquet
+from tracekit.trace.provenance.accounts import UNREAD
 from tracekit.trace.schema import FIELD, Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields

@@ -39,7 +39,7 @@ from tracekit.inputs.recognize.repeated_calls import (
 )
 from tracekit.inputs.recognize.server_line import SKIPPED, same_server
 from tracekit.trace.columns import matching
-from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.provenance.guesses import Alternative, Guess
 from tracekit.trace.trace import Trace
 
 START = 1 << 20

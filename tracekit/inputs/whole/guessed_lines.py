@@ -22,8 +22,8 @@ from tracekit.inputs.read.drafts.translation import implied_names, translate
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.recognize.choice import ByLines
 from tracekit.inputs.whole.one_file import read_file
-from tracekit.trace.accounts import joint_uses
 from tracekit.trace.columns import numbers_of
+from tracekit.trace.provenance.accounts import joint_uses
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import OUTCOME_WORD, Trace
 

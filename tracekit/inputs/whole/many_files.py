@@ -12,6 +12,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from tracekit.base.memory import sharing_results
 from tracekit.base.statements import Assumed
 from tracekit.base.words import listed
 from tracekit.errors import ErrorKind, TracekitError
@@ -31,10 +32,9 @@ from tracekit.inputs.recognize.near_traces import Outcome, is_better, needs_draf
 from tracekit.inputs.whole.one_file import Reader, read_span_files
 from tracekit.inputs.whole.one_log import MISFITS
 from tracekit.inputs.whole.workers import count_tasks, share
-from tracekit.trace.accounts import DRAFTED
-from tracekit.trace.guesses import Alternative, Guess, in_every_reading
-from tracekit.trace.memory import sharing_results
-from tracekit.trace.storage import VirtualPath
+from tracekit.trace.files.storage import VirtualPath
+from tracekit.trace.provenance.accounts import DRAFTED
+from tracekit.trace.provenance.guesses import Alternative, Guess, in_every_reading
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
@@ -376,7 +376,7 @@ class Logs:
 
         outcomes: those of the single files.
         """
-        from tracekit.trace.torn import with_marks_of
+        from tracekit.trace.damage.torn import with_marks_of
 
         if not rotated:
             return outcomes

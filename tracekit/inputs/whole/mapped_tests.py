@@ -23,7 +23,7 @@ from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.reader import read_with
-from tracekit.trace.runner_tests import mark_test, merge_tests
+from tracekit.trace.origins.runner_tests import mark_test, merge_tests
 from tracekit.trace.trace import Trace
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import TypeGuard
 
 from tracekit.base.line_options import Lines, as_lines
+from tracekit.base.memory import sharing_results
 from tracekit.errors import TracekitError
 from tracekit.inputs.assemble.ordering import in_real_order
 from tracekit.inputs.assemble.thread_order import in_vector_order
@@ -45,10 +46,9 @@ from tracekit.inputs.whole.one_log import (
     skipped_rows,
     try_each,
 )
-from tracekit.trace.accounts import DRAFTED, NOT_DECODED, TemplateUse
-from tracekit.trace.memory import sharing_results
+from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.parquet import MAGIC, Progress, read_encoded_table, read_parquet
-from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED, TemplateUse
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
 

@@ -29,12 +29,12 @@ from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs
 from tracekit.inputs.whole.one_file import read_file
 from tracekit.inputs.whole.runs import Inputs, read_run, read_runs
-from tracekit.trace.arrow_types import as_column, schema_spelling
-from tracekit.trace.assemble import validate_columns
+from tracekit.trace.building.assemble import validate_columns
+from tracekit.trace.building.steps import micro_operation
+from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.parquet import account_of_rows, from_table
-from tracekit.trace.repetitions import without_repetitions
 from tracekit.trace.schema import FIELD, Kind, Type
-from tracekit.trace.steps import micro_operation
+from tracekit.trace.tables.arrow_types import as_column, schema_spelling
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import domain_fields, find_field
 
@@ -102,7 +102,7 @@ def _warn(note: str) -> None:
 
 
 def _read_table(source: Any, choices: Sequence[Choice]) -> Trace:
-    from tracekit.trace.table_metadata import own_entries
+    from tracekit.trace.tables.table_metadata import own_entries
 
     if hasattr(source, "iloc"):
         source = _with_times_of_index(source)

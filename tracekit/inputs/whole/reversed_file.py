@@ -8,7 +8,7 @@ from pathlib import Path
 
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.reversed_text import ReversedText
-from tracekit.order.reordering import (
+from tracekit.order.precedence.reordering import (
     NEWEST_FIRST,
     OLDEST_FIRST,
     guess_backwards,
@@ -16,7 +16,7 @@ from tracekit.order.reordering import (
     offer_sorted,
     with_statement,
 )
-from tracekit.trace.guesses import Alternative, guesses_among
+from tracekit.trace.provenance.guesses import Alternative, guesses_among
 from tracekit.trace.trace import Trace
 
 Read = Callable[[Path], list[Trace]]

@@ -29,11 +29,11 @@ from tracekit.inputs.settings import Settings
 from tracekit.inputs.whole.many_files import Logs, Origins
 from tracekit.inputs.whole.one_file import Reader, read_file
 from tracekit.inputs.whole.one_log import MISFITS
-from tracekit.trace.accounts import NOT_DECODED
-from tracekit.trace.fingerprints import take_fingerprint
-from tracekit.trace.output import same_file
+from tracekit.trace.files.output import same_file
+from tracekit.trace.origins.runner_tests import marked_test
+from tracekit.trace.provenance.accounts import NOT_DECODED
+from tracekit.trace.provenance.fingerprints import take_fingerprint
 from tracekit.trace.run import EXCERPT, UNLINKED
-from tracekit.trace.runner_tests import marked_test
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:

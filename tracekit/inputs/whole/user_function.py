@@ -28,8 +28,8 @@ from tracekit.inputs.open.memory_files import MemoryPath
 from tracekit.inputs.read.descriptions.records import VERB, Record, Records, describe_records
 from tracekit.inputs.read.formats.native import recording
 from tracekit.inputs.recognize.choice import Choice
-from tracekit.trace.repetitions import without_repetitions
-from tracekit.trace.storage import VirtualPath
+from tracekit.trace.damage.repetitions import without_repetitions
+from tracekit.trace.files.storage import VirtualPath
 from tracekit.trace.trace import Trace
 
 EXAMPLE = 'dictionaries such as {"verb": "leader", "process": "n1", "term": 3}'

@@ -9,9 +9,9 @@ from contextvars import ContextVar
 from functools import partial
 from typing import TypeVar
 
+from tracekit.base.memory import MINIMUM, allowed, set_limit
 from tracekit.base.workers import Workers, available_workers
-from tracekit.trace.guesses import Guess
-from tracekit.trace.memory import MINIMUM, allowed, set_limit
+from tracekit.trace.provenance.guesses import Guess
 
 R = TypeVar("R")
 Watcher = Callable[[str, int, int], None]

@@ -43,12 +43,12 @@ from tracekit.inputs.whole.one_log import (
     skipped_rows,
     try_each,
 )
-from tracekit.order.real_time import needs_real_time, order_sources, ordering_clock
-from tracekit.order.reordering import by_lines
-from tracekit.trace.accounts import UNREAD, Account
-from tracekit.trace.guesses import in_every_reading
+from tracekit.order.precedence.real_time import needs_real_time, order_sources, ordering_clock
+from tracekit.order.precedence.reordering import by_lines
+from tracekit.trace.damage.repetitions import without_repetitions
 from tracekit.trace.join import has_line_order, join, without_line_order
-from tracekit.trace.repetitions import without_repetitions
+from tracekit.trace.provenance.accounts import UNREAD, Account
+from tracekit.trace.provenance.guesses import in_every_reading
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:

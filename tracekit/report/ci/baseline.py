@@ -24,7 +24,7 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.find.paths import matches, relative
 from tracekit.report.ci.outcome import CheckedRun
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 
 SCHEMA = "tracekit.baseline/1"
 

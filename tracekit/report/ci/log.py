@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from tracekit.analysis.blame import causes_first
+from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base import shell
 from tracekit.base.words import clean, count, wrapped
@@ -25,8 +25,8 @@ from tracekit.report.terminal import (
     without_guessed_stall,
 )
 from tracekit.results import CheckResult
+from tracekit.trace.origins.runner_tests import PASSED, name_with_verdict
 from tracekit.trace.run import PROGRESS
-from tracekit.trace.runner_tests import PASSED, name_with_verdict
 
 if TYPE_CHECKING:
     from tracekit.report.ci.groups import RunGroup

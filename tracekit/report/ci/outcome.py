@@ -18,7 +18,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from tracekit.analysis.blame import causes_first
+from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
 from tracekit.base.immutable import immutable_value
@@ -29,8 +29,8 @@ from tracekit.inputs.find.paths import relative
 from tracekit.report.finding import sentences
 from tracekit.report.terminal import WIDTH, explain
 from tracekit.results import CheckResult, Verdict
+from tracekit.trace.origins.runner_tests import RunnerTest, name_with_verdict
 from tracekit.trace.run import PROGRESS
-from tracekit.trace.runner_tests import RunnerTest, name_with_verdict
 
 
 class Status(StrEnum):

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Rows, order_by
 from tracekit.base.immutable import immutable
 from tracekit.execution import Execution
-from tracekit.order.episodes import FAULTS, episodes
+from tracekit.order.faults.episodes import FAULTS, episodes
 from tracekit.report.html.axis import Numbering, last_recorded
 from tracekit.report.html.packing import numbers, plain
 from tracekit.trace.schema import Kind

@@ -23,8 +23,8 @@ from tracekit.checks.consistency.session_history import applies
 from tracekit.checks.consistency.staleness.measure import staleness_of
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
-from tracekit.order.clocks import Readings
-from tracekit.order.episodes import episodes
+from tracekit.order.faults.episodes import episodes
+from tracekit.order.physical_clocks.drift import Readings
 from tracekit.report.html.bands import fault_rows
 from tracekit.report.html.packing import visible
 from tracekit.report.times import Times

@@ -17,13 +17,13 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from tracekit.analysis.blame import causes_first
+from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.causes import FAMILIES, with_server_events
 from tracekit.analysis.result import RunResult, TraceSummary
 from tracekit.base import shell
 from tracekit.base.statements import code_of, facts_of
 from tracekit.execution import Execution
-from tracekit.order.matching import Origin
+from tracekit.order.messages.matching import Origin
 from tracekit.order.spans import find_instances
 from tracekit.registry import find_check
 from tracekit.report.accounts import describe_accounts, describe_totals
@@ -55,9 +55,9 @@ from tracekit.report.html.states import pack_state
 from tracekit.report.html.violations import list_violations
 from tracekit.report.measurements import measured
 from tracekit.results import CheckResult, Step, Verdict
-from tracekit.trace.guesses import guesses_among
+from tracekit.trace.origins.runner_tests import name_with_verdict
+from tracekit.trace.provenance.guesses import guesses_among
 from tracekit.trace.run import PROGRESS
-from tracekit.trace.runner_tests import name_with_verdict
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import without_record_keys
 

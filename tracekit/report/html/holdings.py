@@ -8,7 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import isin
-from tracekit.order.shared_clock import MAX_READING
+from tracekit.order.physical_clocks.shared_clock import MAX_READING
 from tracekit.registry import checks_about
 from tracekit.report.html.columns import Columns
 from tracekit.report.html.packing import numbers, shorten

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from tracekit.execution import Execution
-from tracekit.order.episodes import episodes
+from tracekit.order.faults.episodes import episodes
 from tracekit.report.html.axis import Numbering
 from tracekit.report.html.bands import fault_rows
 from tracekit.report.times import Times

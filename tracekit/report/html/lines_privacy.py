@@ -22,7 +22,7 @@ from tracekit.inputs.read.language.verbs import IGNORE
 from tracekit.registry import formats
 from tracekit.report.html.axis import Numbering
 from tracekit.results import Verdict
-from tracekit.trace.accounts import DRAFTED, TemplateUse
+from tracekit.trace.provenance.accounts import DRAFTED, TemplateUse
 from tracekit.trace.trace import SkipKind, Trace, having, skip_kind
 
 Story = TypeVar("Story", Stall, Outage)

@@ -77,7 +77,7 @@ def _write_counts(items: Column, begins: Int64, shown: Int64) -> list[str]:
     widest = len(str(items.array.max(initial=0)))
     buffer = np.empty(members * (widest + 1), np.uint8)
     ends = np.zeros(len(begins) + 1, np.int64)
-    kernels("number_lists", members).write_lists(items.array, begins, shown, buffer, ends[1:])
+    kernels("text.number_lists", members).write_lists(items.array, begins, shown, buffer, ends[1:])
     text = str(buffer[: ends[-1]].data, "ascii")
     return [text[begin:end] for begin, end in pairwise(ends.tolist())]
 

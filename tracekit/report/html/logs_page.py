@@ -27,7 +27,7 @@ from tracekit.report.html.log_summary import list_sections
 from tracekit.report.html.page import load_template, write_assets
 from tracekit.report.html.scripts import STYLE, page_style
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.output import write_whole
+from tracekit.trace.files.output import write_whole
 
 MARKUP = 70
 """About this many characters surround each line."""

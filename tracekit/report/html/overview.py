@@ -16,7 +16,7 @@ from tracekit.checks.consistency.ladder import FAMILIES, IMPLIES, RELATED, impli
 from tracekit.report.headline import BACKGROUND, what_holds
 from tracekit.report.html.article import Article
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.accounts import DRAFTED
+from tracekit.trace.provenance.accounts import DRAFTED
 
 DESCRIBE_LINES = (
     "for a text log, say what the lines that matter mean: --line 'TEXT => VERB' (tracekit explain "

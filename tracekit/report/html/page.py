@@ -31,7 +31,7 @@ from tracekit.report.html.lines_privacy import validate_choice
 from tracekit.report.html.packing import visible
 from tracekit.report.html.scripts import STYLE, page_script, page_style, static
 from tracekit.report.measurements import extent
-from tracekit.trace.output import unwritable, write_whole
+from tracekit.trace.files.output import unwritable, write_whole
 
 if TYPE_CHECKING:
     from tracekit.report.ci.groups import RunGroup

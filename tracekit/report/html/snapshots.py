@@ -20,7 +20,7 @@ from tracekit.execution import Execution
 from tracekit.report.html.article import Article
 from tracekit.report.html.packing import shorten
 from tracekit.results import CheckResult, Verdict
-from tracekit.trace.guesses import PASS, guesses_among
+from tracekit.trace.provenance.guesses import PASS, guesses_among
 
 if TYPE_CHECKING:
     from tracekit.checks.snapshot.catalog import Verdicts

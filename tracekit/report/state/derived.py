@@ -11,9 +11,9 @@ from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.execution import Execution
 from tracekit.report.times import Times
 from tracekit.trace.columns import AnyColumn, Column, from_arrow
-from tracekit.trace.fixed_point import FixedPoint
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace, having
+from tracekit.trace.values.fixed_point import FixedPoint
 from tracekit.vocabulary.lock import LEASE_END
 from tracekit.vocabulary.snapshot import TRANSFERS
 

@@ -9,7 +9,7 @@ from tracekit.base.immutable import immutable
 from tracekit.checks.raft.batches import Batch, Batches
 from tracekit.checks.raft.view import Raft
 from tracekit.execution import Execution
-from tracekit.kernels.raft import DEPTH, DIGEST, PARENT, TERM
+from tracekit.kernels.replication.raft import DEPTH, DIGEST, PARENT, TERM
 from tracekit.report.state.model import ALL_KEYS, Keys, LogTree, Series, Values
 from tracekit.report.state.variables import drop_repeats
 from tracekit.trace.columns import Column

@@ -113,7 +113,7 @@ def test_ambiguous_reads_agree_with_the_oracle(sessions: list[list[Op]]) -> None
 def test_the_compiled_kernels_agree_with_python(sessions: list[list[Op]]) -> None:
     execution = Execution(trace_of(sessions))
     found = []
-    for module in (kernels("causal", 0), kernels("causal", 10**9)):
+    for module in (kernels("consistency.causal", 0), kernels("consistency.causal", 10**9)):
         chains = chains_of(Execution(execution.trace))
         chains.__dict__["kernels"] = module
         k = chains.count

@@ -21,7 +21,7 @@ from tracekit.checks.consistency.causal.saturation import saturate
 from tracekit.checks.consistency.causal.sequential_search import Search
 from tracekit.checks.consistency.session_history import session_history
 from tracekit.execution import Budget, Execution
-from tracekit.kernels import interleaving
+from tracekit.kernels.consistency import interleaving
 from tracekit.kernels.engine import kernels
 from tracekit.results import CheckResult, Verdict
 
@@ -166,7 +166,7 @@ def test_the_compiled_search_takes_the_same_steps(seed: int, unique: bool) -> No
     found = []
     for work, at_once in ((0, 1), (0, 300), (10**9, 7), (10**9, 300)):
         searched = Search(chains, saturated)
-        searched.kernels = kernels("interleaving", work=work)
+        searched.kernels = kernels("consistency.interleaving", work=work)
         searched.at_once = at_once
         ended = [searched.run(turn, 60, Budget(60)) for turn in range(4)]
         outcome = searched.outcome(found=ended[-1] == interleaving.FOUND)

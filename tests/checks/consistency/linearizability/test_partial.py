@@ -17,7 +17,7 @@ from tests.selection import Search
 from tracekit.checks.consistency.linearizability.search import exhaustive, sweep
 from tracekit.checks.consistency.linearizability.search.timeline import timeline
 from tracekit.execution import Budget
-from tracekit.kernels import linearizability_layout as layout
+from tracekit.kernels.linearizability import layout
 from tracekit.results import Verdict
 from tracekit.trace.builder import TraceBuilder
 
@@ -34,7 +34,7 @@ class Asked(Budget):
 @pytest.fixture
 def one_step_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
     """The kernel stops after every step, and the clock is looked at."""
-    for name in ("linearizability_search", "linearizability_transitions"):
+    for name in ("linearizability.search", "linearizability.transitions"):
         sweep.kernels(name, work=1)
     real = sweep.kernels
 

@@ -30,7 +30,7 @@ from tracekit.checks.consistency.linearizability.search.sweep import (
 from tracekit.execution import Budget, counting_budgets
 from tracekit.history.operations import NEVER
 from tracekit.inputs.whole.one_file import read_trace
-from tracekit.kernels.linearizability_layout import HOLDS, STUCK
+from tracekit.kernels.linearizability.layout import HOLDS, STUCK
 from tracekit.results import Verdict
 
 COMPILED = 10**9

@@ -231,7 +231,7 @@ def test_the_counting_kernel_agrees_with_a_plain_count(
     last = np.array([data.draw(st.integers(int(f), n)) for f in first], np.int64)
     for work in (0, 10**9):
         count = np.zeros(queries, np.int64)
-        kernels("staleness", work=work).versions_between(
+        kernels("consistency.staleness", work=work).versions_between(
             done[order], order, moments, first, last, count, n
         )
         assert count.tolist() == [
@@ -254,7 +254,9 @@ def test_the_search_for_the_first_position_after_a_time_agrees_with_a_scan(
     when = np.array([m for _, m in queries], np.int64)
     for work in (0, 10**9):
         out = np.empty(len(queries), np.int64)
-        kernels("staleness", work=work).first_after(begins, moment, wanted, when, strictly, out)
+        kernels("consistency.staleness", work=work).first_after(
+            begins, moment, wanted, when, strictly, out
+        )
         assert out.tolist() == [
             next(
                 (

@@ -9,7 +9,7 @@ import pytest
 
 import tracekit
 from tests.inputs.read.drafts.logs import drafted, iso, row, run
-from tracekit.trace.guesses import guesses_among
+from tracekit.trace.provenance.guesses import guesses_among
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 

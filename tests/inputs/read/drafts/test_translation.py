@@ -7,10 +7,10 @@ import sys
 import pytest
 
 import tracekit
-from tracekit.analysis.saved_drafts import write_mapping
+from tracekit.analysis.converting.saved_drafts import write_mapping
 from tracekit.inputs.find.paths import find_files
 from tracekit.inputs.whole import guessed_lines
-from tracekit.trace.accounts import joint_uses
+from tracekit.trace.provenance.accounts import joint_uses
 
 LEADERS = (
     "10:00:01 [Node 1] became leader for term 1\n10:00:02 [Node 2] became leader for term {}\n"

@@ -298,7 +298,7 @@ def test_the_kernel_reads_what_a_json_parser_reads(texts: list[str]) -> None:
     )
     want = [vector_clocks._parse(text) for text in texts]
     for work in (0, 10**9):
-        clocks = read_clocks(data, spans, kernels("json_clocks", work))
+        clocks = read_clocks(data, spans, kernels("json.json_clocks", work))
         got: list[dict[str, int] | None] = [None if bad else {} for bad in clocks.bad]
         for row, name, value in zip(
             clocks.row.tolist(), clocks.name.tolist(), clocks.value.tolist(), strict=True

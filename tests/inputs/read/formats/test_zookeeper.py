@@ -184,7 +184,7 @@ def test_layouts_and_a_path_that_imitates_a_message(tmp_path: Path, layout: str)
 def test_the_kernel_compiled_and_interpreted() -> None:
     found = np.full((2, 2, 9), 16)
     for work, out in zip((0, 10**9), found, strict=True):
-        kernel = kernels("zookeeper", work)
+        kernel = kernels("binary.zookeeper", work)
         assert kernel.records(np.frombuffer(TXNLOG, np.uint8), *out) == len(transactions(TXNLOG))
     assert (found[0] == found[1]).all() and found.min() >= 0
 

@@ -20,7 +20,7 @@ from tracekit.errors import TracekitError
 from tracekit.execution import Execution
 from tracekit.inputs.read.mappings.reader import read_mapped
 from tracekit.registry import Format
-from tracekit.trace.assemble import UNKNOWN_KIND
+from tracekit.trace.building.assemble import UNKNOWN_KIND
 from tracekit.trace.join import join
 from tracekit.trace.schema import Kind
 

@@ -12,7 +12,7 @@ from tests.inputs.read.drafts.logs import run
 from tests.inputs.read.mappings.tables import CALLS, HEADER, check, mapping
 from tracekit.errors import TracekitError
 from tracekit.inputs.whole.one_file import read_trace
-from tracekit.trace.guesses import guesses_among
+from tracekit.trace.provenance.guesses import guesses_among
 
 pytestmark = pytest.mark.usefixtures("in_own_folder")
 

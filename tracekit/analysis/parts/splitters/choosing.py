@@ -11,7 +11,7 @@ from tracekit.analysis.parts.splitter import SHARED, UNREAD, Labels, labels_of
 from tracekit.base.arrays import Bool
 from tracekit.base.statements import Statement, Why
 from tracekit.execution import Execution
-from tracekit.order.real_time import PHYSICAL_CLOCKS
+from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
 from tracekit.trace.columns import matching
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, VALUE_SPELLING, Trace, having

@@ -30,8 +30,8 @@ from tracekit.checks.consistency.history import history_of, transactional
 from tracekit.checks.consistency.ladder import LINEARIZABLE
 from tracekit.execution import Execution
 from tracekit.history.operations import client_rows, pair_calls
+from tracekit.order.precedence.real_time import rank_clocks
 from tracekit.order.program import ProgramOrder
-from tracekit.order.real_time import rank_clocks
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

@@ -37,7 +37,7 @@ from tracekit.checks.clock.printed import may_be_printed
 from tracekit.checks.clock.runs import fresh_starts, may_begin_runs
 from tracekit.checks.clock.timed import zeros_between
 from tracekit.checks.clock.vector import VectorClocks
-from tracekit.order.swapped import may_be_swapped
+from tracekit.order.vector_clocks.swapped import may_be_swapped
 
 CHECKS = {
     "clock.lamport": LamportClocks,

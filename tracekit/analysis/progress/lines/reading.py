@@ -21,7 +21,7 @@ from tracekit.inputs.lines.texts import Text, is_near
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.leftovers import MAX_LINE
-from tracekit.order.episodes import FAULTS
+from tracekit.order.faults.episodes import FAULTS
 from tracekit.trace.columns import Column, matching
 
 BOOKKEEPING = {"index", "time_ns", "true_time_ns", "lamport", "message", "source", "line", "op"}

@@ -19,7 +19,7 @@ from tracekit.checks.consistency.findings import MAX_CERTIFIED
 
 Lists = tuple[NDArray[np.int32], NDArray[np.int32]]
 """The incoming edges of each node, other than chain and reads-from edges. See
-`tracekit.kernels.causal`."""
+`tracekit.kernels.consistency.causal`."""
 
 MAX_VIEW_OPERATIONS = 10_000
 """The views of all sessions together may list this many operations."""

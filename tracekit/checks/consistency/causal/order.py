@@ -21,7 +21,7 @@ from tracekit.checks.consistency.digraph import narrow, topological_order
 from tracekit.checks.consistency.session_history import SessionHistory, session_history
 from tracekit.execution import Budget, Execution
 from tracekit.history.sessions import INITIAL
-from tracekit.kernels import causal
+from tracekit.kernels.consistency import causal
 from tracekit.kernels.engine import kernels
 
 MAX_BYTES = 4 << 30
@@ -117,7 +117,7 @@ class Chains:
     node: the inverse of `entry`.
     starts: int32, shape (k + 1,): chain c has the nodes ``starts[c]:starts[c + 1]``. Open writes
         follow the sessions.
-    nodes: see `tracekit.kernels.causal`.
+    nodes: see `tracekit.kernels.consistency.causal`.
     branches: an edge to each open write from the operation before it.
     """
 
@@ -150,7 +150,7 @@ class Chains:
     @cached_property
     def kernels(self) -> Any:
         """The kernels, compiled if the history is large enough."""
-        return kernels("causal", work=self.work)
+        return kernels("consistency.causal", work=self.work)
 
     @cached_property
     def slots(self) -> int:
@@ -169,7 +169,7 @@ class Chains:
 
     @cached_property
     def writes_by_key(self) -> tuple[Int32, Int32, Int32]:
-        """The arrays `key_groups`, `groups` and `members` of `tracekit.kernels.causal`."""
+        """The arrays `key_groups`, `groups` and `members` of `tracekit.kernels.consistency.causal`."""
         keys = len(self.history.sessions.names)
         order, key_groups, groups = index_writes(
             self.writes, self.nodes[self.writes, 1], self.nodes[:, 0], keys

@@ -98,7 +98,7 @@ class CausalPast:
         self._slots = int(self._kernels(4).assign_slots(*self._edges, *self._reads, self._slot))
 
     def _kernels(self, passes: int) -> Any:
-        return kernels("causal_past", work=self._size * passes)
+        return kernels("consistency.causal_past", work=self._size * passes)
 
     def _sweeps(self, places: Int32) -> Iterator[tuple[Int64, Int32, tuple[Any, ...]]]:
         """Splits the chains of some nodes among sweeps.

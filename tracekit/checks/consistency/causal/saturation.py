@@ -69,7 +69,7 @@ def saturate(
 
     Parameters
     ----------
-    reader: whose reads-from edges count (see `tracekit.kernels.causal`).
+    reader: whose reads-from edges count (see `tracekit.kernels.consistency.causal`).
     extra: the edges other than chain and reads-from edges.
     total: whether all clients must share one order. Then a read also precedes the writes that
         follow the one it saw.

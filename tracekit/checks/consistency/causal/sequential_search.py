@@ -14,7 +14,7 @@ from tracekit.checks.consistency.causal.order import Chains
 from tracekit.checks.consistency.causal.saturation import Saturated
 from tracekit.execution import Budget
 from tracekit.history.sessions import AMBIGUOUS, INITIAL
-from tracekit.kernels import interleaving
+from tracekit.kernels.consistency import interleaving
 from tracekit.kernels.engine import COMPILE_FROM, kernels
 
 MAX_BYTES = 1 << 30
@@ -105,7 +105,7 @@ def search(chains: Chains, saturated: Saturated, budget: Budget) -> Outcome:
 
 
 class Search:
-    """The state of a search, kept between turns. See `tracekit.kernels.interleaving`.
+    """The state of a search, kept between turns. See `tracekit.kernels.consistency.interleaving`.
 
     Attributes
     ----------
@@ -140,7 +140,9 @@ class Search:
         self.reached = chains.starts[:-1].copy()
         self.progress = np.zeros(interleaving.PROGRESS, np.int64)
         small = chains.work < COMPILE_FROM
-        self.kernels = kernels("interleaving", work=chains.work if small else WORK_PER_TURN)
+        self.kernels = kernels(
+            "consistency.interleaving", work=chains.work if small else WORK_PER_TURN
+        )
         if small:
             self.at_once = INTERPRETED_STEPS
         else:
@@ -165,7 +167,7 @@ class Search:
         end = self.progress[interleaving.STEPS] + steps
         while (left := int(end - self.progress[interleaving.STEPS])) > 0:
             if self.progress[interleaving.STEPS] >= INTERPRETED_STEPS:
-                self.kernels = kernels("interleaving", work=WORK_PER_TURN)
+                self.kernels = kernels("consistency.interleaving", work=WORK_PER_TURN)
             before = int(self.progress[interleaving.STEPS])
             ended: int = self.kernels.run(
                 self.chains.starts,

@@ -37,7 +37,7 @@ class Views:
         tails = chains.with_chain_edges(edges.start, edges.end)[0]
         self._successors = narrow(np.bincount(tails, minlength=len(chains.nodes)))
         self._is_write = chains.history.sessions.write[chains.entry]
-        self._run = kernels("causal_views", work=chains.work)
+        self._run = kernels("consistency.causal_views", work=chains.work)
 
     def fits(self, chain: int) -> bool:
         """Whether some sequence explains all reads of a chain. O(n)."""

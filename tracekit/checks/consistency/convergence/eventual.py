@@ -36,7 +36,7 @@ from tracekit.checks.rules.check import check
 from tracekit.execution import Execution, Options
 from tracekit.history.operations import NEVER
 from tracekit.history.sessions import READS, UNWRITTEN
-from tracekit.order.real_time import PHYSICAL_CLOCKS
+from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
 from tracekit.results import CheckResult, Violation
 
 NAME = "consistency.eventual"

@@ -11,7 +11,7 @@ from tracekit.base.immutable import immutable
 from tracekit.checks.consistency.session_history import SessionHistory
 from tracekit.history.operations import BEGINNING, NEVER, Operations, Outcome
 from tracekit.history.sessions import READS, UNWRITTEN
-from tracekit.order.episodes import FAULTS, episodes
+from tracekit.order.faults.episodes import FAULTS, episodes
 
 SETTLE = "settle_ns"
 DECLARE_SETTLE = "--settle 5s, or however long the replicas had after the last write"

@@ -35,8 +35,8 @@ from tracekit.checks.consistency.subhistories import Subhistories, each_key, of_
 from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY, COMPUTED, MODELS, UNANSWERED, Values
 from tracekit.history.operations import BEGINNING, NEVER
-from tracekit.kernels import linearizability_appends as layout
 from tracekit.kernels.engine import kernels
+from tracekit.kernels.linearizability import appends as layout
 from tracekit.results import Violation
 
 # The search for a violation covers at least this many completions before the first conflict, and
@@ -163,7 +163,7 @@ def _linearize(subhistories: Subhistories) -> tuple[Int64, Int64]:
     start = calls[layout.START]
     end = calls[layout.END]
 
-    run = kernels("linearizability_appends", work=20 * len(entry))
+    run = kernels("linearizability.appends", work=20 * len(entry))
     chains = np.full((layout.FIELDS, len(entry)), -1, np.int64)
     run.split_reads(calls, strings.text, bounds, chains)
 

@@ -32,7 +32,7 @@ from tracekit.execution import Budget, Execution, Interrupted, Options
 from tracekit.history.models import ANY, has_known_call, why_none
 from tracekit.history.operations import MISMATCH, Operations, Outcome, out_of_turn
 from tracekit.results import CheckResult, Violation
-from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.provenance.guesses import Alternative, Guess
 from tracekit.trace.schema import Kind
 
 MAX_LISTED = 20

@@ -39,7 +39,7 @@ from tracekit.history.models import ABSENT, ANY, Choice, parse_model
 from tracekit.history.models.choice import Chosen
 from tracekit.history.models.steps import States
 from tracekit.history.operations import NEVER
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 
 INITIAL_VALUES_BUDGET_S = 3.0
 """The budget for trying other initial values of registers."""

@@ -197,7 +197,7 @@ def _zones_of(subhistories: Subhistories) -> _Zones:
     clusters = clusters_of(subhistories)
     cluster = clusters.cluster
     writer = clusters.writer
-    run = kernels("linearizability_zones", work=2 * n)
+    run = kernels("linearizability.zones", work=2 * n)
     low, high = np.full((2, len(writer)), INITIAL_WRITE_TIME, np.int64)
     last = np.full(len(writer), -1, np.int64)
     run.zones(actions.start, actions.end, writer, cluster, low, high, last)
@@ -291,7 +291,7 @@ def _has_order(subhistories: Subhistories, skew: int) -> bool:
     first_edge = np.searchsorted(tail[by_tail], np.arange(size + 1))
     in_degree = np.bincount(head, minlength=size).astype(np.int64)
 
-    run = kernels("linearizability_values", work=4 * len(subhistories.key))
+    run = kernels("linearizability.values", work=4 * len(subhistories.key))
     free = np.zeros(size, np.int64)
     order = np.zeros(size, np.int64)
     placed: int = run.values_order(zone, by_zone, first_edge, head[by_tail], in_degree, free, order)

@@ -17,9 +17,9 @@ from tracekit.checks.consistency.session_history import SessionHistory, session_
 from tracekit.execution import Execution
 from tracekit.history.operations import BEGINNING, NEVER, out_of_turn
 from tracekit.history.sessions import INITIAL
-from tracekit.kernels import atomicity
+from tracekit.kernels.consistency import atomicity
 from tracekit.kernels.engine import kernels
-from tracekit.order.real_time import physical_clock
+from tracekit.order.precedence.real_time import physical_clock
 
 MAX_STEPS = 50
 """The steps per operation that the test for 2-atomicity may take."""
@@ -207,7 +207,7 @@ class Staleness:
         initial_entry = place[read_key[by_start]]
         source = np.where(written >= 0, entry[written], initial_entry)
         of_first = _begins(source, len(order))
-        module = kernels("atomicity", work=8 * (len(order) + len(source)))
+        module = kernels("consistency.atomicity", work=8 * (len(order) + len(source)))
         outcome: int = module.is_atomic(
             k,
             _begins(key, keys),
@@ -339,7 +339,7 @@ def _behind(
     stale = stale[order_by(read_start[stale])]
     by_done = order_by(done[writes])
     missed = np.zeros(len(stale), np.int64)
-    kernels("staleness", work=2 * len(sessions)).versions_between(
+    kernels("consistency.staleness", work=2 * len(sessions)).versions_between(
         _later(done[writes[by_done]], skew),
         by_done,
         read_start[stale],
@@ -416,7 +416,7 @@ def _after(
     """
     begins = _begins(group, int(wanted.max(initial=-1)) + 1)
     out = np.empty(len(wanted), np.int64)
-    run = kernels("staleness", work=len(wanted) * len(group).bit_length())
+    run = kernels("consistency.staleness", work=len(wanted) * len(group).bit_length())
     run.first_after(begins, time, wanted, when, strictly, out)
     return out
 

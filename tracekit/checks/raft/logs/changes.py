@@ -6,7 +6,7 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin
 from tracekit.checks.raft.logs.recording import MAX_INDEX, Recording, cap
-from tracekit.kernels.raft import (
+from tracekit.kernels.replication.raft import (
     ANY,
     IN_SNAPSHOT,
 )
@@ -14,7 +14,7 @@ from tracekit.trace.columns import Column, ListColumn
 
 
 def read_changes(recording: Recording) -> tuple[Int64, Int64, Int64, Int64]:
-    """Reads the log changes in the form that ``log_tree`` in ``kernels/raft.py`` takes.
+    """Reads the log changes in the form that ``log_tree`` in ``kernels/replication/raft.py`` takes.
 
     Returns their positions, the changes, the entries written, and the configuration code of
     each entry.

@@ -13,7 +13,7 @@ from tracekit.checks.raft.observed import PastOfSteps
 from tracekit.checks.raft.state import CARRY_ENTRIES, MESSAGES, Applied, Leaders
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.past import Past
-from tracekit.kernels.raft import (
+from tracekit.kernels.replication.raft import (
     DEPTH,
     DIGEST,
     HEADS,

@@ -7,8 +7,8 @@ from functools import cached_property
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64
+from tracekit.base.packed import Packed, expanded, in_runs
 from tracekit.checks.raft.state import CARRY_ENTRIES, ServerStates
-from tracekit.trace.packed import Packed, expanded, in_runs
 from tracekit.trace.schema import Kind
 
 MAX_INDEX = 1 << 60

@@ -12,13 +12,14 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
 from tracekit.base.immutable import immutable
+from tracekit.base.packed import Expanding, in_runs
 from tracekit.checks.raft.logs.changes import read_changes
 from tracekit.checks.raft.logs.recording import Recording
 from tracekit.checks.raft.rewrites import find_step_ends
 from tracekit.checks.raft.state import ServerStates
 from tracekit.checks.rules.facts import Facts
 from tracekit.kernels.engine import kernels
-from tracekit.kernels.raft import (
+from tracekit.kernels.replication.raft import (
     AGREES,
     ANY,
     CHANGE,
@@ -38,7 +39,6 @@ from tracekit.kernels.raft import (
     TERM,
 )
 from tracekit.trace.columns import Column
-from tracekit.trace.packed import Expanding, in_runs
 
 SHORT = -2
 """Returned instead of an entry if the log ends before the index."""
@@ -84,7 +84,7 @@ class Entries(Facts):
 class EntryTree:
     """The logs of all servers.
 
-    An entry is a node of the tree in ``kernels/raft.py``, or -1 if it is not recorded.
+    An entry is a node of the tree in ``kernels/replication/raft.py``, or -1 if it is not recorded.
 
     Attributes
     ----------
@@ -102,7 +102,7 @@ class EntryTree:
     def __init__(self, raft: ServerStates) -> None:
         self.raft = raft
         self.recording = Recording(raft)
-        self.loops = kernels("raft", work=raft.sections.work)
+        self.loops = kernels("replication.raft", work=raft.sections.work)
         at, self.spans, entries, self.configurations = read_changes(self.recording)
         self.nodes, states = self._build_tree(at, self.spans, entries)
         self._indexes = np.append(self.nodes[:, DEPTH], -1).astype(raft.narrow)
@@ -169,7 +169,7 @@ class EntryTree:
 
     def ancestor(self, entry: int, index: int) -> int:
         """The entry at a lower index of the same log."""
-        return int(kernels("raft", work=0).ancestor(self.nodes, entry, index))
+        return int(kernels("replication.raft", work=0).ancestor(self.nodes, entry, index))
 
     def text(self, entry: int | np.integer[Any]) -> str:
         """Describes an entry: ``entry 2 of term 2``."""

@@ -7,12 +7,12 @@ from functools import cached_property
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize
+from tracekit.base.packed import packed_property
 from tracekit.base.statements import Assumed, Statement
 from tracekit.checks.raft.logs.recording import MAX_INDEX
 from tracekit.checks.raft.logs.tree import Changes, EntryTree
 from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.state import CARRY_ENTRIES
-from tracekit.trace.packed import packed_property
 from tracekit.trace.schema import Kind
 
 

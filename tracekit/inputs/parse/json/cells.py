@@ -16,9 +16,9 @@ from tracekit.base.arrays import Bool, Int8, Int64, inverse_permutation
 from tracekit.base.exact_json import UNUSUAL_NUMBER
 from tracekit.history.canonical import json_text
 from tracekit.inputs.parse.json.columns import Source, narrow
-from tracekit.kernels import edn
 from tracekit.kernels.engine import kernels
-from tracekit.kernels.json_values import ABSENT, NULL, REFUSED, STRING
+from tracekit.kernels.json import edn
+from tracekit.kernels.json.json_values import ABSENT, NULL, REFUSED, STRING
 from tracekit.trace.columns import matching, numbers_of
 
 BULK_FROM = 1 << 20
@@ -38,8 +38,8 @@ class JsonText:
     def __init__(self, data: Any, work: int) -> None:
         self.data = data
         self.work = work
-        self.kernel = kernels("json_values", work)
-        self.source = Source(data, edn.VALID_JSON, kernels("edn", work), str)
+        self.kernel = kernels("json.json_values", work)
+        self.source = Source(data, edn.VALID_JSON, kernels("json.edn", work), str)
 
     def objects(self, spans: Int64) -> Members | None:
         """Splits the objects in some byte ranges.
@@ -118,7 +118,7 @@ class Cells(NamedTuple):
     ----------
     present: which rows have a value other than null. The other arrays have an entry for each of
         those.
-    kind, cells: as in kernels/json_values.py.
+    kind, cells: as in kernels/json/json_values.py.
     """
 
     text: JsonText

@@ -18,8 +18,8 @@ from tracekit.base.words import as_int
 from tracekit.history.canonical import BYTES_PER_STEP as BYTES_PER_STEP
 from tracekit.history.canonical import rewrite_in_bulk, write_canonical
 from tracekit.inputs.parse.columns import coded
-from tracekit.kernels.edn import INTEGER, JSON, MAX_DEPTH, NULL, OTHER, TEXT
 from tracekit.kernels.engine import Kernels, kernels
+from tracekit.kernels.json.edn import INTEGER, JSON, MAX_DEPTH, NULL, OTHER, TEXT
 from tracekit.trace.columns import Column, numbers_of
 
 Bad = Callable[[int, str], object]
@@ -41,7 +41,7 @@ class Source(NamedTuple):
 
     Attributes
     ----------
-    json: as in kernels/edn.py.
+    json: as in kernels/json/edn.py.
     kernel: that file, interpreted or compiled.
     parse: the complete parser, for unusual values. It returns canonical JSON, or None for null, and
         raises ValueError.
@@ -158,7 +158,7 @@ def _convert(source: Source, spans: Int64) -> tuple[Int8, Int64, pa.Array]:
     rest = rest[:count]
     is_repetitive = len(spans) > REPETITIVE * count
     if is_repetitive and (rest[:, 1] - rest[:, 0]).sum() <= FEW_BYTES:
-        source = source._replace(kernel=kernels("edn", work=FEW_BYTES))
+        source = source._replace(kernel=kernels("json.edn", work=FEW_BYTES))
     kinds, codes, distinct = _convert_rest(source, rest)
     if len(distinct) > 1:
         number += np.append([0, 0], codes).take(which)

@@ -22,7 +22,7 @@ from tracekit.inputs.parse.json.columns import BYTES_PER_STEP
 from tracekit.inputs.parse.json.records import parse_lines, repeated_keys, split_records, write_json
 from tracekit.inputs.parse.json.steps import COUNT, EACH, Step, follow
 from tracekit.inputs.parse.regex.captures import bytes_of
-from tracekit.kernels.json_values import LIST, OBJECT
+from tracekit.kernels.json.json_values import LIST, OBJECT
 
 BATCH_BYTES = 1 << 22
 

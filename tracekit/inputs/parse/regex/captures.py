@@ -18,8 +18,8 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bytes, Int64
 from tracekit.base.threads import parallel_map
 from tracekit.inputs.parse.regex.programs import Program, compile_program
-from tracekit.kernels.captures import MATCH, UNDECIDED
 from tracekit.kernels.engine import Kernels, kernels
+from tracekit.kernels.text.captures import MATCH, UNDECIDED
 from tracekit.trace.columns import numbers_of
 
 R = TypeVar("R")
@@ -52,7 +52,7 @@ def extract_groups(texts: pa.Array, expression: str, work: int = 0) -> pa.Struct
     if program is None or not program.groups or program.groups != [field.name for field in kind]:
         return pa.concat_arrays(by_slices(by_re2, texts))
     return pa.concat_arrays(
-        by_slices(partial(_extract, kernels("captures", work), program, by_re2), texts)
+        by_slices(partial(_extract, kernels("text.captures", work), program, by_re2), texts)
     )
 
 
@@ -85,7 +85,7 @@ def values_of_key(pairs: pa.Array, key: str) -> pa.Array:
     A number may also follow the bare key, as in ``took 5ms``. The value is empty if the key is
     missing.
     """
-    run = kernels("captures", pairs.nbytes)
+    run = kernels("text.captures", pairs.nbytes)
 
     def find(texts: pa.Array) -> pa.Array:
         text, offsets = bytes_of(texts)

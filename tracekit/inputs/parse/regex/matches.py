@@ -146,7 +146,7 @@ def _search_by_kernel(expression: Expression, data: bytes, begin: int, end: int)
     if program.counts_characters and text.max() > 127:
         return None
     slots = np.zeros((data.count(b"\n", begin, end) + 2, len(program.groups), 2), np.int64)
-    count = kernels("captures", len(text)).search(
+    count = kernels("text.captures", len(text)).search(
         program.instructions, program.sets, text, slots.reshape(len(slots), -1)
     )
     if count < 0:

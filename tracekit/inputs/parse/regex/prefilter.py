@@ -14,8 +14,8 @@ from tracekit.base.arrays import Bool, Bytes
 from tracekit.base.arrow_functions import take
 from tracekit.inputs.parse.regex.captures import by_slices, bytes_of
 from tracekit.inputs.parse.regex.expressions import Expression
-from tracekit.kernels.characters import LOWERCASE
 from tracekit.kernels.engine import kernels
+from tracekit.kernels.text.characters import LOWERCASE
 
 PREFILTER_FROM = 1 << 24
 """With fewer bytes, too little is saved to pay for compiling the kernel."""
@@ -47,7 +47,7 @@ def search_with_words(
         return search(texts)
     starts |= {other for letter, other in _OTHER_CASES.items() if letter in "".join(starts)}
     table = np.array([_as_row(start.encode()) for start in starts], np.uint8)
-    run = kernels("captures", texts.nbytes)
+    run = kernels("text.captures", texts.nbytes)
 
     def search_slice(some: pa.Array) -> Bool:
         is_found = _may_have_words(run.mark_words, table, some)

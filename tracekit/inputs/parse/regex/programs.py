@@ -1,4 +1,4 @@
-"""Compiles a regular expression in RE2's syntax for `kernels/captures.py`.
+"""Compiles a regular expression in RE2's syntax for `kernels/text/captures.py`.
 
 Only the structure is parsed here. RE2 itself says which characters each atom matches.
 """
@@ -13,7 +13,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64
-from tracekit.kernels.captures import ACCEPT, BEGIN, BOUNDARY, END, JUMP, RUN, SAVE, SPLIT
+from tracekit.kernels.text.captures import ACCEPT, BEGIN, BOUNDARY, END, JUMP, RUN, SAVE, SPLIT
 from tracekit.trace.columns import matching
 
 MAX_INSTRUCTIONS = 5000

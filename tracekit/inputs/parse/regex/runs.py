@@ -13,7 +13,7 @@ import pyarrow as pa
 from tracekit.inputs.parse.regex.captures import bytes_of
 from tracekit.inputs.parse.values import Values
 from tracekit.kernels.engine import kernels
-from tracekit.kernels.line_shapes import DIGIT, LETTER
+from tracekit.kernels.text.line_shapes import DIGIT, LETTER
 
 ANY_LENGTH = 1 << 62
 KERNEL_FROM = 1 << 22
@@ -45,7 +45,7 @@ def group_alike(
     text, offsets = bytes_of(texts.fill_null(""))
     short_text = np.empty(offsets[-1] - offsets[0], np.uint8)
     short_offsets = np.zeros(len(offsets), np.int64)
-    run = kernels("line_shapes", len(short_text))
+    run = kernels("text.line_shapes", len(short_text))
     run.shorten_runs(text, offsets, classes, longest, short_text, short_offsets)
     buffers = (pa.py_buffer(short_offsets), pa.py_buffer(short_text))
     return Values.of_texts(pa.LargeStringArray.from_buffers(len(texts), *buffers))

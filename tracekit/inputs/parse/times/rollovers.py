@@ -5,7 +5,7 @@ This happens at midnight, at New Year, or when summer time ends.
 The functions take the times of one log in line order, and return what to add to each. They cost one
 pass over a log whose times never go back.
 
-Several logs may have been concatenated. At a seam between them (`tracekit.order.evidence`), the
+Several logs may have been concatenated. At a seam between them (`tracekit.order.precedence.evidence`), the
 times may go back without any clock doing so.
 """
 
@@ -19,7 +19,7 @@ from typing import NamedTuple
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by
-from tracekit.order.evidence import Codes, find_seams
+from tracekit.order.precedence.evidence import Codes, find_seams
 
 HOUR = 3600 * 10**9
 DAY = 24 * HOUR

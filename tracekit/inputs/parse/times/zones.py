@@ -16,7 +16,7 @@ from tracekit.inputs.parse.times.looks import CLOCK, ZONE_HOURS, ZONE_NAME
 from tracekit.inputs.parse.times.rollovers import HOUR
 from tracekit.inputs.parse.values import Values
 from tracekit.trace.columns import matching
-from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.provenance.guesses import Alternative, Guess
 
 SAMPLE = 50
 _BEFORE_NAME = rf"{CLOCK}(?: ?[AaPp][Mm])? \(?"

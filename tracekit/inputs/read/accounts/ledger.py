@@ -30,9 +30,9 @@ from tracekit.inputs.open.wrappers.losses import LOSS, list_losses, may_report_l
 from tracekit.inputs.parse.lines import all_lines, count_of, offsets_of, slices
 from tracekit.inputs.read.accounts.rejects import Clues, Rejects
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.trace.accounts import DRAFTED, NOT_DECODED, Account, Shape
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.guesses import ANY_FIELD
+from tracekit.trace.provenance.accounts import DRAFTED, NOT_DECODED, Account, Shape
+from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.trace import IGNORED, NO_EVENT, SetAsides, SkipKind, Trace, skip_kind
 
 if TYPE_CHECKING:
@@ -330,7 +330,7 @@ class Ledger(Rejects):
         is_ended = text.ends_with_feed if text else self.data.endswith(b"\n")
         if is_ended or self.places is not None or not len(self.status) or self.status[-1] != USED:
             return trace
-        from tracekit.trace.torn import RECENT_LINES, with_torn_line
+        from tracekit.trace.damage.torn import RECENT_LINES, with_torn_line
 
         if rows is not None and len(rows):
             lines = np.asarray(rows) if trace.kept is None else np.asarray(rows)[trace.kept]

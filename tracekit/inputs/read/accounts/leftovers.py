@@ -29,7 +29,7 @@ from tracekit.inputs.parse.words import WORDS, word_list
 from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.trace.columns import matching, numbers_of
-from tracekit.trace.guesses import ANY_FIELD
+from tracekit.trace.provenance.guesses import ANY_FIELD
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

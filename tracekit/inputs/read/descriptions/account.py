@@ -31,8 +31,15 @@ from tracekit.inputs.read.descriptions.templates import fixed_words
 from tracekit.inputs.read.language.line import Line
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.verbs import IGNORE
-from tracekit.trace.accounts import GLUED, NEAR, NEAR_MISS, SAME_START, Shape, TemplateUse
 from tracekit.trace.columns import matching, numbers_of
+from tracekit.trace.provenance.accounts import (
+    GLUED,
+    NEAR,
+    NEAR_MISS,
+    SAME_START,
+    Shape,
+    TemplateUse,
+)
 from tracekit.trace.trace import Trace
 
 MAX_SHAPES = 20

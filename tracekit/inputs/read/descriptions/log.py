@@ -15,7 +15,7 @@ from tracekit.base.words import clean, shorten
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.trace.assemble import file_order
+from tracekit.trace.building.assemble import file_order
 
 
 @immutable

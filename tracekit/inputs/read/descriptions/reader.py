@@ -51,8 +51,8 @@ from tracekit.inputs.read.language.verbs import NEW_RUN
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.mappings.rows.table import without_extensions
-from tracekit.trace.accounts import DRAFTED
 from tracekit.trace.columns import numbers_of
+from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.trace import Trace
 

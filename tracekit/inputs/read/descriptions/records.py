@@ -31,7 +31,7 @@ from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import parse_line
 from tracekit.inputs.read.language.mapping import Layout, MappingFile
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.trace.accounts import Account, TemplateUse
+from tracekit.trace.provenance.accounts import Account, TemplateUse
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 

@@ -22,8 +22,8 @@ from tracekit.inputs.read.language.message_templates import (
     WORD,
 )
 from tracekit.inputs.read.language.verbs import HEADER
+from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.schema import Type
-from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import find_field
 from tracekit.vocabulary.paxos import BALLOT
 

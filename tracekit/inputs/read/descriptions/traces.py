@@ -40,10 +40,10 @@ from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.events.timing import Timeline
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
-from tracekit.order.real_time import break_ties
+from tracekit.order.precedence.real_time import break_ties
 from tracekit.trace.columns import from_arrow
-from tracekit.trace.guesses import Guess
 from tracekit.trace.join import without_line_order
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import DESCRIBED, ONE_LINE_CALLS, UNLINKED, Run
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace

@@ -11,7 +11,7 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import combine_codes, unique
-from tracekit.trace.guesses import PASS, Alternative, Guess
+from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 

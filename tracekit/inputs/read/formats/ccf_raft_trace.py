@@ -33,8 +33,8 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues, Rejects
 from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.trace.builder import TraceBuilder
-from tracekit.trace.guesses import Guess
 from tracekit.trace.join import as_log
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.trace import NOT_AN_EVENT, Fragment, SetAsides, Trace, relocated
 

@@ -36,9 +36,9 @@ from tracekit.inputs.parse.vector_clocks import Clocks, order_by_clocks, read_cl
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues, Rejects
 from tracekit.inputs.read.format import Format, wrong_format
-from tracekit.trace.assemble import assemble
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.schema import FIELD
 from tracekit.trace.trace import NOT_MATCHED, Trace

@@ -27,7 +27,7 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.tables.dialect import BROKEN_JSON
-from tracekit.trace.assemble import assemble
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, from_values
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace

@@ -21,7 +21,7 @@ from tracekit.inputs.read.language.verbs import (
     find_verb,
     verb_names,
 )
-from tracekit.trace.accounts import MEANING_WORD
+from tracekit.trace.provenance.accounts import MEANING_WORD
 from tracekit.vocabulary.verbs import Verb
 
 ARROW = "=>"

@@ -33,9 +33,9 @@ from tracekit.inputs.read.language.mapping import (
 from tracekit.inputs.read.language.mapping_text import MappingText
 from tracekit.inputs.read.language.message_templates import Template
 from tracekit.inputs.read.language.source_parser import parse_sources, selects_rows
+from tracekit.trace.origins.subjects import CORE_SUBJECTS
 from tracekit.trace.run import DEFAULTS, Run, about_subjects
 from tracekit.trace.schema import FIELD, REQUIRED
-from tracekit.trace.subjects import CORE_SUBJECTS
 from tracekit.vocabulary.span import SPAN_ID
 
 if TYPE_CHECKING:

@@ -25,7 +25,7 @@ from tracekit.inputs.read.mappings.rows.table import skip_rows
 from tracekit.inputs.read.mappings.unused_values import Comparisons
 from tracekit.inputs.read.tables.dialect import BROKEN_JSON
 from tracekit.inputs.read.tables.table import LogTable
-from tracekit.trace.assemble import NO_PROCESS, UNKNOWN_KIND
+from tracekit.trace.building.assemble import NO_PROCESS, UNKNOWN_KIND
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import KINDS
 from tracekit.trace.trace import IGNORED, Trace

@@ -13,7 +13,8 @@ from typing import Any
 from tracekit.base.statements import Assumed
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.language.mapping import MappingFile, OtherReading, Source
-from tracekit.trace.guesses import (
+from tracekit.trace.origins.subjects import CORE_SUBJECTS
+from tracekit.trace.provenance.guesses import (
     ANY_FIELD,
     DRAFT,
     PASS,
@@ -23,7 +24,6 @@ from tracekit.trace.guesses import (
     Guess,
     guesses_among,
 )
-from tracekit.trace.subjects import CORE_SUBJECTS
 from tracekit.trace.trace import Trace
 
 CONFIRM = "delete the line `drafted = true`"

@@ -36,7 +36,7 @@ from tracekit.inputs.read.mappings.marks import (
 from tracekit.inputs.read.mappings.own_lines import OwnLines
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 TIME = "@time"

@@ -12,8 +12,8 @@ from dataclasses import replace
 from tracekit.base.spelling import are_spelled_alike, is_near_miss
 from tracekit.base.statements import Assumed, Statement
 from tracekit.inputs.parse.values import Values
-from tracekit.trace.accounts import UNMATCHED
-from tracekit.trace.guesses import PASS, Alternative, Guess
+from tracekit.trace.provenance.accounts import UNMATCHED
+from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 MAX_VALUES = 5000

@@ -22,9 +22,9 @@ from tracekit.inputs.parse.values import Values, spell_instants
 from tracekit.inputs.read.tables.cells import build_columns
 from tracekit.inputs.read.tables.json_table import columns_in
 from tracekit.inputs.read.tables.table import LogTable, Needs
-from tracekit.trace.arrow_types import plain
-from tracekit.trace.assemble import validate_columns
+from tracekit.trace.building.assemble import validate_columns
 from tracekit.trace.columns import is_text, matching
+from tracekit.trace.tables.arrow_types import plain
 
 SAMPLE = 10_000
 """This many rows show whether a dictionary of a column's numbers would pay."""

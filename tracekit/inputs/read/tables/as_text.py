@@ -9,7 +9,7 @@ import pyarrow as pa
 
 from tracekit.inputs.open.memory_files import MemoryPath, Origin
 from tracekit.inputs.parse.lines import joined_lines
-from tracekit.trace.arrow_types import plain
+from tracekit.trace.tables.arrow_types import plain
 
 SAMPLE = 10_000
 MAX_SAMPLE = 250_000

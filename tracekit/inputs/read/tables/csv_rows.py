@@ -32,7 +32,7 @@ from tracekit.inputs.read.tables.dialect import (
     is_prose,
 )
 from tracekit.kernels.engine import kernels
-from tracekit.trace.assemble import other_header
+from tracekit.trace.building.assemble import other_header
 from tracekit.trace.columns import matching, numbers_of
 
 WRONG_WIDTH = "wrong number of columns"
@@ -100,7 +100,7 @@ def between_rows(header: Header) -> Callable[[bytes], int]:
         rest = data.split(b"\n", above)
         start = len(data) - len(rest[-1]) if len(rest) > above else len(data)
         if b'"' in data:
-            kernel = kernels("csv_rows", len(data) // BYTES_PER_STEP)
+            kernel = kernels("text.csv_rows", len(data) // BYTES_PER_STEP)
             delimiter = ord(header.delimiter)
             no_spans = np.empty((0, 2), np.int64)
             end: int = kernel.rows(data, start, delimiter, int(header.padded), no_spans)[1]
@@ -238,7 +238,7 @@ def _without_padding(piece: Piece, start: int, delimiter: str) -> Piece:
     if not matching(slices(piece.data, np.array([start])), padding).any():
         return piece
     out = np.empty(len(piece.data), np.uint8)
-    size = kernels("csv_rows", len(out) // BYTES_PER_STEP).remove_padding(
+    size = kernels("text.csv_rows", len(out) // BYTES_PER_STEP).remove_padding(
         piece.data[start:], ord(delimiter), out
     )
     return piece.with_data(piece.data[:start] + out[:size].tobytes())
@@ -288,7 +288,7 @@ def _lines_of_rows(
     # Then no line is left to be blank or to continue a row.
     if rows == piece.lines - above and not shares_lines:
         return np.arange(first, first + rows), spans[:0]
-    kernel = kernels("csv_rows", len(piece.data) // BYTES_PER_STEP)
+    kernel = kernels("text.csv_rows", len(piece.data) // BYTES_PER_STEP)
     count, _ = kernel.rows(piece.data, start, ord(header.delimiter), 0, spans)
     assert count == rows, "the kernel finds the rows that Arrow finds"
     return spans[:, 0] + first, spans[spans[:, 1] > spans[:, 0]] + first

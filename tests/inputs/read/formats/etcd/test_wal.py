@@ -52,7 +52,7 @@ def test_what_is_written_is_decoded(work: int, rows: list[tuple[int, int, int | 
         ]
     )
     out = np.empty((len(data), 4), np.int64)
-    count, end, _ = kernels("etcd_wal", work).decode(data, np.array(TABLE).data, out)
+    count, end, _ = kernels("binary.etcd_wal", work).decode(data, np.array(TABLE).data, out)
     expected = [[2, t, i, crc32c(v)] if isinstance(v, bytes) else [3, t, i, v] for t, i, v in rows]
     assert end == len(data) and out[2:count].view(np.uint64).tolist() == expected
 

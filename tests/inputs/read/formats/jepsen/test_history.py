@@ -288,7 +288,7 @@ def test_damaged_files_are_survived(tmp_path: Path, data: bytes) -> None:
 def test_compiled_scanning_is_interpreted_scanning(data: bytes, as_json: bool) -> None:
     found = []
     for work in (0, 10**9):
-        kernel = kernels("edn", work)
+        kernel = kernels("json.edn", work)
         text: Any = np.frombuffer(data, np.uint8) if work else data
         keys = np.zeros((63, 5), np.int64)
         state = np.zeros(7, np.int64)

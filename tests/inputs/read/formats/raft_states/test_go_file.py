@@ -10,7 +10,7 @@ import pytest
 
 import tracekit
 from tests.manual import ROOT
-from tracekit.trace.runner_tests import marked_test
+from tracekit.trace.origins.runner_tests import marked_test
 
 pytestmark = [
     pytest.mark.slow,

@@ -29,7 +29,7 @@ NOISE = st.recursive(
 @pytest.fixture(scope="module", autouse=True, params=[0, 10**9])
 def kernels(request: pytest.FixtureRequest) -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
-        module = engine.kernels("fields", request.param)
+        module = engine.kernels("json.fields", request.param)
         patch.setattr(messages, "kernels", lambda name, work: module)
         yield
 

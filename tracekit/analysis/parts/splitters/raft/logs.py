@@ -25,7 +25,7 @@ from tracekit.analysis.parts.splitters.raft.handover import Handover
 from tracekit.base.arrays import Bool, Int64, isin, unique
 from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.state import CARRY_ENTRIES
-from tracekit.kernels.raft import LOG_FROM, ROOT, SNAPSHOT
+from tracekit.kernels.replication.raft import LOG_FROM, ROOT, SNAPSHOT
 from tracekit.trace.schema import Kind
 
 # How many committed entries are kept: at least this many, and one for every so many events of the

@@ -21,7 +21,7 @@ from tracekit.checks.rules.picture_table import MAX_SIZE, PictureTable
 from tracekit.checks.rules.rule import Finding, judge_finding
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict, Violation
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 
 SCOPE = Scope("replica", ("replica.digest", "replica.value"))
 MAX_NAMED = 5

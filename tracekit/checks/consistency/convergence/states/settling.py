@@ -21,8 +21,8 @@ from tracekit.checks.consistency.convergence.final_reads import SETTLE, find_wri
 from tracekit.checks.consistency.convergence.states.replicas import RESET, Replicas
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.real_time import RealTime
-from tracekit.order.episodes import FAULTS, episodes
-from tracekit.order.shared_clock import MAX_READING
+from tracekit.order.faults.episodes import FAULTS, episodes
+from tracekit.order.physical_clocks.shared_clock import MAX_READING
 from tracekit.trace.schema import Kind
 
 LONG_AGO = -2 * MAX_READING

@@ -61,7 +61,7 @@ def line_of(subhistories: Subhistories) -> Line:
     key = subhistories.key
     ranks = np.empty((2, len(key)), np.int32)
     never = np.empty(len(subhistories), np.int32)
-    run = kernels("containers", work=4 * len(key))
+    run = kernels("linearizability.containers", work=4 * len(key))
     run.rank_times(
         key,
         actions.start,
@@ -158,7 +158,7 @@ def elements_of(subhistories: Subhistories) -> Elements:
     key = subhistories.key
     line = line_of(subhistories)
     inserting, removing, empty = roles(subhistories)
-    run = kernels("containers", work=4 * len(key))
+    run = kernels("linearizability.containers", work=4 * len(key))
 
     insert_seen = np.empty(len(key), np.int32)
     scratch = np.zeros(len(calls.values), np.int32)
@@ -270,7 +270,9 @@ def by_key(subhistories: Subhistories, at: Int32 | Int64, rank: Int64) -> dict[i
 def next_possibly_empty(elements: Elements) -> Int32:
     """Shape (positions + 1,): from each position on, the first where the container may be empty."""
     following = np.zeros(elements.line.length + 1, np.int32)
-    kernels("containers", work=len(following)).next_free(elements.enter, elements.leave, following)
+    kernels("linearizability.containers", work=len(following)).next_free(
+        elements.enter, elements.leave, following
+    )
     return following
 
 

@@ -46,7 +46,7 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     intervals = np.stack([rank[element], since, until])
     following = np.arange(line.length + 2)
     preceding = np.arange(line.length + 2)
-    run = kernels("containers", work=8 * len(line.start) * scale)
+    run = kernels("linearizability.containers", work=8 * len(line.start) * scale)
     run.priority_moments(certainly_present, intervals, following, preceding, unblocked)
 
     broken: dict[int, Broken] = {}

@@ -41,7 +41,7 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
 
     order = np.zeros(m, np.int32)
     stuck = np.full((keys, 3), -1, np.int64)
-    run = kernels("containers", work=8 * m * scale)
+    run = kernels("linearizability.containers", work=8 * m * scale)
     placed = run.queue_order(elements.key, bounds, sorted_by, np.zeros(m, np.int8), order, stuck)
     broken = {
         key: _out_of_order(elements, key, [v for v in stuck[key].tolist() if v >= 0])

@@ -17,8 +17,8 @@ from tracekit.checks.consistency.linearizability.containers.elements import (
     findings_of,
     list_elements,
 )
-from tracekit.kernels import containers as layout
 from tracekit.kernels.engine import kernels
+from tracekit.kernels.linearizability import containers as layout
 
 
 def decide(elements: Elements, scale: int = 1) -> Findings:
@@ -38,7 +38,7 @@ def decide(elements: Elements, scale: int = 1) -> Findings:
     pending = np.zeros((len(points) + 2, 2), np.int64)
     stuck = np.zeros((len(points) + 1, 2), np.int64)
     placement = np.full((len(lasting), 3), -1, np.int64)
-    run = kernels("containers", work=40 * len(lasting) * scale)
+    run = kernels("linearizability.containers", work=40 * len(lasting) * scale)
     stuck_count = run.stack_order(spans, first_at, trees, cover, pending, placement, stuck)
 
     # Each key reports the violation that is complete first.
@@ -87,7 +87,9 @@ def deadlines(elements: Elements, lost: Int64) -> Int32:
     pops: Int64 = np.append(elements.remove[popped], empties)
     demands = np.stack([line.start[pops], line.end[pops], below], axis=1)[order_by(line.end[pops])]
     times = line.never[elements.key[lost]]
-    kernels("containers", work=4 * len(pops)).stack_deadlines(elements.enter[lost], demands, times)
+    kernels("linearizability.containers", work=4 * len(pops)).stack_deadlines(
+        elements.enter[lost], demands, times
+    )
     return times
 
 

@@ -37,7 +37,7 @@ from tracekit.checks.consistency.subhistories import (
 from tracekit.execution import Budget
 from tracekit.history.models import ANY, COMPUTED, States, Values
 from tracekit.history.operations import BEGINNING, NEVER
-from tracekit.kernels.linearizability_layout import HOLDS, UNLIMITED
+from tracekit.kernels.linearizability.layout import HOLDS, UNLIMITED
 
 NEAREST = 16
 """The number of events between the violation and the first cut that is tried."""

@@ -17,6 +17,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
+from tracekit.base.memory import installed
 from tracekit.base.threads import parallel_map
 from tracekit.checks.consistency.findings import MAX_CERTIFIED, Broken, Findings, Undecided
 from tracekit.checks.consistency.history import BEFORE, Tie, either
@@ -29,7 +30,6 @@ from tracekit.execution import Budget
 from tracekit.history.models import ABSENT, ANY, COMPUTED
 from tracekit.order.happens_before import SAME_PROCESS
 from tracekit.results import Violation
-from tracekit.trace.memory import installed
 
 MAX_SHOWN = 12
 """A witness shows only this many of a core's last operations. Its facts name them all."""

@@ -36,7 +36,7 @@ from tracekit.checks.consistency.linearizability.search.sweep import (
 from tracekit.checks.consistency.subhistories import Subhistories
 from tracekit.execution import Budget
 from tracekit.history.models import ANY
-from tracekit.kernels.linearizability_layout import HOLDS, STUCK, UNLIMITED
+from tracekit.kernels.linearizability.layout import HOLDS, STUCK, UNLIMITED
 
 NARROW = Precision(width=4, spare_rounds=0)
 """The beam that is tried first. It uses operations without a response only where it is stuck."""

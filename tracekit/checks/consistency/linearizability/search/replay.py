@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tracekit.base.arrays import Int64
-from tracekit.kernels import linearizability_transitions as moves
+from tracekit.kernels.linearizability import transitions as moves
 
 
 class Replay:

@@ -2,7 +2,7 @@
 
 A configuration is a state of the object, together with the open operations that have taken effect.
 The sweep keeps the set of configurations that are possible after each event. See
-`tracekit.kernels.linearizability_search`.
+`tracekit.kernels.linearizability.search`.
 """
 
 from __future__ import annotations
@@ -32,11 +32,10 @@ from tracekit.execution import STEPS_PER_SECOND, Budget
 from tracekit.history.models import ANY, COMPUTED
 from tracekit.history.models.alarm import OutOfTime
 from tracekit.history.operations import NEVER
-from tracekit.kernels import linearizability_configurations as sets
-from tracekit.kernels import linearizability_layout as layout
-from tracekit.kernels import linearizability_search as search
-from tracekit.kernels import linearizability_transitions as moves
 from tracekit.kernels.engine import COMPILE_FROM, kernels
+from tracekit.kernels.linearizability import configurations as sets
+from tracekit.kernels.linearizability import layout, search
+from tracekit.kernels.linearizability import transitions as moves
 
 MEMORY = 2**30
 """The memory limit for configurations, in bytes."""
@@ -379,7 +378,7 @@ class Sweep:
         is_long = not interpreted or MIN_STEPS_PER_EVENT * len(self.events) >= COMPILE_FROM
         typical = min(TYPICAL_STEPS_PER_EVENT * len(self.events), INTERPRETED_STEPS_PER_TURN)
         expected = max(work, STEPS_PER_TURN) if is_long else max(self.spent, typical)
-        run = kernels("linearizability_search", work=expected)
+        run = kernels("linearizability.search", work=expected)
         arrays = (
             self.events,
             self.keys,
@@ -400,7 +399,7 @@ class Sweep:
         if 2 * self.configs.nbytes > self.memory:
             return False
         larger = np.zeros((2, 2 * self.configs.shape[1], self.configs.shape[2]), np.int64)
-        run = kernels("linearizability_configurations", work=self.spent * scale)
+        run = kernels("linearizability.configurations", work=self.spent * scale)
         side = int(self.progress[layout.SIDE])
         run.move_set(self.configs, side, int(self.progress[layout.COUNT]), larger)
         run.move_set(self.configs, 1 - side, int(self.progress[layout.NEXT]), larger)

@@ -8,8 +8,8 @@ import numpy as np
 
 from tracekit.execution import STEPS_PER_SECOND
 from tracekit.history.models.actions import Space
-from tracekit.kernels import linearizability_transitions as moves
 from tracekit.kernels.engine import kernels
+from tracekit.kernels.linearizability import transitions as moves
 
 STEPS_PER_CALL = 200
 """The budget steps charged for one call of a model's step function."""
@@ -55,7 +55,7 @@ class Transitions:
             size *= 2
         if size > len(self.table):
             larger = np.full((size, 4), -1, np.int64)
-            kernels("linearizability_transitions", work=4 * len(self.table)).rehash(
+            kernels("linearizability.transitions", work=4 * len(self.table)).rehash(
                 self.table, larger
             )
             self.table = larger

@@ -36,9 +36,9 @@ from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.descriptions.templates import VALUE, compile_line
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
-from tracekit.trace.accounts import MAX_TAILS, Tail, joint_uses
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess, guesses_among
+from tracekit.trace.provenance.accounts import MAX_TAILS, Tail, joint_uses
+from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess, guesses_among
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND
 

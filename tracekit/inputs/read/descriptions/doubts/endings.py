@@ -13,8 +13,8 @@ from tracekit.base.statements import Assumed
 from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.language.description import Description
 from tracekit.trace.columns import matching
-from tracekit.trace.fixed_point import AMOUNTS
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.values.fixed_point import AMOUNTS
 
 _LAST_VALUE = re.compile(r"(?:\}(?P<joint>[=:>-]+ ?)|[^,])\{(?P<name>\w+)\}$")
 """Matches a template's last placeholder, unless commas separate the fields of its lines."""

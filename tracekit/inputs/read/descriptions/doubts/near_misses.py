@@ -29,7 +29,7 @@ from tracekit.inputs.read.descriptions.templates import (
 )
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Line
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 QUOTED_LINES = 3

@@ -16,7 +16,7 @@ from tracekit.base.statements import Assumed
 from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.mappings.events.from_rows import Events
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.vocabulary.paxos import VERBS
 
 INSTANCE = "paxos.instance"

@@ -13,8 +13,8 @@ from tracekit.errors import TracekitError
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Clause, Line
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.trace.accounts import NO_CHECK_READS
-from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.accounts import NO_CHECK_READS
+from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 SPELLINGS = {

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import replace
 
-from tracekit.trace.accounts import NEAR
+from tracekit.trace.provenance.accounts import NEAR
 from tracekit.trace.trace import SetAsides, Trace
 
 

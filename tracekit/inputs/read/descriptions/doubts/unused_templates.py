@@ -17,7 +17,7 @@ from tracekit.inputs.read.descriptions.templates import compile_line, fixed_word
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import PART, Line
 from tracekit.inputs.read.language.verbs import DIRECTIVES
-from tracekit.trace.accounts import Account, TemplateUse
+from tracekit.trace.provenance.accounts import Account, TemplateUse
 
 STEM = 4
 """Words are alike if they begin with the same this many letters, as "voted" and "votes" do."""

@@ -12,9 +12,9 @@ import numpy as np
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
 from tracekit.trace.columns import from_arrow
-from tracekit.trace.guesses import Alternative, Guess
-from tracekit.trace.raft_entries import first_terms
+from tracekit.trace.provenance.guesses import Alternative, Guess
 from tracekit.trace.trace import Trace
+from tracekit.trace.values.raft_entries import first_terms
 from tracekit.vocabulary.raft import COUNTS_FROM_ZERO
 
 VOTE = "raft.vote"

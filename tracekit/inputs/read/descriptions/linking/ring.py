@@ -21,7 +21,7 @@ from tracekit.inputs.read.descriptions.columns import as_strings
 from tracekit.inputs.read.descriptions.linking.names import number_of, resolve_names
 from tracekit.inputs.read.descriptions.log import deduplicate, latest
 from tracekit.trace.columns import from_arrow
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.dht import EVENTUAL

@@ -31,8 +31,8 @@ from tracekit.inputs.read.descriptions.linking.snapshots import RECORD, complete
 from tracekit.inputs.read.descriptions.linking.vectors import with_processes, with_vectors
 from tracekit.inputs.read.mappings.events.channels import LISTED, MARKER, message_ids
 from tracekit.trace.columns import Column, from_arrow
-from tracekit.trace.guesses import PASS, Alternative, Guess, in_every_reading
 from tracekit.trace.join import as_log, first_seqs, has_line_order, without_line_order
+from tracekit.trace.provenance.guesses import PASS, Alternative, Guess, in_every_reading
 from tracekit.trace.run import UNLINKED
 from tracekit.trace.schema import KINDS, NEMESIS, Kind
 from tracekit.trace.trace import Trace

@@ -15,8 +15,8 @@ import numpy as np
 from tracekit.base.statements import Assumed
 from tracekit.base.words import shorten
 from tracekit.inputs.read.descriptions.linking.names import pattern_of
-from tracekit.trace.guesses import PASS, Alternative, Guess
 from tracekit.trace.join import first_seqs
+from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.schema import NEMESIS
 from tracekit.trace.trace import Trace
 

@@ -27,7 +27,7 @@ from tracekit.inputs.read.mappings.events.channels import (
     OWNER,
     SENDER,
 )
-from tracekit.trace.assemble import file_order
+from tracekit.trace.building.assemble import file_order
 from tracekit.trace.columns import from_arrow, from_values
 from tracekit.trace.join import concatenate
 from tracekit.trace.schema import Kind

@@ -22,9 +22,9 @@ from tracekit.inputs.read.descriptions.linking.names import (
     pattern_of,
     resolve_names,
 )
+from tracekit.trace.building.vectors import VECTORS, Entries, as_matrix
 from tracekit.trace.columns import Column, ListColumn, from_arrow, matching
 from tracekit.trace.trace import Trace
-from tracekit.trace.vectors import VECTORS, Entries, as_matrix
 
 AS_WRITTEN = {column: f"tracekit.written.{column}" for column in VECTORS}
 """The columns that hold the clocks as strings until the run is linked."""

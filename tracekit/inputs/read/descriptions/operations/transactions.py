@@ -21,7 +21,7 @@ from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.events.statements import BOUNDS, transactions
 from tracekit.inputs.read.mappings.events.timing import as_values
-from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.provenance.guesses import Alternative, Guess
 from tracekit.trace.trace import OUTCOME_WORD
 from tracekit.vocabulary.history import MICRO_OPERATIONS
 

@@ -23,7 +23,7 @@ from tracekit.inputs.read.descriptions.events import select
 from tracekit.inputs.read.descriptions.log import Log, count_within
 from tracekit.inputs.read.descriptions.runs.counters import COMMITTED, TERM, Counter, read_counters
 from tracekit.inputs.read.mappings.events.from_rows import Events
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 MAX_LATE_TERMS = 2

@@ -27,8 +27,8 @@ from tracekit.inputs.read.descriptions.log import Log
 from tracekit.inputs.read.mappings.events.blanks import WRITES
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.guesses import Guess
-from tracekit.trace.repetitions import describe_dropped, guess_separate_events
+from tracekit.trace.damage.repetitions import describe_dropped, guess_separate_events
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.trace import Trace
 
 CLOCKS = ("lamport", AS_WRITTEN["vclock"])

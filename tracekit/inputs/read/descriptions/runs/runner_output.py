@@ -20,8 +20,8 @@ from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.events.separate_tests import name_instances
 from tracekit.trace.columns import matching
-from tracekit.trace.guesses import READ_WHOLE, VIOLATION, Alternative, Guess
-from tracekit.trace.runner_tests import PASSED, mark_test, merge_tests
+from tracekit.trace.origins.runner_tests import PASSED, mark_test, merge_tests
+from tracekit.trace.provenance.guesses import READ_WHOLE, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 SHARED = "the tests share their servers"

@@ -22,7 +22,7 @@ from tracekit.inputs.parse.lines import numbered_lines
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format, wrong_format
-from tracekit.trace.assemble import assemble
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import Column
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace

@@ -28,7 +28,7 @@ from tracekit.inputs.parse.lines import all_lines, count_of
 from tracekit.inputs.read.accounts.ledger import Ledger, count_records
 from tracekit.inputs.read.accounts.rejects import Clues, Rejects
 from tracekit.kernels.engine import kernels
-from tracekit.trace.assemble import assemble
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
@@ -215,7 +215,7 @@ def parse_lines(
     width = 4 if brackets else 2
     marks = np.empty(lines, np.uint8)
     numbers = np.empty((width, lines), np.int64)
-    run = kernels("accesses", work=len(text))
+    run = kernels("text.accesses", work=len(text))
 
     def parse(index: int) -> tuple[int, bool]:
         rows = slice(first_lines[index], first_lines[index + 1])

@@ -20,11 +20,11 @@ from tracekit.inputs.read.formats.etcd.elections import Elections
 from tracekit.inputs.read.formats.etcd.interleave import records_before
 from tracekit.inputs.read.formats.etcd.server_log import ServerLog
 from tracekit.inputs.read.formats.etcd.wal import Segment, Wal, hexadecimal
-from tracekit.trace.assemble import assemble
 from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import Guess
 from tracekit.trace.join import join
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.trace import Fragment, SetAsides, Trace, relocated
 

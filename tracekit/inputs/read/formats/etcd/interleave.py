@@ -18,7 +18,7 @@ from tracekit.base.arrays import Int64, isin
 from tracekit.inputs.read.formats.etcd.marks import EVENTS
 from tracekit.inputs.read.formats.etcd.server_log import Step
 from tracekit.inputs.read.formats.etcd.wal import Wal
-from tracekit.kernels.etcd_wal import ENTRY, STATE
+from tracekit.kernels.binary.etcd_wal import ENTRY, STATE
 
 
 def records_before(steps: Sequence[Step], wal: Wal) -> Int64:

@@ -27,8 +27,8 @@ from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.tables.dialect import BROKEN_JSON
-from tracekit.trace.accounts import Account
 from tracekit.trace.builder import TraceBuilder
+from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.run import Run
 from tracekit.trace.trace import NOT_AN_EVENT, SetAsides, Trace
 

@@ -25,7 +25,7 @@ from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.authors import PROSE, SECOND, goes_back, in_time_order, name_of_file
 from tracekit.inputs.read.formats.etcd import marks
 from tracekit.inputs.read.marks import find_marks
-from tracekit.trace.accounts import Account
+from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.trace import TORN, SetAsides
 from tracekit.vocabulary.server import FATAL, STARTED, UNREACHABLE
 

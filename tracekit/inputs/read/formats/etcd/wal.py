@@ -19,10 +19,18 @@ from tracekit.inputs.parse.columns import coded, constant
 from tracekit.inputs.read.accounts.ledger import count_records
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import wrong_format
+from tracekit.kernels.binary.etcd_wal import (
+    ENTRY,
+    INDEX,
+    SMALLEST_FRAME,
+    SNAPSHOT,
+    STATE,
+    TYPE,
+    VALUE,
+)
 from tracekit.kernels.engine import kernels
-from tracekit.kernels.etcd_wal import ENTRY, INDEX, SMALLEST_FRAME, SNAPSHOT, STATE, TYPE, VALUE
-from tracekit.trace.accounts import Account
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
+from tracekit.trace.provenance.accounts import Account
 from tracekit.trace.trace import TORN, SetAsides
 
 SEGMENT_START = rb"[\x04-\x08]\0{6}[\0\x81-\x84]\x08\x04\x10"
@@ -47,7 +55,7 @@ class Segment:
 
     Attributes
     ----------
-    records: shape (n, 4); see ``kernels/etcd_wal.py``.
+    records: shape (n, 4); see ``kernels/binary/etcd_wal.py``.
     checksums: the running checksum at its start and at its end. The next segment starts with the
         latter.
     names: the members' names, by id.
@@ -87,7 +95,9 @@ def read_segment(path: Path) -> Segment:
 
     used = _used_length(data)
     records = np.empty((len(data) // SMALLEST_FRAME, 4), np.int64)
-    count, end, checksum = kernels("etcd_wal", work=used // 8).decode(data, _crc_table(), records)
+    count, end, checksum = kernels("binary.etcd_wal", work=used // 8).decode(
+        data, _crc_table(), records
+    )
     rejects = Rejects(str(path))
     rejects.total = count + (end < used)
     if end < used or count < 2:
@@ -166,7 +176,7 @@ class Wal:
 
     Attributes
     ----------
-    type, term, index, value: see ``kernels/etcd_wal.py``.
+    type, term, index, value: see ``kernels/binary/etcd_wal.py``.
     segment, number: each record's segment, and its position there, counted from 1.
     gaps: the first record after each missing segment.
     """
@@ -252,7 +262,7 @@ def _effective_records(records: Int64) -> Int64:
     kind = records[:, TYPE]
     index = records[:, INDEX]
     again = np.zeros(len(records), np.bool_)
-    kernels("etcd_wal", work=len(records)).repeated(records, again)
+    kernels("binary.etcd_wal", work=len(records)).repeated(records, again)
     kept = ((kind == ENTRY) & ~again) | (kind == STATE)
     states = np.flatnonzero(kind == STATE)
     snapshots = np.flatnonzero((kind == SNAPSHOT) & (index > 0))

@@ -40,8 +40,8 @@ from tracekit.inputs.read.formats.etcd_raft.events import Event, Message
 from tracekit.inputs.read.formats.etcd_raft.logs import Replay
 from tracekit.inputs.read.formats.etcd_raft.members import Configurations
 from tracekit.trace.builder import TraceBuilder
-from tracekit.trace.guesses import Guess
 from tracekit.trace.join import as_log
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.trace import NOT_AN_EVENT, TORN, SkipKind, Trace
 

@@ -18,7 +18,7 @@ from tracekit.history.models.choice import Choice, choose
 from tracekit.history.operations import NEVER, Operations, Outcome, operations_of
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.trace.columns import Column, ListColumn, numbers_of, texts_of
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess, guesses_among
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess, guesses_among
 from tracekit.trace.run import SAMPLED
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace

@@ -41,11 +41,11 @@ from tracekit.inputs.read.formats.jepsen.pasted import (
 )
 from tracekit.inputs.read.formats.jepsen.scan import REASONS, TYPE, Maps, scan, with_plain_spaces
 from tracekit.inputs.read.formats.jepsen.store import with_test
-from tracekit.kernels.edn import NO_MAP, TOO_MANY, UNCLOSED
-from tracekit.trace.assemble import assemble, fits
+from tracekit.kernels.json.edn import NO_MAP, TOO_MANY, UNCLOSED
+from tracekit.trace.building.assemble import assemble, fits
 from tracekit.trace.columns import AnyColumn, Column, texts_of
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
-from tracekit.trace.nil import spell_out_nil
+from tracekit.trace.damage.nil import spell_out_nil
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.trace import SetAsides, Trace
 from tracekit.vocabulary import find_field

@@ -27,7 +27,7 @@ from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.formats.jepsen.values import starts_like
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column, texts_of
-from tracekit.trace.guesses import PASS, Alternative, Guess
+from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace

@@ -16,7 +16,7 @@ import pyarrow as pa
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess, in_every_reading
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess, in_every_reading
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 

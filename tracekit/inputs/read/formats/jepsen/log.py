@@ -31,10 +31,10 @@ from tracekit.inputs.read.formats.jepsen.operations import operation_columns
 from tracekit.inputs.read.formats.jepsen.scan import canonical_edn, with_plain_spaces
 from tracekit.inputs.read.formats.jepsen.store import with_test
 from tracekit.kernels.engine import kernels
-from tracekit.trace.assemble import assemble
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
+from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.join import index_from_line_order
-from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.schema import REQUIRED
 from tracekit.trace.trace import NOT_AN_EVENT, Trace
 
@@ -237,7 +237,7 @@ def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], tuple[str
     why = failed & _begins_with_colon(data, value)
     error[why] = value[why]
     value[why] = -1
-    source = Source(data, False, kernels("edn", len(data) // BYTES_PER_STEP), canonical_edn)
+    source = Source(data, False, kernels("json.edn", len(data) // BYTES_PER_STEP), canonical_edn)
     _split_errors(source, value, error, failed)
     error[_begins_with_colon(data, error), 0] += 1
     bad: dict[int, str] = {}

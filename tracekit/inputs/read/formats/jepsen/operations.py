@@ -19,7 +19,7 @@ from tracekit.inputs.read.formats.jepsen.values import (
     without,
 )
 from tracekit.trace.columns import AnyColumn, Column, texts_of
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.schema import NEMESIS
 
 SHORTENED = re.compile(rb"(?:\.\.\.|\xe2\x80\xa6)(?=[\s\d\]})])")

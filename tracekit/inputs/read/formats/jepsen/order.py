@@ -1,4 +1,4 @@
-"""Says in Jepsen's words what `tracekit.order.real_time` decides about a history's order."""
+"""Says in Jepsen's words what `tracekit.order.precedence.real_time` decides about a history's order."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ import numpy as np
 
 from tracekit.base.statements import Assumed
 from tracekit.base.words import count
-from tracekit.order.evidence import Evidence
-from tracekit.order.real_time import Winner, choose_winner
+from tracekit.order.precedence.evidence import Evidence
+from tracekit.order.precedence.real_time import Winner, choose_winner
 from tracekit.trace.columns import Column
-from tracekit.trace.guesses import Alternative, Guess
+from tracekit.trace.provenance.guesses import Alternative, Guess
 from tracekit.trace.trace import Trace
 
 DECLARE = "give every operation an :index"

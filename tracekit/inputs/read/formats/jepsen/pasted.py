@@ -20,7 +20,7 @@ from tracekit.base.statements import Assumed, Statement
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.formats.jepsen.beginning import ELLIPSIS
 from tracekit.trace.columns import Column, ListColumn
-from tracekit.trace.guesses import PASS, Alternative, Guess
+from tracekit.trace.provenance.guesses import PASS, Alternative, Guess
 from tracekit.trace.trace import Trace
 
 MAX_BYTES = 1 << 20

@@ -24,7 +24,8 @@ from tracekit.base.threads import MIN_SLICE, parallel_map, parallel_stream
 from tracekit.history.canonical import json_text
 from tracekit.inputs.open.pieces import Piece, Text
 from tracekit.inputs.parse.json.columns import BYTES_PER_STEP, JsonColumn, Part, Source, narrow
-from tracekit.kernels.edn import (
+from tracekit.kernels.engine import Kernels, kernels
+from tracekit.kernels.json.edn import (
     GOOD,
     KNOWN,
     MAPS,
@@ -35,7 +36,6 @@ from tracekit.kernels.edn import (
     TOO_MANY,
     UNUSUAL,
 )
-from tracekit.kernels.engine import Kernels, kernels
 from tracekit.trace.columns import Column
 
 OPERATIONS = 1 << 16
@@ -239,7 +239,7 @@ def scan(text: Text, *, as_json: bool | None = None) -> Maps:
     pieces = text.pieces(_between_operations, is_document=True)
     first = next(pieces)
     as_json = is_json(with_plain_spaces(first.data)) if as_json is None else as_json
-    kernel = kernels("edn", text.size // BYTES_PER_STEP)
+    kernel = kernels("json.edn", text.size // BYTES_PER_STEP)
     source = partial(_source, as_json=as_json, kernel=kernel)
 
     def scan_piece(piece: Piece) -> _Scanned:

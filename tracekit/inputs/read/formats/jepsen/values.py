@@ -16,7 +16,7 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin
 from tracekit.base.threads import parallel_map
 from tracekit.inputs.parse.columns import coded
 from tracekit.inputs.parse.json.columns import Bad, JsonColumn, Part, Source, row_ranges
-from tracekit.kernels.edn import NULL
+from tracekit.kernels.json.edn import NULL
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 
 NESTED = tuple(b"([{#")

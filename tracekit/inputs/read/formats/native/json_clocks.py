@@ -19,10 +19,10 @@ from tracekit.inputs.parse.numbers import parse_integer
 from tracekit.inputs.parse.vector_clocks import narrow_to_32_bits, read_usual_clocks
 from tracekit.inputs.read.formats.native.json_values import ARROW
 from tracekit.kernels.engine import kernels
-from tracekit.kernels.json_values import INTEGER, LIST, OBJECT
+from tracekit.kernels.json.json_values import INTEGER, LIST, OBJECT
+from tracekit.trace.building.vectors import MAX_ENTRIES, Entries, require_room
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn
 from tracekit.trace.schema import MAX_TIMESTAMP, NEMESIS
-from tracekit.trace.vectors import MAX_ENTRIES, Entries, require_room
 
 LISTS = ARROW["list<int64>"]
 MANY_CLOCKS = 1 << 16
@@ -111,7 +111,7 @@ class Clocks:
             return None
 
         clocks = read_usual_clocks(
-            cells.text.data, cells.spans, kernels("json_clocks", cells.text.work)
+            cells.text.data, cells.spans, kernels("json.json_clocks", cells.text.work)
         )
         if clocks.bad.any() or not {"", NEMESIS}.isdisjoint(clocks.names):
             return None

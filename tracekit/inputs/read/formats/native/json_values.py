@@ -31,7 +31,7 @@ from tracekit.inputs.parse.numbers import (
     parse_number,
     without_separators,
 )
-from tracekit.kernels.json_values import BIG, BOOL, FLOAT, INTEGER, LIST, OBJECT, STRING
+from tracekit.kernels.json.json_values import BIG, BOOL, FLOAT, INTEGER, LIST, OBJECT, STRING
 from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn
 from tracekit.trace.schema import Type
 

@@ -10,8 +10,8 @@ from tracekit.base.arrays import Int64
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.formats.native.json_values import ARROW, JSON, KEY, Want
-from tracekit.trace.accounts import Account, accounts_from_json
 from tracekit.trace.join import as_log
+from tracekit.trace.provenance.accounts import Account, accounts_from_json
 from tracekit.trace.run import Run
 from tracekit.trace.schema import VERSION, Type
 from tracekit.trace.trace import SetAside, SetAsides, Trace

@@ -62,11 +62,11 @@ from tracekit.inputs.read.formats.native.json_values import (
 )
 from tracekit.inputs.read.formats.native.log_metadata import Metadata, NativeLog
 from tracekit.inputs.read.tables.dialect import BROKEN_JSON
-from tracekit.trace.assemble import assemble
+from tracekit.trace.building.assemble import assemble
+from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
 from tracekit.trace.trace import TORN, Trace
-from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields, find_field
 
 NAME = "tracekit-jsonl"

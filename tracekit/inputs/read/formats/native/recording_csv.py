@@ -59,13 +59,13 @@ from tracekit.inputs.read.tables.csv_rows import (
     split_rows,
 )
 from tracekit.inputs.read.tables.dialect import DELIMITERS, MAX_TITLE_LINES
-from tracekit.trace.arrow_types import schema_spelling
-from tracekit.trace.assemble import assemble, validate_columns
+from tracekit.trace.building.assemble import assemble, validate_columns
+from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, matching, numbers_of
-from tracekit.trace.row_order import in_written_order
 from tracekit.trace.schema import FIELD, KINDS, NUMERIC, REQUIRED, Type
+from tracekit.trace.tables.arrow_types import schema_spelling
+from tracekit.trace.tables.row_order import in_written_order
 from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, VALUE_SPELLING, Trace
-from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields, find_field
 
 NAME = "tracekit-csv"

@@ -9,7 +9,7 @@ from itertools import pairwise
 from tracekit.inputs.read.formats.raft_states.events import name_of
 from tracekit.inputs.read.formats.raft_states.lines import NOBODY
 from tracekit.inputs.read.formats.raft_states.lives import Cluster, Life
-from tracekit.trace.code_places import describe_place
+from tracekit.trace.values.code_places import describe_place
 
 PLACEHOLDER = "null"
 

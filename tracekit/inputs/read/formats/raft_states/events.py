@@ -10,7 +10,7 @@ from typing import Any
 from tracekit.inputs.read.formats.raft_states.half_steps import Elections
 from tracekit.inputs.read.formats.raft_states.lines import NOBODY, Line, Log, State
 from tracekit.inputs.read.formats.raft_states.lives import Cluster, Life
-from tracekit.trace.code_places import FILE, FUNCTION, describe_place
+from tracekit.trace.values.code_places import FILE, FUNCTION, describe_place
 
 Row = dict[str, Any]
 PERSISTENT = {part: attrgetter(part) for part in ("log", "term", "vote")}

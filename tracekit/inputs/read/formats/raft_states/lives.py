@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from tracekit.inputs.read.formats.raft_states.lines import Line, State
-from tracekit.trace.runner_tests import RunnerTest
+from tracekit.trace.origins.runner_tests import RunnerTest
 
 MAX_STOPPING_NS = 200 * 10**6
 """A tester takes less than this to stop a server once it has copied the disk."""

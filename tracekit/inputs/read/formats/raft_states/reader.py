@@ -32,8 +32,8 @@ from tracekit.inputs.read.formats.raft_states.lives import (
 )
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import Column, matching
+from tracekit.trace.origins.runner_tests import RunnerTest, mark_test, merge_tests
 from tracekit.trace.run import ONLY_CHANGES, Run
-from tracekit.trace.runner_tests import RunnerTest, mark_test, merge_tests
 from tracekit.trace.trace import TORN, Trace
 
 NAME = "raft-states"

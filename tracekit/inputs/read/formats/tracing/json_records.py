@@ -23,7 +23,7 @@ from tracekit.inputs.open.text import open_stream
 from tracekit.inputs.parse.lines import numbered_lines
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.kernels.engine import kernels
-from tracekit.kernels.json_records import DOCUMENT, LINE, PLACE, TORN
+from tracekit.kernels.json.json_records import DOCUMENT, LINE, PLACE, TORN
 from tracekit.trace.trace import NO_EVENT
 
 # Bytes read at once, and bytes parsed at once. A batch that fits the processor's cache parses five
@@ -159,7 +159,7 @@ class _Reader:
         runs = np.empty((len(text) + 2, 3), np.int64)
         lines = np.empty(len(text) // 2 + 1, np.int64)
         self.state[PLACE] = 0
-        kernel = kernels("json_records", work=len(text)).record_runs
+        kernel = kernels("json.json_records", work=len(text)).record_runs
         run_count = kernel(
             np.frombuffer(text, np.uint8),
             self.key,
@@ -293,7 +293,7 @@ def _split_records(piece: bytes, records: int) -> list[bytes | None]:
     lines = np.empty(count + 1, np.int64)
     state = np.zeros(6, np.int64)
     text = b"[" + piece + b"]"
-    kernel = kernels("json_records", work=len(text)).record_runs
+    kernel = kernels("json.json_records", work=len(text)).record_runs
     run_count = kernel(
         np.frombuffer(text, np.uint8), np.empty(0, np.uint8), 0, 0, state, runs, lines
     )

@@ -16,7 +16,7 @@ from tracekit.inputs.open.encodings import as_utf8
 from tracekit.inputs.open.wrappers.otlp_values import hexadecimal
 from tracekit.inputs.read.formats.tracing.json_records import loads
 from tracekit.kernels.engine import kernels
-from tracekit.kernels.fields import KEY, OWNER, START, STOP, name_hash
+from tracekit.kernels.json.fields import KEY, OWNER, START, STOP, name_hash
 from tracekit.trace.columns import numbers_of
 
 
@@ -43,7 +43,7 @@ class ProtobufMessages:
         self.stops = stops
         table = np.empty((4, int((stops - starts).sum()) // 2), np.int64)
         self.table = table[
-            :, : kernels("fields", work=len(data)).protobuf_fields(data, starts, stops, table)
+            :, : kernels("json.fields", work=len(data)).protobuf_fields(data, starts, stops, table)
         ]
 
     def __len__(self) -> int:
@@ -99,7 +99,7 @@ class JsonMessages:
         # Allocating for the worst case is free, because pages that are never written are never
         # mapped.
         table = np.empty((4, len(text)), np.int64)
-        field_count = kernels("fields", work=len(text)).json_fields(
+        field_count = kernels("json.fields", work=len(text)).json_fields(
             text, table, np.empty(len(text), np.int64)
         )
         if field_count < 0:

@@ -30,7 +30,7 @@ from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.tracing.json_records import Records, read_records
 from tracekit.kernels.engine import kernels
 from tracekit.order.spans import combined, ordinals, roots
-from tracekit.trace.assemble import assemble
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind

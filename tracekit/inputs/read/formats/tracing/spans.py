@@ -31,10 +31,10 @@ from tracekit.inputs.read.formats.tracing.attributes import Attributes
 from tracekit.inputs.read.formats.tracing.sampling import stated_sampling
 from tracekit.kernels.engine import kernels
 from tracekit.order.happens_before import HappensBefore
-from tracekit.order.matching import match
+from tracekit.order.messages.matching import match
 from tracekit.order.program import ProgramOrder
 from tracekit.order.spans import Family, SpanKind
-from tracekit.trace.assemble import assemble, file_order
+from tracekit.trace.building.assemble import assemble, file_order
 from tracekit.trace.columns import AnyColumn, Column, numbers_of
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind

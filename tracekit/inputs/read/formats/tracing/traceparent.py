@@ -30,12 +30,12 @@ from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.tracing.span_table import cells
 from tracekit.order.happens_before import HappensBefore
-from tracekit.order.matching import match
+from tracekit.order.messages.matching import match
 from tracekit.order.program import ProgramOrder
 from tracekit.order.spans import combined, text_codes
-from tracekit.trace.assemble import assemble
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import Column, from_arrow, numbers_of
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.run import Run
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import NO_CONTEXT, SetAsides, Trace

@@ -28,7 +28,7 @@ from tracekit.inputs.read.formats.zookeeper.ensemble import SERVER, as_fragment
 from tracekit.inputs.read.marks import find_marks
 from tracekit.trace.builder import TraceBuilder
 from tracekit.trace.columns import numbers_of
-from tracekit.trace.guesses import Guess
+from tracekit.trace.provenance.guesses import Guess
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.server import FATAL, NOT_SERVING, PEER, SERVING, STARTED, UNREACHABLE
 

@@ -1,6 +1,6 @@
 """ZooKeeper's transaction log: one file ``log.ZXID``, or a server's data folder.
 
-A file consists of a 16-byte header, records (see `tracekit.kernels.zookeeper`), and preallocated
+A file consists of a 16-byte header, records (see `tracekit.kernels.binary.zookeeper`), and preallocated
 zeros. A snapshot contributes only the zxid in its name.
 """
 
@@ -23,9 +23,9 @@ from tracekit.inputs.read.accounts.ledger import count_records
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.format import Format, wrong_format
 from tracekit.inputs.read.formats.zookeeper.ensemble import DISK, as_fragment
+from tracekit.kernels.binary.zookeeper import FRAME, HEADER
 from tracekit.kernels.engine import kernels
-from tracekit.kernels.zookeeper import FRAME, HEADER
-from tracekit.trace.assemble import assemble
+from tracekit.trace.building.assemble import assemble
 from tracekit.trace.columns import from_arrow
 from tracekit.trace.trace import TORN, SetAsides, Trace
 
@@ -168,7 +168,7 @@ def _find_records(data: Bytes, rejects: Rejects) -> tuple[Int64, Int64, Int64]:
     max_records = len(data) // (FRAME + HEADER)
     offsets, digests = np.empty((2, max_records + 1), np.int64)
     offsets[0] = FILE_HEADER
-    count = kernels("zookeeper", work=len(data)).records(data, offsets, digests)
+    count = kernels("binary.zookeeper", work=len(data)).records(data, offsets, digests)
     rest = data[offsets[count] :].tobytes()
     rejects.total = count + 1 if rest else count
 

@@ -24,7 +24,7 @@ from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.mappings.rows.table import skip_rows
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
-from tracekit.trace.guesses import Alternative
+from tracekit.trace.provenance.guesses import Alternative
 from tracekit.trace.schema import KINDS
 from tracekit.trace.trace import OUTCOME_WORD
 

@@ -24,13 +24,13 @@ from tracekit.inputs.read.mappings.events.column_reader import ColumnReader, typ
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.cells import are_decimals, as_appended_values, as_names, as_values
-from tracekit.trace.assemble import assemble
+from tracekit.trace.building.assemble import assemble
+from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column, from_arrow, from_values, matching
+from tracekit.trace.damage.nil import spell_out_nil
 from tracekit.trace.join import index_from_line_order
-from tracekit.trace.nil import spell_out_nil
 from tracekit.trace.schema import FIELD, Type
 from tracekit.trace.trace import OUTCOME_WORD, RECORD_KEY, Trace
-from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields
 
 OP_NAME = "tracekit.op"

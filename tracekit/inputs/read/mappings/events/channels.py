@@ -19,7 +19,7 @@ from tracekit.base.arrays import Bool, combine_codes, factorize, isin
 from tracekit.inputs.parse.values import Values, label, parse
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.events.from_rows import Events
-from tracekit.trace.assemble import file_order
+from tracekit.trace.building.assemble import file_order
 from tracekit.trace.columns import numbers_of
 
 MARKER = "snapshot.marker"

@@ -41,9 +41,9 @@ from tracekit.inputs.read.mappings.events.timing import (
 )
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
+from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import FIELD, KINDS, NUMERIC, Type
-from tracekit.trace.vectors import VECTORS
 from tracekit.vocabulary import domain_fields
 from tracekit.vocabulary.paxos import BALLOTS
 

@@ -24,7 +24,7 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.inputs.read.mappings.guessing import Guesses
-from tracekit.trace.guesses import VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 
 INSTANCES = {"smr": "smr.machine", "lock": "lock.name", "commit": "commit.txn"}
 """By domain, the field that names an instance. Raft has `CLUSTER` for this."""

@@ -34,7 +34,7 @@ from tracekit.inputs.read.language.mapping import Source
 from tracekit.inputs.read.mappings.guessing import Guesses
 from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import matching
-from tracekit.trace.guesses import PASS, VIOLATION, Alternative, Guess
+from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
 
 INSTANTS = ("start", "end", "time_ns")
 UNIT_IN_NAME = re.compile(

@@ -21,7 +21,7 @@ from tracekit.inputs.read.tables.cells import build_columns, column_of
 from tracekit.inputs.read.tables.csv_rows import Header, cells_of, has_final_delimiter, split_table
 from tracekit.inputs.read.tables.dialect import DELIMITERS, EMPTY_ROW, MAX_TITLE_LINES
 from tracekit.inputs.read.tables.table import LogTable, Needs
-from tracekit.trace.assemble import validate_columns
+from tracekit.trace.building.assemble import validate_columns
 from tracekit.trace.columns import matching
 
 FIRST_LINES = 1000

@@ -1,0 +1,37 @@
+"""Keeps a suspicion from turning into a violation when a drafted log is converted.
+
+Whether a draft has misread a violation's lines is decided on their text, which a converted file
+does not have. So it is decided before, and stored as an open question.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from tracekit.analysis.verdicts.draft_suspicions import drafts_of
+from tracekit.analysis.verdicts.weighing import MAY_BE_MISREAD, ONE_CHECK
+from tracekit.analysis.whole import analyze
+from tracekit.trace.run import about_subjects
+from tracekit.trace.trace import Trace
+
+
+def with_suspicions(trace: Trace) -> tuple[Trace, list[str]]:
+    """Returns the trace with a question for each misreading that may decide, and the questions."""
+    if not any(draft.layout.templates or draft.layout.pattern for draft in drafts_of(trace)):
+        return trace, []
+    result = analyze(trace)
+    suspects: dict[str, set[str]] = {}
+    for check in result.checks:
+        for reason in check.reasons:
+            if reason.startswith(MAY_BE_MISREAD):
+                question = f"{reason} To resolve this, convert again with --line"
+                suspects.setdefault(question, set()).add(ONE_CHECK + check.check)
+
+    # Other options may run other checks on the misread lines, so only plain violations are spared.
+    has_plain = any(check.violations for check in result.checks)
+    questions = [
+        about_subjects(question, checks if has_plain else ())
+        for question, checks in suspects.items()
+    ]
+    run = replace(trace.run, unsure=(*trace.run.unsure, *questions))
+    return replace(trace, run=run), questions

@@ -1,0 +1,395 @@
+"""Extends one configuration of `search` by one open operation.
+
+That file explains the rules.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.kernels.engine import kernel
+from tracekit.kernels.linearizability.configurations import (
+    MASKS,
+    NODE,
+    VALUE_OF,
+    copy_row,
+    insert,
+    merge,
+)
+from tracekit.kernels.linearizability.layout import (
+    ARGUMENT,
+    BITS,
+    COUNT,
+    FULL,
+    HOLDS,
+    LOGGED,
+    LOOKED,
+    MERGING,
+    MISSING,
+    NEXT,
+    OBSERVERS,
+    PENDING,
+    PLAIN_WRITES,
+    RESERVE,
+    SIDE,
+    SLOTS,
+    STAMP,
+    STATE,
+    STEPS,
+    WORDS,
+    WORK_MASKS,
+)
+from tracekit.kernels.linearizability.transitions import (
+    AFTER,
+    EFFECT,
+    PLAIN,
+    SAME,
+    SLOT,
+    STAYS,
+    UNTABLED,
+    VALUE,
+    fits,
+    lookup,
+    step,
+)
+
+Array = NDArray[np.int64]
+Branch = tuple[int, int, int, bool]
+
+
+@kernel
+def mask_at(progress: Array, mask: int) -> int:
+    """Where a mask starts in `work`."""
+    return int(2 * progress[SLOTS] + mask * progress[WORDS])
+
+
+@kernel
+def open_operation(progress: Array, work: Array, position: int) -> int:
+    """The open operation at a position.
+
+    The pending ones come first, and then those of the reserve.
+    """
+    if position < progress[PENDING]:
+        return int(work[position])
+    return int(work[progress[SLOTS] - 1 - position + progress[PENDING]])
+
+
+@kernel
+def is_free(progress: Array, actions: Array, configs: Array, row: int, op: int) -> bool:
+    """Whether an open operation may still take effect in a configuration."""
+    slot = actions[op, SLOT]
+    return bool(configs[progress[SIDE], row, MASKS + slot // BITS] & (1 << (slot % BITS)))
+
+
+@kernel
+def is_needed(progress: Array, actions: Array, configs: Array, row: int, op: int) -> bool:
+    """Whether an open operation must still take effect, or be satisfied, in a configuration."""
+    slot = actions[op, SLOT]
+    return bool(
+        configs[progress[SIDE], row, MASKS + progress[WORDS] + slot // BITS] & (1 << (slot % BITS))
+    )
+
+
+@kernel
+def has_transitions(
+    progress: Array, actions: Array, work: Array, state: int, transitions: Array
+) -> bool:
+    """Whether the table has every open observer's transition from a state.
+
+    If not, sets STATE and ARGUMENT.
+    """
+    if not progress[LOOKED]:
+        return True
+    for position in range(progress[PENDING]):
+        op = work[position]
+        if (
+            actions[op, EFFECT] == STAYS
+            and lookup(transitions, state, actions[op, VALUE], 0) == UNTABLED
+        ):
+            progress[STATE] = state
+            progress[ARGUMENT] = actions[op, VALUE]
+            return False
+    return True
+
+
+@kernel
+def add(progress: Array, configs: Array, side: int, row: int) -> bool:
+    """Adds the row after a set's last one to that set. Returns False if it allows nothing new."""
+    if progress[MERGING]:
+        merge(configs, side, row, progress[WORDS])
+    return insert(configs, side, row, progress[WORDS])
+
+
+@kernel
+def survive(progress: Array, actions: Array, configs: Array, row: int, completing: int) -> bool:
+    """Adds a configuration in which the completing operation has taken effect to the next set."""
+    target = 1 - progress[SIDE]
+    new = progress[NEXT]
+    copy_row(configs, progress[SIDE], row, configs, target, new)
+    word = actions[completing, SLOT] // BITS
+    bit = 1 << (actions[completing, SLOT] % BITS)
+    configs[target, new, MASKS + word] &= ~bit
+    configs[target, new, MASKS + progress[WORDS] + word] &= ~bit
+    if add(progress, configs, target, new):
+        progress[NEXT] += 1
+        return True
+    return False
+
+
+@kernel
+def answer(
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    row: int,
+    state: int,
+    hidden: int,
+) -> None:
+    """Satisfies the open observers that fit a value.
+
+    If the value was hidden, only those that were open then.
+    """
+    side = progress[SIDE]
+    words = progress[WORDS]
+    observers = mask_at(progress, OBSERVERS)
+    waiting = 0
+    for w in range(words):
+        waiting |= configs[side, row, MASKS + words + w] & work[observers + w]
+    if waiting == 0:
+        return
+    for position in range(progress[PENDING]):
+        op = work[position]
+        if actions[op, EFFECT] == STAYS and fits(actions, op, state, transitions):
+            word = actions[op, SLOT] // BITS
+            bit = 1 << (actions[op, SLOT] % BITS)
+            if not hidden or configs[side, row, MASKS + word] & bit:
+                configs[side, row, MASKS + words + word] &= ~bit
+                configs[side, row, MASKS + word] |= bit
+
+
+@kernel
+def copy_without(progress: Array, actions: Array, configs: Array, row: int, op: int) -> int:
+    """Appends a copy of a configuration with one operation no longer free, and returns its row."""
+    side = progress[SIDE]
+    words = progress[WORDS]
+    new = progress[COUNT]
+    copy_row(configs, side, row, configs, side, new)
+    word = actions[op, SLOT] // BITS
+    bit = 1 << (actions[op, SLOT] % BITS)
+    configs[side, new, MASKS + word] &= ~bit
+    configs[side, new, MASKS + words + word] &= ~bit
+    return int(new)
+
+
+@kernel
+def child(
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    row: int,
+    op: int,
+    state: int,
+) -> int:
+    """Appends the configuration after an open operation takes effect, and returns its row."""
+    side = progress[SIDE]
+    words = progress[WORDS]
+    new = copy_without(progress, actions, configs, row, op)
+    configs[side, new, VALUE_OF] = state
+    if actions[op, PLAIN]:
+        writes = mask_at(progress, PLAIN_WRITES)
+        observers = mask_at(progress, OBSERVERS)
+        for w in range(words):
+            configs[side, new, MASKS + words + w] &= ~work[writes + w]
+            configs[side, new, MASKS + w] |= work[observers + w]
+    answer(progress, actions, work, configs, transitions, new, state, False)
+    return new
+
+
+@kernel
+def note(progress: Array, log: Array, parent: int, entry: int, state: int) -> None:
+    """Logs a step if there is space: the operation (-1 - operation if hidden), and the value."""
+    logged = progress[LOGGED]
+    if logged < len(log):
+        log[logged, 0] = parent
+        log[logged, 1] = entry
+        log[logged, 2] = state
+        progress[LOGGED] = logged + 1
+
+
+@kernel
+def uncover(
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    log: Array,
+    row: int,
+    completing: int,
+    positions: tuple[int, int],
+) -> None:
+    """Satisfies a completing observer with each write that was hidden while both were open.
+
+    Only writes within the positions count.
+    """
+    if not is_free(progress, actions, configs, row, completing):
+        return
+    side = progress[SIDE]
+    stamps = mask_at(progress, WORK_MASKS)
+    progress[STAMP] += 1
+    for position in range(positions[0], positions[1]):
+        op = open_operation(progress, work, position)
+        if not actions[op, PLAIN] or not fits(
+            actions, completing, actions[op, EFFECT], transitions
+        ):
+            continue
+        hidden = is_free(progress, actions, configs, row, op) and not is_needed(
+            progress, actions, configs, row, op
+        )
+        if not hidden or work[stamps + actions[op, SAME]] == progress[STAMP]:
+            continue
+        work[stamps + actions[op, SAME]] = progress[STAMP]
+        new = copy_without(progress, actions, configs, row, op)
+        answer(progress, actions, work, configs, transitions, new, actions[op, EFFECT], True)
+        configs[side, new, NODE] = progress[LOGGED] if progress[LOGGED] < len(log) else -1
+        if survive(progress, actions, configs, new, completing):
+            note(progress, log, configs[side, row, NODE], -1 - op, configs[side, row, VALUE_OF])
+
+
+@kernel
+def enables(
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    row: int,
+    state: int,
+) -> bool:
+    """Whether this value enables some free operation that inspects the value."""
+    progress[STEPS] -= progress[RESERVE] // 8
+    for position in range(progress[PENDING] + progress[RESERVE]):
+        op = open_operation(progress, work, position)
+        if actions[op, EFFECT] == STAYS or actions[op, PLAIN]:
+            continue
+        if fits(actions, op, state, transitions) and is_free(progress, actions, configs, row, op):
+            return True
+    return False
+
+
+@kernel
+def waits(progress: Array, actions: Array, configs: Array, row: int, op: int) -> bool:
+    """Whether an operation must wait for an earlier one of its process to take effect."""
+    before = actions[op, AFTER]
+    if before < 0 or actions[before, SLOT] < 0:
+        return False
+    return is_needed(progress, actions, configs, row, before)
+
+
+@kernel
+def branch(
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    log: Array,
+    row: int,
+    chosen: Branch,
+) -> None:
+    """Adds one configuration.
+
+    chosen: the operation, the new value, the completing operation, and if it is done.
+    """
+    op, state, completing, done = chosen
+    side = progress[SIDE]
+    progress[STEPS] -= 4 + progress[WORDS]
+    new = child(progress, actions, work, configs, transitions, row, op, state)
+    configs[side, new, NODE] = progress[LOGGED] if progress[LOGGED] < len(log) else -1
+    if done:
+        taken = survive(progress, actions, configs, new, completing)
+    else:
+        taken = add(progress, configs, side, new)
+        if taken:
+            progress[COUNT] += 1
+    if taken:
+        note(progress, log, configs[side, row, NODE], op, state)
+
+
+@kernel
+def extend(
+    progress: Array,
+    actions: Array,
+    work: Array,
+    configs: Array,
+    transitions: Array,
+    log: Array,
+    row: int,
+    completing: int,
+    positions: tuple[int, int],
+) -> int:
+    """Extends one configuration by each possible next operation within the positions.
+
+    Returns MISSING if a transition must be computed first, and FULL if the sets need larger arrays.
+    It is then called again, and skips what it has already done.
+    """
+    stamps = mask_at(progress, WORK_MASKS)
+    observer = actions[completing, EFFECT] == STAYS
+    before = configs[progress[SIDE], row, VALUE_OF]
+    progress[STAMP] += 1
+    for position in range(positions[0], positions[1]):
+        op = open_operation(progress, work, position)
+        if actions[op, EFFECT] == STAYS or work[stamps + actions[op, SAME]] == progress[STAMP]:
+            continue
+        if not is_free(progress, actions, configs, row, op):
+            continue
+        if waits(progress, actions, configs, row, op):
+            continue
+        # After a merge, an operation that is free but not needed may have taken effect, so it
+        # stands for no other.
+        if (
+            position >= progress[PENDING]
+            or actions[op, PLAIN]
+            or is_needed(progress, actions, configs, row, op)
+        ):
+            work[stamps + actions[op, SAME]] = progress[STAMP]
+        nth = 0
+        more = 1
+        while more:
+            entry = step(actions, op, before, nth, transitions)
+            if entry == UNTABLED:
+                progress[STATE] = before
+                progress[ARGUMENT] = actions[op, VALUE]
+                return MISSING
+            if entry < 0:
+                break
+            state = entry >> 1
+            more = entry & 1
+            nth += 1
+            if not has_transitions(progress, actions, work, state, transitions):
+                return MISSING
+            if (
+                progress[COUNT] + 2 >= configs.shape[1] // 2
+                or progress[NEXT] + 2 >= configs.shape[1] // 2
+            ):
+                return FULL
+            done = op == completing or (observer and fits(actions, completing, state, transitions))
+            idle = not done and actions[op, PLAIN]
+            if idle and not enables(progress, actions, work, configs, transitions, row, state):
+                continue
+            branch(
+                progress,
+                actions,
+                work,
+                configs,
+                transitions,
+                log,
+                row,
+                (op, state, completing, done),
+            )
+    return HOLDS

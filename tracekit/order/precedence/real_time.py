@@ -1,0 +1,491 @@
+"""Decides which event came first. Readers report evidence, and checks and pictures ask here.
+
+1. `seq`, or else line order, orders one process's events, even if its clock is set back.
+2. A source whose times only fall is read backwards.
+3. Between processes, a declared recorder or an `index` without repeats wins. Next comes the finest
+   time, and last the order of lines.
+4. Line order holds within a source, never between sources that were pasted together.
+5. If two orders remain possible, one is a guess and the other its alternative. A verdict that
+   depends on the choice is then UNKNOWN, until ``--order`` declares one.
+
+`settle_order` applies these rules to a log, and leaves the result in its columns. After that, the
+best of the `CLOCKS` decides. `tracekit.order.physical_clocks.shared_clock` says how far `time_ns` can be trusted.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from enum import Enum, auto
+from functools import partial
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from tracekit.base.arrays import Int64, inverse_permutation, isin, order_by, unique
+from tracekit.base.statements import Assumed, Statement
+from tracekit.order.precedence.evidence import Codes, Evidence, Trust, find_seams, measure_precision
+from tracekit.order.precedence.reordering import (
+    BY_LINES,
+    BY_TIMES,
+    by_lines,
+    by_times,
+    guess_backwards,
+    guess_forwards,
+    guess_order,
+    has_fact,
+    in_no_order,
+    number_lines,
+    offer_sorted,
+    reverse,
+    settle_guesses,
+    sort_by_time,
+    with_statement,
+    without_index,
+)
+from tracekit.order.program import ProgramOrder
+from tracekit.trace.columns import Column
+from tracekit.trace.join import has_line_order, without_line_order
+from tracekit.trace.provenance.guesses import (
+    READ_WHOLE,
+    SETTLED,
+    VIOLATION,
+    Alternative,
+    Guess,
+    guesses_among,
+    in_every_reading,
+)
+from tracekit.trace.run import DECLARED, UNORDERED
+from tracekit.trace.schema import Kind
+from tracekit.trace.trace import WEIGHT, Trace
+
+PHYSICAL_CLOCKS = ("true_time_ns", "time_ns")
+CLOCKS = ("index", *PHYSICAL_CLOCKS)
+"""The columns that order the events of different processes, best first."""
+
+HOW_TO_READ = "mark the time as {time}, {time_s} or {time_ms}, or give it a `unit` in a mapping"
+LINES_IN_ORDER = "the lines are in real-time order"
+MANY_TIES = 10
+COLLECTION_NS = 10**6
+"""Collecting a line takes up to this long, so a wrapper's time is no more precise."""
+MINUTE_NS = 60 * 10**9
+ZONE_NS = 15 * MINUTE_NS
+"""Time zones differ by multiples of this."""
+
+Gather = Callable[[Trace], Evidence | None]
+"""Finds the best times of a log, if it has any."""
+
+
+# Which column counts
+
+
+def rank_clocks(trace: Trace, among: Sequence[str] = CLOCKS) -> Iterator[tuple[str, Column]]:
+    """Yields the clocks that a trace has, best first."""
+    for name in among:
+        column = trace.get(name)
+        if column is not None and column.texts is None:
+            yield name, column
+
+
+def ordering_clock(trace: Trace, rows: NDArray[Any] | None = None) -> str:
+    """Names the best clock that all the rows have, or without them any row. Empty if none does."""
+    return _best_clock(trace, rows, CLOCKS)
+
+
+def physical_clock(trace: Trace, rows: NDArray[Any] | None = None) -> str:
+    """Like `ordering_clock`, among the clocks that can measure a duration."""
+    return _best_clock(trace, rows, PHYSICAL_CLOCKS)
+
+
+def axis_clock(trace: Trace, rows: NDArray[Any] | None = None) -> str:
+    """Like `ordering_clock`, for an axis, which shows durations if it can."""
+    return physical_clock(trace, rows) or ordering_clock(trace, rows)
+
+
+def _best_clock(trace: Trace, rows: NDArray[Any] | None, among: Sequence[str]) -> str:
+    for name, column in rank_clocks(trace, among):
+        if column.mask is None or (column.mask.any() if rows is None else column.mask[rows].all()):
+            return name
+    return ""
+
+
+def readings_in_order(trace: Trace, clock: Column) -> Int64:
+    """Returns a clock's readings, or -1, rearranged where a better clock orders them otherwise."""
+    rows = np.flatnonzero(clock.filled)
+    best = trace.get(ordering_clock(trace, rows)) or clock
+    readings = np.where(clock.filled, clock.array, -1)
+    if best is not clock and not Evidence(trace, best).has_repeats:
+        readings[rows[order_by(best.array[rows])]] = np.sort(readings[rows])
+    return readings
+
+
+def has_file_order(trace: Trace) -> bool:
+    """Whether the order of the rows may stand in for real time, if the calls have no clock."""
+    run = trace.whole
+    if has_fact(run, UNORDERED):
+        return False
+    source = run.get("source")
+    if source is None or (source.texts is not None and len(source.texts) < 2):
+        return True
+    return len(unique(source.array[_are_calls(run)])) < 2
+
+
+def needs_real_time(trace: Trace) -> bool:
+    """Whether a log has calls or locks, whose verdicts depend on which came first."""
+    return bool(_are_calls(trace).any()) or "lock.grant" in trace.names
+
+
+def _are_calls(trace: Trace) -> NDArray[np.bool_]:
+    return trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)
+
+
+# Which end of a log is its start
+
+
+class Direction(Enum):
+    """How a source is to be read."""
+
+    FORWARD = auto()
+    EITHER = auto()
+    BACKWARD = auto()
+
+
+def choose_direction(falls: int, rises: int) -> Direction:
+    """Decides by how often the time falls and rises from one line to the next.
+
+    A single fall may be a clock that was set back, and a few rises are threads that swapped lines.
+    """
+    if falls > max(1, 10 * rises):
+        return Direction.BACKWARD
+    return Direction.EITHER if falls > 2 * rises else Direction.FORWARD
+
+
+def _direction_of(evidence: Evidence) -> Direction:
+    """Only a fall within a process counts. Any other may be the start of another log."""
+    if evidence.trace.numbered or evidence.first_fall is None or not evidence.is_set_back:
+        return Direction.FORWARD
+    steps = np.diff(evidence.readings)
+    if choose_direction(int((steps < 0).sum()), int((steps > 0).sum())) is Direction.BACKWARD:
+        return Direction.BACKWARD
+
+    falls, rises = evidence.own_steps
+    direction = choose_direction(int(falls.sum()), int(rises.sum()))
+    has_reversed_process = ((falls > 1) & (rises == 0)).any()
+    if direction is Direction.FORWARD and has_reversed_process:
+        return Direction.EITHER
+    return direction
+
+
+def settle_order(trace: Trace, gather: Gather) -> Trace:
+    """Returns a log with its oldest event first, and with the columns that order it. O(n log n)."""
+    index = _recorded_index(trace)
+    if index and _direction_of(index) is Direction.BACKWARD:
+        return with_statement(_follow_times(reverse(trace), gather), _guess_backwards(index))
+    return _follow_times(trace, gather)
+
+
+def _follow_times(trace: Trace, gather: Gather) -> Trace:
+    evidence = gather(trace)
+    direction = _direction_of(evidence) if evidence else Direction.FORWARD
+    if evidence is None or direction is Direction.FORWARD:
+        return _order_processes(trace, evidence)
+
+    index = _recorded_index(trace)
+    is_undisputed = (
+        evidence.are_event_times and evidence.are_ns and (not index or index.has_repeats)
+    )
+    if direction is Direction.BACKWARD and is_undisputed:
+        turned = reverse(trace)
+        return with_statement(_order_processes(turned, gather(turned)), _guess_backwards(evidence))
+    guess = guess_forwards(_cite_fall(evidence), partial(sort_by_time, evidence))
+    return with_statement(trace, guess)
+
+
+def _guess_backwards(evidence: Evidence) -> Guess:
+    trace = evidence.trace
+    is_odd = (np.diff(evidence.times.array) >= 0) & (np.diff(number_lines(trace)) > 0)
+    as_sorted = partial(sort_by_time, evidence, reverses_ties=False)
+    others = [
+        offer_sorted(evidence.cite(row + 1), as_sorted)
+        for row in np.flatnonzero(is_odd)[:1].tolist()
+    ]
+    return guess_backwards(f"{evidence.name} falls", partial(replace, trace), *others)
+
+
+def _recorded_index(trace: Trace) -> Evidence | None:
+    index = None if has_line_order(trace) else trace.get("index")
+    return None if index is None else Evidence(trace, index, "`index`", are_ns=False)
+
+
+def _cite_fall(evidence: Evidence) -> str:
+    row = evidence.pasted_at or evidence.first_fall or 0
+    if evidence.trust is Trust.NOT_UNDERSTOOD:
+        return f"{evidence.name} is not understood, and seems to go back at {evidence.cite(row)}"
+    return f"{evidence.name} goes back at {evidence.cite(row)}"
+
+
+# What orders different processes
+
+
+class Winner(Enum):
+    """What orders a source that has both lines and times."""
+
+    LINES = auto()
+    EITHER = auto()
+    TIMES = auto()
+
+
+def choose_winner(evidence: Evidence) -> Winner:
+    """Lines that agree with their times are the finer order, since they also break ties."""
+    if evidence.first_fall is None:
+        return Winner.LINES
+    is_set_back = evidence.is_set_back and _direction_of(evidence) is not Direction.BACKWARD
+    if is_set_back or not evidence.are_event_times:
+        return Winner.EITHER
+    if not evidence.are_ns and evidence.pasted_at is None:  # It may be a logical time.
+        return Winner.EITHER
+    return Winner.TIMES
+
+
+def _order_processes(trace: Trace, evidence: Evidence | None) -> Trace:
+    if has_fact(trace, DECLARED):
+        return trace
+    index = _recorded_index(trace)
+    if index and index.has_repeats:
+        return _replace_index(index, evidence) if needs_real_time(trace) else trace
+    if evidence is None:
+        return _doubt_shuffled(trace)
+    if index or evidence.trust is Trust.RECORDED:
+        counts_rows = index.only_rises if index else "index" in trace
+        return _doubt_lines(evidence) if counts_rows and evidence.pasted_at else trace
+    if needs_real_time(trace) or ("index" in trace and evidence.pasted_at):
+        return _weigh_lines(evidence)
+    return trace
+
+
+def _doubt_shuffled(trace: Trace) -> Trace:
+    """Rows that are not even in the order of `seq` say nothing about different processes."""
+    if "index" in trace or not trace.numbered or len(unique(trace.process[_are_calls(trace)])) < 2:
+        return trace
+    program = ProgramOrder.of(trace)
+    if program.in_file_order or len(program.repeated(trace)):
+        return trace
+    return in_no_order(trace, "the rows are not in the order of `seq`")
+
+
+def _replace_index(index: Evidence, evidence: Evidence | None) -> Trace:
+    """An index with repeats is no recorder's. It may still rank the events, as coarse times do."""
+    trace = index.trace
+    if evidence and index.refines(evidence) and not _starts_again(index):
+        return trace
+    if evidence and evidence.are_event_times:
+        guess = guess_order(f"{evidence.name} orders the events", BY_TIMES, why="`index` repeats")
+        return with_statement(by_times(evidence), guess)
+
+    if _starts_again(index):
+        where = f"at {trace.place(index.pasted_at)}" if index.pasted_at else "for each process"
+        return _keep_apart(trace, f"`index` starts again {where}", evidence)
+    return trace
+
+
+def _starts_again(index: Evidence) -> bool:
+    """Whether each process, or each of some pasted logs, has counted its own events."""
+    counts = index.times.array
+    if index.pasted_at and counts[index.pasted_at] == index.readings[0]:
+        return True
+    return not np.ptp(counts - index.trace.seq)
+
+
+def _weigh_lines(evidence: Evidence) -> Trace:
+    """Orders a log whose reader has given it no times."""
+    winner = choose_winner(evidence)
+    if winner is Winner.EITHER:
+        return _doubt_lines(evidence)
+    if winner is Winner.TIMES:
+        chosen = f"{evidence.name} orders the events, not the lines"
+        why = f"it goes back at {evidence.trace.place(evidence.first_fall or 0)}"
+        guess = guess_order(chosen, BY_TIMES, why=why)
+        return with_statement(by_times(evidence), guess)
+    if evidence.trust is Trust.NAMED and evidence.are_ns:  # They will place this log among others.
+        sentence = f"{evidence.name} is the time of each event (assumed)"
+        note = Statement(Assumed.READER, sentence, period_ns=evidence.period)
+        timed = with_statement(by_times(evidence), note)
+        # Without times, the rows of a table order its calls but not its locks.
+        return break_ties(timed) if _are_calls(timed).any() or "index" in evidence.trace else timed
+    if evidence.trust is Trust.NOT_UNDERSTOOD:
+        first = evidence.cite(int(evidence.times.filled.argmax()))
+        why = f"it is not understood at {first}; {HOW_TO_READ}"
+        guess = Guess(Assumed.READER, f"{evidence.name} is not used", why, HOW_TO_READ)
+        return with_statement(evidence.trace, guess)
+    return evidence.trace
+
+
+def _doubt_lines(evidence: Evidence) -> Trace:
+    trace = evidence.trace
+    if evidence.trust is Trust.NOT_UNDERSTOOD:
+        reading = "they are not"
+        advice = HOW_TO_READ
+        reread = partial(in_no_order, trace, "the times are not understood")
+    else:
+        reading = "the times order them"
+        advice = BY_TIMES
+        reread = partial(by_times, evidence)
+    other = Alternative(reading, _cite_fall(evidence), advice, reread)
+    return with_statement(trace, guess_order(LINES_IN_ORDER, BY_LINES, other))
+
+
+def break_ties(trace: Trace) -> Trace:
+    """If the lines are in the order of their times, they also order events with equal times.
+
+    That is not so in a file that was merged by sorting. There, equal times always have the
+    processes in one order.
+    """
+    time = trace.get("time_ns")
+    line = trace.get("line")
+    if time is None or "index" in trace:
+        return trace
+    steps = np.diff(time.array[time.filled])
+    if (steps < 0).any() or (line is not None and (np.diff(line.array) < 0).any()):
+        return trace
+
+    rank = inverse_permutation(np.argsort(trace.processes))[trace.process[time.filled]]
+    turns = np.diff(rank)[(steps == 0) & (np.diff(rank) != 0)]
+    if time.filled.all() and not len(turns):
+        return trace
+    ordered = by_lines(trace, "some have equal times")
+    if len(turns) < MANY_TIES or (turns < 0).any():
+        return ordered
+    merged = Alternative(
+        "it was merged by sorting",
+        "equal times always have the processes in the same order",
+        "give the original files",
+        partial(replace, trace),
+        reverses=(VIOLATION,),
+    )
+    guess = Guess(Assumed.READER, "one program wrote the file", "assumed", BY_LINES, [merged])
+    return with_statement(ordered, guess)
+
+
+# What a wrapper adds
+
+
+def order_sources(trace: Trace, source: Codes, all_sources: Codes) -> Trace:
+    """Takes back line order between containers or hosts that were printed one after another.
+
+    source: that of each event. all_sources: that of each line in the file.
+    """
+    if has_fact(trace, DECLARED) or _recorded_index(trace) or len(unique(source)) < 2:
+        return trace
+    if not find_seams(all_sources[isin(all_sources, source)]).any():
+        return trace
+    are_calls_together = len(unique(source[_are_calls(trace)])) == 1
+    if physical_clock(trace) or are_calls_together or not needs_real_time(trace):
+        return without_line_order(trace)
+    place = trace.place(int(np.argmax(source != source[0])))
+    return _keep_apart(trace, f"another log starts at {place}")
+
+
+def _keep_apart(trace: Trace, why: str, times: Evidence | None = None) -> Trace:
+    evidence = f"the only sign of that is that {why}"
+    as_written = partial(by_lines, trace)
+    others = [Alternative("they do", evidence, BY_LINES, as_written, reverses=())]
+    if times and times.trust is Trust.LIKELY:
+        timed = partial(by_times, times)
+        sign = f"{times.name} may show it"
+        others.append(Alternative("it does", sign, BY_TIMES, timed, reverses=()))
+    return in_no_order(trace, why, *others)
+
+
+def is_too_coarse(own: Int64) -> bool:
+    """Whether a wrapper's times could be finer than those of a program."""
+    return measure_precision(own) > COLLECTION_NS
+
+
+def nearest_zones(offsets: Int64) -> Int64:
+    """Rounds the differences between clocks to what their zones and dates can explain."""
+    return (offsets + ZONE_NS // 2) // ZONE_NS * ZONE_NS
+
+
+def use_finer_times(collected: Evidence) -> Trace:
+    """Replaces a program's times with those at which its lines were collected, if these are finer.
+
+    They are moved to the program's day and zone, so that they can be compared with other logs.
+    """
+    trace = collected.trace
+    time = trace.get("time_ns")
+    assert time is not None, "the program has times"
+    own = time.array[time.filled].astype(np.int64)
+    precision = measure_precision(own)
+    if measure_precision(collected.times.array) >= precision:
+        return trace
+    delays = collected.times.array[time.filled] - own
+    shift = nearest_zones(delays[:1])
+    delays -= shift
+    if abs(delays[0]) > MINUTE_NS:  # The program counts from its start, or replays old events.
+        return trace
+
+    slack = precision // 10
+    late_rows = np.flatnonzero(time.filled)[(delays < -slack) | (delays > precision + slack)]
+    others = [
+        Alternative(
+            "the program's own times are right",
+            f"the two differ at {collected.cite(row)}",
+            "print the logs without --timestamps",
+            partial(replace, trace),
+        )
+        for row in late_rows[:1].tolist()
+    ]
+    chosen = "the time of each event is when its line was collected"
+    guess = Guess(Assumed.READER, chosen, "finer than the program's time", BY_TIMES, others)
+    finer = trace if has_fact(trace, DECLARED) else without_line_order(trace)
+    columns = {**finer.columns, "time_ns": Column(collected.times.array - shift)}
+    return with_statement(replace(finer, columns=columns), guess)
+
+
+# Logs that are read in pieces, and what the user declares
+
+
+def doubt_order(trace: Trace, gather: Gather) -> list[Guess]:
+    """Questions some rows of a log that is read in pieces, if `settle_order` would not leave them."""
+    guesses = guesses_among(settle_order(trace, gather).inferred)
+    for guess in guesses:
+        if guess.facts.get(SETTLED) and guess not in trace.inferred:
+            is_doubt = guess.declare == BY_LINES
+            return [_doubt_pieces(guess.alternatives[0].evidence if is_doubt else guess, BY_LINES)]
+    return []
+
+
+def _doubt_pieces(evidence: str, declare: str) -> Guess:
+    other = Alternative("it is not", str(evidence), READ_WHOLE)
+    return guess_order("a log that is read in pieces is in order", declare, other)
+
+
+def declare_order(trace: Trace, order: str) -> Trace:
+    """Orders a log as the user says: by its ``lines`` or by its ``times``."""
+    option = f"--order {order}"
+    return in_every_reading(partial(_declare, option=option), settle_guesses(trace, option))
+
+
+def _declare(trace: Trace, option: str) -> Trace:
+    has_times = physical_clock(trace) or _recorded_index(trace)
+    if option == BY_TIMES and not has_times and needs_real_time(trace):
+        reread = partial(in_no_order, trace, "no time was read")
+        other = Alternative("they are not", f"{option} finds no time", HOW_TO_READ, reread)
+        return with_statement(trace, guess_order(LINES_IN_ORDER, BY_LINES, other))
+    if WEIGHT in trace:  # A sample's columns must stay those of its chunks.
+        doubt = _doubt_pieces(f"{option} needs the whole log", READ_WHOLE)
+        return trace if _is_in_effect(trace, option) else with_statement(trace, doubt)
+    if option == BY_LINES:
+        return by_lines(trace, "declared", is_declared=True)
+    return trace if _is_in_effect(trace, option) else without_index(trace)
+
+
+def _is_in_effect(trace: Trace, option: str) -> bool:
+    index = trace.get("index")
+    if option == BY_TIMES:
+        clock = trace.get(physical_clock(trace))
+        if index is None or clock is None:
+            return True
+        return Evidence(trace, index).refines(Evidence(trace, clock))  # It only breaks ties.
+    return not physical_clock(trace) if index is None else Evidence(trace, index).only_rises
