@@ -332,7 +332,13 @@ def _partition(name: str, meaning: str, lasting: tuple[float, float]) -> Fault:
         return True
 
     return Fault(
-        meaning, ("groups",), draw, begin, lambda nemesis, step: nemesis.heal(), (300, 900), lasting
+        meaning=meaning,
+        needs=("groups",),
+        draw=draw,
+        begin=begin,
+        end=lambda nemesis, step: nemesis.heal(),
+        pause=(300, 900),
+        lasting=lasting,
     )
 
 
@@ -440,13 +446,13 @@ FAULTS: Mapping[str, Fault] = {
         (200, 600),
     ),
     "crash": Fault(
-        "nodes crash, a minority at a time, and restart with their persisted state",
-        ("process",),
-        lambda n: [Step(n.victim())],
-        _crash,
-        lambda n, s: n.restart(s.process),
-        (200, 800),
-        (50, 600),
+        meaning="nodes crash, a minority at a time, and restart with their persisted state",
+        needs=("process",),
+        draw=lambda n: [Step(n.victim())],
+        begin=_crash,
+        end=lambda n, s: n.restart(s.process),
+        pause=(200, 800),
+        lasting=(50, 600),
     ),
     "clock-drift": Fault(
         "clocks run up to 10% fast or slow, and are offset by up to 200 ms",
@@ -465,13 +471,13 @@ FAULTS: Mapping[str, Fault] = {
         delays=True,
     ),
     "flapping-partition": Fault(
-        "a partition forms and heals many times per second",
-        ("groups",),
-        _partition("flapping-partition", "", (0, 0)).draw,
-        _flap,
-        lambda n, s: n.heal(),
-        (300, 900),
-        (300, 900),
+        meaning="a partition forms and heals many times per second",
+        needs=("groups",),
+        draw=_partition("flapping-partition", "", (0, 0)).draw,
+        begin=_flap,
+        end=lambda n, s: n.heal(),
+        pause=(300, 900),
+        lasting=(300, 900),
     ),
     "send-omission": _omission_fault(
         "send-omission", "a node temporarily drops 40% of its outgoing messages"
@@ -496,13 +502,13 @@ FAULTS: Mapping[str, Fault] = {
         simulated=True,
     ),
     "disk-loss": Fault(
-        "nodes crash, a minority at a time, and restart without their persisted state",
-        ("process",),
-        lambda n: [Step(n.victim())],
-        lambda n, s: _crash(n, s, keep=False),
-        lambda n, s: n.restart(s.process),
-        (300, 900),
-        (50, 600),
+        meaning="nodes crash, a minority at a time, and restart without their persisted state",
+        needs=("process",),
+        draw=lambda n: [Step(n.victim())],
+        begin=lambda n, s: _crash(n, s, keep=False),
+        end=lambda n, s: n.restart(s.process),
+        pause=(300, 900),
+        lasting=(50, 600),
     ),
     "mid-step-crash": Fault(
         "nodes crash between two writes or sends, and restart; only on request",

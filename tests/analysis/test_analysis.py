@@ -97,7 +97,20 @@ class TestVerdictOfARun:
             CheckResult(**{**made[kind].__dict__, "required": needed, "check": f"c.{i}"})
             for i, (needed, kind) in enumerate(checks)
         )
-        result = Result(TraceSummary("", "", 0, (), 0, {}, (), ""), results, ())
+        result = Result(
+            TraceSummary(
+                path="",
+                digest="",
+                events=0,
+                processes=(),
+                set_aside=0,
+                set_aside_counts={},
+                set_aside_first=(),
+                title="",
+            ),
+            results,
+            (),
+        )
         assert (result.verdict, result.exit_code) == (verdict, code)
 
 

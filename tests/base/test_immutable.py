@@ -2,7 +2,7 @@
 both.
 """
 
-from dataclasses import FrozenInstanceError, asdict, dataclass, field, replace
+from dataclasses import KW_ONLY, FrozenInstanceError, asdict, dataclass, field, replace
 from functools import cached_property
 from typing import Any
 
@@ -74,3 +74,16 @@ def test_equality_and_hashing_follow_the_compared_fields(decorator: Any, distinc
     assert len({vote(1, 2, ()), vote(1, 2, ["noted"]), vote(1, 3, ())}) == distinct and vote(
         1
     ) != votes(decorator)(1)
+
+
+@pytest.mark.parametrize("decorator", [immutable, immutable_value, dataclass(frozen=True)])
+def test_keyword_only_fields_are_refused_by_position(decorator):
+    @decorator
+    class Vote:
+        at: int
+        _: KW_ONLY
+        term: int
+
+    assert asdict(Vote(4, term=2)) == {"at": 4, "term": 2}
+    with pytest.raises(TypeError, match="positional argument"):
+        Vote(4, 2)

@@ -78,8 +78,8 @@ def test_a_long_kernel_needs_a_larger_job_but_is_loaded_for_a_smaller_one():
 def test_once_llvm_has_started_a_kernel_need_only_repay_its_own_compilation():
     out = np.empty(4, np.int64)
     assert runs_compiled(MUCH)
-    engine._interpreted_ms[order.dense] = engine.repaying_work(events.dense) / engine.WORK_PER_MS
-    assert engine._interpreted_ms[order.dense] < engine.COMPILE_AFTER_MS
+    engine._interpreted_ms[events.dense] = engine.repaying_work(events.dense) / engine.WORK_PER_MS
+    assert engine._interpreted_ms[events.dense] < engine.COMPILE_AFTER_MS
     engine.kernels("order.events", LITTLE).dense(VALUES, ALL, 1, out)
     assert len(engine._loaded) == 2
 

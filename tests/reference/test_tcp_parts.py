@@ -540,7 +540,15 @@ def test_a_node_exits_when_its_standard_input_closes(tmp_path: Path) -> None:
         server = await asyncio.start_server(serve, LOOPBACK, 0)
         port = server.sockets[0].getsockname()[1]
         job = node.Job(
-            Simulation(1), "eventual-kv", 0, 1, str(tmp_path), port, "secret", 0, os.getpid()
+            simulation=Simulation(1),
+            protocol="eventual-kv",
+            index=0,
+            incarnation=1,
+            folder=str(tmp_path),
+            port=port,
+            secret="secret",
+            epoch_ns=0,
+            parent=os.getpid(),
         )
         process = subprocess.Popen(
             COMMAND, stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0
@@ -561,6 +569,16 @@ def test_a_node_exits_when_its_standard_input_closes(tmp_path: Path) -> None:
 
 def test_a_jobs_line_keeps_what_it_says() -> None:
     simulation = Simulation(3, 5, faults=None, mutant="m", settings={"a": "b"}, transport="tcp")
-    job = node.Job(simulation, "raft", 1, 2, "/x", 80, "s", 5, 6)
+    job = node.Job(
+        simulation=simulation,
+        protocol="raft",
+        index=1,
+        incarnation=2,
+        folder="/x",
+        port=80,
+        secret="s",
+        epoch_ns=5,
+        parent=6,
+    )
     assert node.Job.from_json(job.to_json()) == job
     assert node.design_of("eventual-kv") is EVENTUAL

@@ -18,11 +18,11 @@ import pytest
 
 import tracekit
 from tracekit.analysis.follow import checkpoint_1
-from tracekit.analysis.follow.checker import Progress
+from tracekit.analysis.follow.checker import CheckerState
 from tracekit.analysis.follow.checkpoint_encoding import ADDED_FIELDS, decode, encode, stored_fields
 from tracekit.analysis.follow.checkpoint_log import StoredLog
 from tracekit.analysis.follow.checkpoint_names import CLASSES, UNLISTED, name_of_splitter
-from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.logs import FollowedLog
 from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.parts.splitters import all_splitters
 from tracekit.analysis.parts.traffic import SentIds
@@ -44,7 +44,7 @@ def reachable(annotation, seen):
     """Adds the classes that a value with this annotation may contain, going by the annotations of
     their fields.
     """
-    if annotation is Log:
+    if annotation is FollowedLog:
         annotation = StoredLog
     if typing.get_origin(annotation) is not Callable:
         for argument in typing.get_args(annotation):
@@ -91,7 +91,9 @@ def test_settings_keep_their_names_and_defaults():
 
 
 def test_every_class_that_the_progress_can_contain_is_in_the_table():
-    classes = reachable(Progress, {Alternative, *Code.__subclasses__()})  # Statements hold these.
+    classes = reachable(
+        CheckerState, {Alternative, *Code.__subclasses__()}
+    )  # Statements hold these.
     assert len(classes) > 20
     assert classes - {Trace} - set(CLASSES.values()) == set()
 

@@ -34,7 +34,16 @@ from tracekit.trace.schema import Kind
 
 
 def result_of(*checks: CheckResult) -> Result:
-    trace = TraceSummary("x", "", 0, (), 0, {}, (), "")
+    trace = TraceSummary(
+        path="x",
+        digest="",
+        events=0,
+        processes=(),
+        set_aside=0,
+        set_aside_counts={},
+        set_aside_first=(),
+        title="",
+    )
     return Result(trace, checks, ())
 
 

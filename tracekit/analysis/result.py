@@ -7,7 +7,7 @@ The JSON form is a contract, ``tracekit.result/1``; its schema ships as
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from dataclasses import asdict, field, replace
+from dataclasses import KW_ONLY, asdict, field, replace
 from typing import TYPE_CHECKING, Any
 
 from tracekit.analysis.stall import Outage, Stall
@@ -37,6 +37,7 @@ EXIT_CODES: Mapping[Verdict, int] = {
 class TraceSummary:
     """A summary of the trace that a result is about."""
 
+    _: KW_ONLY
     path: str
     digest: str
     events: int

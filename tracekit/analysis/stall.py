@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
+from dataclasses import KW_ONLY, asdict
 from enum import StrEnum
 from typing import Any
 
@@ -94,6 +94,7 @@ class Stall:
     advice: what would settle a suspicion.
     """
 
+    _: KW_ONLY
     state: State
     kind: str
     summary: str

@@ -2,8 +2,8 @@
 
 The standard library writes and compiles four to six methods for each class. A small analysis needs
 a hundred classes, so that would add noticeably to its time. These classes share their methods
-instead; `dataclasses.field`, `fields` and `replace` work as ever. Classes that users construct are
-a `public_value`.
+instead; `dataclasses.field`, `fields`, `replace` and `KW_ONLY` work as ever. Classes that users
+construct are a `public_value`.
 """
 
 from __future__ import annotations
@@ -30,13 +30,17 @@ def immutable(cls: type[T]) -> type[T]:
         name: f.default_factory for name, f in names.items() if f.default_factory is not MISSING
     }
     all_names = frozenset(names)
+    in_order = [name for name, f in names.items() if not f.kw_only]
 
     def init(self: Any, /, *positional: Any, **named: Any) -> None:
         values = self.__dict__
-        if not named and len(positional) == len(names):  # The usual call needs no checks.
-            values.update(zip(names, positional, strict=False))
+        # The usual call needs no checks.
+        if not named and len(positional) == len(in_order) == len(names):
+            values.update(zip(in_order, positional, strict=False))
             return
-        given = dict(zip(names, positional, strict=False), **named) if positional else named
+        if len(positional) > len(in_order):
+            raise TypeError(f"{cls.__name__} takes at most {len(in_order)} positional arguments")
+        given = dict(zip(in_order, positional, strict=False), **named) if positional else named
         values |= defaults
         values |= given
         for name in factories:

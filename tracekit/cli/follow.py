@@ -14,12 +14,12 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from tracekit.analysis.analyst import HORIZON, Resources
-from tracekit.analysis.follow.checker import Checker, Progress
+from tracekit.analysis.follow.checker import Checker, CheckerState
 from tracekit.analysis.follow.checkpoint import CheckpointFile
 from tracekit.analysis.follow.checkpoint_task import Task, default_path, describe_task
 from tracekit.analysis.follow.follower import Follower, Status
 from tracekit.analysis.follow.inputs import Input
-from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.logs import FollowedLog
 from tracekit.analysis.follow.sources import Feed, Tail
 from tracekit.analysis.follow.stalls import Change
 from tracekit.analysis.follow.state import Event
@@ -342,14 +342,14 @@ def _open_state(
 
 def _resume(
     file: CheckpointFile | None, is_named: bool, names: Sequence[str], terminal: Terminal
-) -> tuple[Progress, tuple[str, ...]]:
+) -> tuple[CheckerState, tuple[str, ...]]:
     """Returns the saved progress or a new one, and a note about that."""
     saved, note = _load(file, is_named) if file else (None, "")
     if note:
         terminal.note(note)
     notes = (note,) if note else ()
     if saved is None:
-        return Progress(list(map(Log, names))), notes
+        return CheckerState(list(map(FollowedLog, names))), notes
 
     for log, name in zip(saved.logs, names, strict=True):
         log.name = name
@@ -357,7 +357,7 @@ def _resume(
     return saved, notes
 
 
-def _load(file: CheckpointFile, is_named: bool) -> tuple[Progress | None, str]:
+def _load(file: CheckpointFile, is_named: bool) -> tuple[CheckerState | None, str]:
     """Returns the progress if it can be resumed, and what to tell the user.
 
     A checkpoint that nobody named is never an error.
@@ -380,7 +380,7 @@ def _load(file: CheckpointFile, is_named: bool) -> tuple[Progress | None, str]:
     return saved, f"resuming after {events} and {violations}, from {file.path}"
 
 
-def _replaced_logs(logs: Sequence[Log]) -> list[str]:
+def _replaced_logs(logs: Sequence[FollowedLog]) -> list[str]:
     """The logs whose lines are gone, if this looks like a new run.
 
     If some log goes on, the others have lost lines.
@@ -390,7 +390,7 @@ def _replaced_logs(logs: Sequence[Log]) -> list[str]:
     return [] if goes_on else gone
 
 
-def _can_resume(log: Log) -> bool:
+def _can_resume(log: FollowedLog) -> bool:
     tail = Tail(Path(log.name), log.position and log.position["source"])
     try:
         return tail.find_position()
@@ -402,7 +402,7 @@ def _path_of(name: str) -> Path:
     return Path("stdin" if name == "-" else name)
 
 
-def _open_log(log: Log, choices: Sequence[Choice], max_text: float) -> Input:
+def _open_log(log: FollowedLog, choices: Sequence[Choice], max_text: float) -> Input:
     path = _path_of(log.name)
     if log.name == "-":
         return Input(path, Feed.of_pipe(None), choices, None, max_text)

@@ -135,8 +135,8 @@ def stages_and_tasks() -> Iterator[Callable[[str, int, int], None]]:
 
 
 @contextmanager
-def _displaying(delay_s: float) -> Iterator[_Bar | _Lines]:
-    display = _Bar(delay_s) if sys.stderr.isatty() else _Lines()
+def _displaying(delay_s: float) -> Iterator[_Bar | _ProgressPrinter]:
+    display = _Bar(delay_s) if sys.stderr.isatty() else _ProgressPrinter()
     try:
         yield display
     finally:
@@ -237,7 +237,7 @@ class _Bar:
             self.bar = None
 
 
-class _Lines:
+class _ProgressPrinter:
     """Estimates the time left from the current stage alone.
 
     Other stages say nothing about its speed.

@@ -1,7 +1,7 @@
 """From files to runs, in five stages.
 
     find        which files the arguments mean              hands on `Files`
-    open        their clean text, without wrappers          hands on UTF-8, or `Lines`
+    open        their clean text, without wrappers          hands on UTF-8, or `UnwrappedLines`
     recognize   what reads each of them                     hands on a `Choice`
     read        formats, mappings, descriptions, drafts     hands on a `Trace` with its accounts
     assemble    which logs are one run, on one time axis    hands on runs

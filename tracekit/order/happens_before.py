@@ -16,7 +16,7 @@ receive is then any event that learned of other processes' events, and it may ha
 
 from __future__ import annotations
 
-from dataclasses import field, replace
+from dataclasses import KW_ONLY, field, replace
 from functools import cached_property
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
@@ -89,6 +89,7 @@ class HappensBefore:
     undeduced: the order without deduced links, if it has any.
     """
 
+    _: KW_ONLY
     trace: Trace
     program: ProgramOrder
     messages: Messages
@@ -113,13 +114,13 @@ class HappensBefore:
         if trace.components and trace.lists("vclock") is not None and not messages.identified:
             recovered = recover(trace, program)
             return cls(
-                trace,
-                program,
-                messages,
-                recovered.joins,
-                recovered.starts,
-                recovered.last_join,
-                recovered,
+                trace=trace,
+                program=program,
+                messages=messages,
+                receives=recovered.joins,
+                starts=recovered.starts,
+                last_receive=recovered.last_join,
+                recovered=recovered,
             )
         recorded = cls.of_messages(trace, program, messages)
         deduced = deduce(messages, program)
@@ -133,7 +134,14 @@ class HappensBefore:
     def of_messages(cls, trace: Trace, program: ProgramOrder, messages: Messages) -> HappensBefore:
         """Builds the order that the matched messages give, whatever vector clocks say. O(n)."""
         starts, receives, last_receive = program.last_of(trace.process, messages.send_of >= 0)
-        return cls(trace, program, messages, receives, starts, last_receive)
+        return cls(
+            trace=trace,
+            program=program,
+            messages=messages,
+            receives=receives,
+            starts=starts,
+            last_receive=last_receive,
+        )
 
     @property
     def recorded(self) -> HappensBefore:

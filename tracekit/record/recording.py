@@ -108,7 +108,15 @@ def _run_trial(
             clients = sessions(plan.system, targets, history, plan.load.clients)
         if cluster:
             host_of(cluster).clients += processes.values()
-        Trial(plan.load, history, say, clients, readers, cluster, processes).run()
+        Trial(
+            load=plan.load,
+            history=history,
+            say=say,
+            clients=clients,
+            readers=readers,
+            cluster=cluster,
+            client_processes=processes,
+        ).run()
 
 
 def _assign(targets: Sequence[Target], number: int, letter: str) -> dict[str, Target]:

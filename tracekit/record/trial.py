@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import closing, suppress
-from dataclasses import dataclass, field
+from dataclasses import KW_ONLY, dataclass, field
 from functools import partial
 
 from tracekit.base.processes import Child
@@ -60,6 +60,7 @@ class Trial:
     client_processes: the process of each client, if clients are to be paused.
     """
 
+    _: KW_ONLY
     load: Load
     history: History
     say: Callable[[str], None]

@@ -75,7 +75,7 @@ class Call:
 
 
 @dataclass
-class _Progress:
+class _ValueCounter:
     """Counts the values that all clients have taken, so they move on to fresh keys together."""
 
     numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
@@ -89,7 +89,7 @@ class Supply:
         self.random = random.Random(seed)
         self.keys = keys
         self._values = itertools.count(1)
-        self._progress = _Progress()
+        self._progress = _ValueCounter()
 
     def split(self, clients: int) -> list[Supply]:
         """Returns a supply for each client.

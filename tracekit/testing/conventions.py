@@ -169,7 +169,16 @@ def _operation(call: Call, model: str | None) -> Operation:
     ):
         raise call.error_of(f"{call.unrecordable['answer']} as its result", BY_HAND)
     value = values[0] if len(values) == 1 else values or None
-    return Operation(call.client, f, key, value, call.invoked, call.completed, outcome, answer)
+    return Operation(
+        client=call.client,
+        f=f,
+        key=key,
+        value=value,
+        start=call.invoked,
+        end=call.completed,
+        outcome=outcome,
+        answer=answer,
+    )
 
 
 def _key_and_values(call: Call, f: str, model: str | None) -> tuple[Any, list[Any]]:

@@ -358,7 +358,13 @@ def account_of_rows(trace: Trace, total: int, used: int, reader: str) -> Account
         for reason, number in counts.items()
     )
     return Account(
-        source, reader, "row", total, used, 0, tuple(sorted(shapes, key=lambda shape: shape.count))
+        source=source,
+        reader=reader,
+        unit="row",
+        total=total,
+        used=used,
+        ignored=0,
+        shapes=tuple(sorted(shapes, key=lambda shape: shape.count)),
     )
 
 

@@ -206,15 +206,15 @@ class ProcessCluster:
         """Returns a function that builds the job for each incarnation of a node."""
         index = self.plan.nodes.index(name)
         return lambda incarnation: Job(
-            self.simulation,
-            self.plan.design.name,
-            index,
-            incarnation,
-            str(self.folder),
-            self._port,
-            self._secret,
-            self._epoch_ns,
-            os.getpid(),
+            simulation=self.simulation,
+            protocol=self.plan.design.name,
+            index=index,
+            incarnation=incarnation,
+            folder=str(self.folder),
+            port=self._port,
+            secret=self._secret,
+            epoch_ns=self._epoch_ns,
+            parent=os.getpid(),
         )
 
     async def _after_quiet_period(self, for_ns: int, action: Callable[[], None]) -> None:

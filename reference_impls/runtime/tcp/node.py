@@ -19,7 +19,7 @@ import sys
 import time
 import traceback
 from collections.abc import Callable
-from dataclasses import asdict, dataclass
+from dataclasses import KW_ONLY, asdict, dataclass
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -50,6 +50,7 @@ class Job:
     parent: the id of the process that started it.
     """
 
+    _: KW_ONLY
     simulation: Simulation
     protocol: str
     index: int

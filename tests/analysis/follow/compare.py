@@ -19,7 +19,7 @@ import numpy as np
 import tracekit
 from tracekit.analysis.follow import checker, follower
 from tracekit.analysis.follow.inputs import Input
-from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.logs import FollowedLog
 from tracekit.analysis.follow.sources import Chunk
 from tracekit.analysis.parts.rows import without_columns
 from tracekit.exports.jsonl import write
@@ -80,7 +80,7 @@ def follow(scripts, horizon=5000, room=1 << 32, **settings):
     """
     screen = Screen()
     judge = checker.Checker(
-        checker.Progress(list(map(Log, scripts))), Config(given=settings), room, horizon
+        checker.CheckerState(list(map(FollowedLog, scripts))), Config(given=settings), room, horizon
     )
     formats = choices_by_file({name: Path(name) for name in scripts}, judge.config, join=True)
     inputs = [Input(Path(name), script, formats[name]) for name, script in scripts.items()]

@@ -8,7 +8,7 @@ from unittest.mock import patch
 from tests.analysis.follow.compare import Screen
 from tracekit.analysis.follow import checker, follower
 from tracekit.analysis.follow.inputs import Input
-from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.logs import FollowedLog
 from tracekit.analysis.follow.sources import Tail
 from tracekit.inputs.config import Config
 
@@ -61,7 +61,9 @@ def follow_files(names, *steps, horizon=5000, **settings):
     """
     screen = Screen()
     config = Config(given=settings)
-    judge = checker.Checker(checker.Progress(list(map(Log, names))), config, 1 << 32, horizon)
+    judge = checker.Checker(
+        checker.CheckerState(list(map(FollowedLog, names))), config, 1 << 32, horizon
+    )
     inputs = [Input(Path(name), Tail(Path(name)), config.settings(name).from_) for name in names]
     loop = follower.Follower(inputs, judge, screen, None)
     waiting = iter(steps)

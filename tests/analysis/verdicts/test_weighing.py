@@ -134,7 +134,12 @@ def test_a_result_with_guesses_can_be_pickled_and_fits_the_schema():
 )
 def test_a_line_that_was_not_understood_blocks_the_checks_that_could_read_it(fields, verdict):
     account = Account(
-        "api.log", "drafted", "line", 3, 2, shapes=(Shape("LEAD S0 in T2", "api.log:3", 1, fields),)
+        source="api.log",
+        reader="drafted",
+        unit="line",
+        total=3,
+        used=2,
+        shapes=(Shape("LEAD S0 in T2", "api.log:3", 1, fields),),
     )
     result = tracekit.analyze(replace(leaders(1, 2), accounts=(account,)), check=SAFETY)
     assert result.verdict == verdict

@@ -178,7 +178,15 @@ def test_a_trace_cannot_point_at_other_files() -> None:
     ("number", "text"), [(5_001, "x"), (400, "語&" * 8_000)], ids=["many", "long"]
 )
 def test_output_stays_within_the_limits_of_each_host(number: int, text: str) -> None:
-    case = Case("run", SAFETY, Status.VIOLATED, Place("a"), "", text + "END", ((Place("a"), text),))
+    case = Case(
+        run="run",
+        check=SAFETY,
+        status=Status.VIOLATED,
+        place=Place("a"),
+        summary="",
+        text=text + "END",
+        steps=((Place("a"), text),),
+    )
     outcome = Outcome([], {})
     outcome.cases.extend(replace(case, run=str(k)) for k in range(number))
     *errors, rest = github.render(outcome).splitlines()

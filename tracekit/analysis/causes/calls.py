@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+from dataclasses import KW_ONLY
 from typing import Any
 
 import numpy as np
@@ -36,6 +37,7 @@ class Call:
     is_alone: for a write, whether no other write to its key overlaps it.
     """
 
+    _: KW_ONLY
     f: str
     key: str | None
     value: Any
@@ -187,15 +189,15 @@ class _History:
         start = time_at(self.trace, first)
         end = time_at(self.trace, last)
         return Call(
-            str(f),
-            None if key is None else str(key),
-            value,
-            first,
-            last,
-            start,
-            end,
-            is_unique,
-            is_alone,
+            f=str(f),
+            key=None if key is None else str(key),
+            value=value,
+            invoke=first,
+            completion=last,
+            start=start,
+            end=end,
+            is_unique=is_unique,
+            is_alone=is_alone,
         )
 
 

@@ -233,13 +233,13 @@ class Events:
         position = int(self.execution.program_order.index[row])
         (event,) = self.execution.witness([row])
         return Sighting(
-            trace.processes[trace.process[row]],
-            stage,
-            event,
-            "",
-            position,
-            time_at(trace, row),
-            message,
-            peer,
-            row,
+            server=trace.processes[trace.process[row]],
+            stage=stage,
+            event=event,
+            log="",
+            position=position,
+            time=time_at(trace, row),
+            message=message,
+            peer=peer,
+            row=row,
         )

@@ -59,7 +59,7 @@ MAX_APART_NS = 4 * QUARTER_HOUR
 """A line that seems further than this from its call has a clock or a zone of its own."""
 
 
-class Lines:
+class LineEvidence:
     """The `Evidence` in a run's files about the calls of some misses.
 
     It reads each file at most twice.
@@ -256,7 +256,14 @@ class Lines:
             )
             lane = name_lane(server, self.trace)
             event = WitnessEvent(f"{lane}:{number}", message, f"{name}:{number}", as_quoted(line))
-            one = Sighting(server, stage, event, name, number, time if is_timed else None)
+            one = Sighting(
+                server=server,
+                stage=stage,
+                event=event,
+                log=name,
+                position=number,
+                time=time if is_timed else None,
+            )
             peer = PEER.search(message)
             sent = MESSAGE.search(message)
             yield replace(

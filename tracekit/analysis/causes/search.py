@@ -71,7 +71,7 @@ def _evidence(misses: Sequence[Miss], execution: Execution, files: LogFiles) -> 
 
         return [Events(execution), Spans(execution)]
     if files.with_other_lines():
-        from tracekit.analysis.causes.lines import Lines
+        from tracekit.analysis.causes.lines import LineEvidence
 
-        return [Events(execution), Lines(execution, files, misses)]
+        return [Events(execution), LineEvidence(execution, files, misses)]
     return [Events(execution)]

@@ -17,7 +17,7 @@ import pyarrow.compute as pc
 
 from tracekit.analysis.causes.calls import clock_of, time_at
 from tracekit.analysis.causes.disturbances import Disturbances
-from tracekit.analysis.causes.lines import MAX_APART_NS, MAX_LINE, Lines, find_offset
+from tracekit.analysis.causes.lines import MAX_APART_NS, MAX_LINE, LineEvidence, find_offset
 from tracekit.analysis.causes.wordings import NETWORK, Effect, read_effect, read_topic
 from tracekit.analysis.causes.written import Written
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
@@ -73,7 +73,7 @@ class ServerLogs:
         self.written = written
         self.center_ns = center_ns
         self.files = LogFiles(self.trace)
-        self.lines = Lines(execution, self.files, ())
+        self.lines = LineEvidence(execution, self.files, ())
         self.servers = servers_of(self.trace)
         self.clients = {self.trace.processes[code] for code in unique(execution.operations.process)}
         self.recorded = np.array(

@@ -6,6 +6,7 @@ Events, lines of logs and spans all give them.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import KW_ONLY
 from typing import Any, Protocol
 
 from tracekit.analysis.causes.calls import Call
@@ -27,6 +28,7 @@ class Sighting:
     row: its row, if it is an event of the trace.
     """
 
+    _: KW_ONLY
     server: str
     stage: Stage
     event: WitnessEvent

@@ -110,4 +110,11 @@ class Spans:
         event = WitnessEvent(
             f"{span['server']}:{span['rank']}", str(span["name"]), None, f"span {span['name']}"
         )
-        return Sighting(str(span["server"]), stage, event, "spans", span["rank"], span["start"])
+        return Sighting(
+            server=str(span["server"]),
+            stage=stage,
+            event=event,
+            log="spans",
+            position=span["rank"],
+            time=span["start"],
+        )

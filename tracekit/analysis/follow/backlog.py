@@ -9,7 +9,7 @@ from pathlib import Path
 
 import numpy as np
 
-from tracekit.analysis.follow.logs import Log, sample_of_run
+from tracekit.analysis.follow.logs import FollowedLog, sample_of_run
 from tracekit.analysis.follow.state import Mode, Waiting
 from tracekit.analysis.parts.clocks import arrives_early
 from tracekit.analysis.parts.large_run import (
@@ -93,7 +93,12 @@ class Backlog:
     """
 
     def __init__(
-        self, logs: Sequence[Log], past: Past, config: Config, options: Options, horizon: int
+        self,
+        logs: Sequence[FollowedLog],
+        past: Past,
+        config: Config,
+        options: Options,
+        horizon: int,
     ) -> None:
         self.logs = logs
         self.past = past
@@ -154,7 +159,7 @@ class Backlog:
         """Whether later readings may still replace some rows, so that no window can have them."""
         return any(Mode.REREAD in log.state for log in self.logs)
 
-    def _named(self, log: Log) -> Trace:
+    def _named(self, log: FollowedLog) -> Trace:
         """Returns a log's rows, with its folder if another log has the same file name."""
         names = [Path(other.sample.path or "").name for other in self._read]
         is_ambiguous = names.count(Path(log.sample.path or "").name) > 1
@@ -219,7 +224,7 @@ class Backlog:
             watermarks[log.name] = self._watermark(log, rows, moment)
         return watermarks | {log.name: LATEST for log in self.logs if log.state.has_ended}
 
-    def _watermark(self, log: Log, rows: Trace, moment: Int64) -> int:
+    def _watermark(self, log: FollowedLog, rows: Trace, moment: Int64) -> int:
         if log.is_of_server:  # Its next line may change how earlier ones are read.
             return EARLIEST
         if self.clock is None:
@@ -370,7 +375,7 @@ def _numbering_after(past: Past, stats: ChunkStats) -> Numbering:
     return Numbering([past.stats, stats] if past.stats else [stats])
 
 
-def may_have_calls(log: Log) -> bool:
+def may_have_calls(log: FollowedLog) -> bool:
     """Whether a log is a client's, or is too short to tell."""
     if log.has_calls:
         return True
@@ -393,7 +398,7 @@ def _doubt_earlier_links(sample: Trace, earlier: Trace, meanings: Meanings) -> T
     return replace(sample, inferred=(*sample.inferred, doubt(evidence, "that matters")))
 
 
-def _refuse_moved_times(joined: Trace, logs: Sequence[Log]) -> None:
+def _refuse_moved_times(joined: Trace, logs: Sequence[FollowedLog]) -> None:
     if has_moved_times(joined, [log.sample for log in logs]):
         raise TracekitError(
             "TK346",

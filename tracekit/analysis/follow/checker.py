@@ -31,7 +31,7 @@ from tracekit.analysis.follow.groups import (
 from tracekit.analysis.follow.inputs import Arrival
 from tracekit.analysis.follow.keyed_windows import WindowsByKey
 from tracekit.analysis.follow.logs import (
-    Log,
+    FollowedLog,
     freeze,
     while_growing,
     whole_run,
@@ -84,7 +84,7 @@ REST = 4
 
 
 @dataclass
-class Progress:
+class CheckerState:
     """All that must be saved in order to resume.
 
     Attributes
@@ -95,7 +95,7 @@ class Progress:
     printed: by the id of each violation that has been printed, its check.
     """
 
-    logs: list[Log]
+    logs: list[FollowedLog]
     past: Past = field(default_factory=Past)
     groups: list[Group] = field(default_factory=list)
     certain: dict[str, CheckResult] = field(default_factory=dict)
@@ -117,7 +117,7 @@ class Checker:
     ahead, holding_back: see `Backlog`.
     """
 
-    def __init__(self, progress: Progress, config: Config, room: int, horizon: int) -> None:
+    def __init__(self, progress: CheckerState, config: Config, room: int, horizon: int) -> None:
         self.progress = progress
         self.config = config
         self.room = room
@@ -139,7 +139,7 @@ class Checker:
     def _are_collected_due(self) -> bool:
         return CollectedChecks.STALE in self.state and time.monotonic() >= self._collected_due
 
-    def receive(self, log: Log, arrival: Arrival) -> None:
+    def receive(self, log: FollowedLog, arrival: Arrival) -> None:
         """Takes what has been read of a log."""
         if arrival.rows is not None:
             self._excuse_by_late_rows(arrival.rows)
@@ -269,7 +269,13 @@ class Checker:
         self.required = frozenset(required)
         deciding = self.required | (names & {LINEARIZABLE})
         options = replace(settings.options, listed=LISTED)
-        return Job(outline, options, deciding, request.asked, settings.all)
+        return Job(
+            outline=outline,
+            options=options,
+            required=deciding,
+            asked=request.asked,
+            everything=settings.all,
+        )
 
     def _size_groups(self, backlog: Backlog, sample: Trace) -> None:
         """Shares the memory among the groups that are still running."""
@@ -487,7 +493,7 @@ def _described(rows: Trace, job: Job) -> Trace:
     )
 
 
-def with_open_ends(job: Job, logs: Collection[Log]) -> Job:
+def with_open_ends(job: Job, logs: Collection[FollowedLog]) -> Job:
     """The job in which the rest of some logs is missing.
 
     Only violations that it could not explain are found.
@@ -507,11 +513,11 @@ def with_open_ends(job: Job, logs: Collection[Log]) -> Job:
     )
 
 
-def _writers(logs: Collection[Log]) -> list[str]:
+def _writers(logs: Collection[FollowedLog]) -> list[str]:
     return [name for log in logs for name in (first_seqs(log.sample) if log.events else [log.name])]
 
 
-def _unended(logs: Collection[Log], trace: Trace) -> Trace:
+def _unended(logs: Collection[FollowedLog], trace: Trace) -> Trace:
     ends = {name: {**trace.run.coverage.get(name, {}), "end": False} for name in _writers(logs)}
     return replace(trace, run=replace(trace.run, coverage={**trace.run.coverage, **ends}))
 

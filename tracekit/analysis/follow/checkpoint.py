@@ -25,7 +25,7 @@ from typing import Any
 import numpy as np
 import pyarrow as pa
 
-from tracekit.analysis.follow.checker import Progress
+from tracekit.analysis.follow.checker import CheckerState
 from tracekit.analysis.follow.checkpoint_encoding import decode, encode
 from tracekit.analysis.follow.checkpoint_task import SCHEMA, Task
 from tracekit.errors import TracekitError
@@ -71,7 +71,7 @@ class CheckpointFile:
         for partial in path.parent.glob(f"{escape(path.name[:50])}.????????.partial"):
             partial.unlink(missing_ok=True)
 
-    def load(self) -> Progress | None:
+    def load(self) -> CheckerState | None:
         """Returns None if nothing is saved.
 
         Raises TracekitError TK347 if the file is damaged or of another task.
@@ -130,7 +130,7 @@ class CheckpointFile:
     def _refusal(self, summary: str, hint: str, found: str | None = None) -> TracekitError:
         return TracekitError("TK347", summary, at=f"--state {self.path}", found=found, help=hint)
 
-    def save(self, progress: Progress) -> None:
+    def save(self, progress: CheckerState) -> None:
         """Replaces the file."""
         tables: list[pa.Buffer] = []
         text = json.dumps(encode(progress, tables)).encode()
@@ -179,9 +179,9 @@ def _split(
     return sections, dict(map(json.loads, lines))
 
 
-def _decode_progress(sections: Sequence[memoryview]) -> Progress:
+def _decode_progress(sections: Sequence[memoryview]) -> CheckerState:
     text, *tables = sections
     progress = decode(json.loads(bytes(text)), tables)
-    if not isinstance(progress, Progress):
+    if not isinstance(progress, CheckerState):
         raise TypeError("no progress")
     return progress

@@ -22,7 +22,7 @@ from tracekit.analysis.follow.checkpoint_names import (
     name_of_splitter,
     splitter_named,
 )
-from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.logs import FollowedLog
 from tracekit.analysis.parts.scratch import from_tables, to_table
 from tracekit.analysis.parts.splitter import Splitter
 from tracekit.analysis.parts.traffic import SentIds
@@ -88,7 +88,7 @@ def encode(value: Any, tables: list[pa.Buffer]) -> Any:
             return {"enum": [name_of_class(type(value)), value.value]}
         case Splitter():
             return {"cut": name_of_splitter(value)}
-        case Log():
+        case FollowedLog():
             return encode(StoredLog.of(value), tables)
         case Trace():
             value = replace(value, files=())  # Each round finds them anew.

@@ -6,18 +6,18 @@ from collections.abc import Mapping
 from dataclasses import fields
 from typing import Any
 
-from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.logs import FollowedLog
 from tracekit.analysis.follow.state import LogState
 from tracekit.analysis.parts.stats import ChunkSummary
 from tracekit.base.immutable import immutable
 from tracekit.trace.trace import Trace
 
-_COPIED = [field.name for field in fields(Log) if field.name not in ("state", "lines")]
+_COPIED = [field.name for field in fields(FollowedLog) if field.name not in ("state", "lines")]
 
 
 @immutable
 class StoredLog:
-    """Has the fields of a `Log`, and those of `LogState.to_stored` in place of its state."""
+    """Has the fields of a `FollowedLog`, and those of `LogState.to_stored` in place of its state."""
 
     name: str
     position: Mapping[str, Any] | None
@@ -35,12 +35,12 @@ class StoredLog:
     is_frozen: bool
 
     @classmethod
-    def of(cls, log: Log) -> StoredLog:
+    def of(cls, log: FollowedLog) -> StoredLog:
         """Returns what is stored of a log."""
         copied = {name: getattr(log, name) for name in _COPIED}
         return cls(**copied, **log.state.to_stored())
 
-    def restore(self) -> Log:
+    def restore(self) -> FollowedLog:
         """Returns the log that was stored."""
         copied = {name: getattr(self, name) for name in _COPIED}
-        return Log(state=LogState.from_stored(vars(self)), **copied)
+        return FollowedLog(state=LogState.from_stored(vars(self)), **copied)

@@ -13,7 +13,7 @@ from typing import Any
 
 from tracekit.analysis.follow import checkpoint_1
 from tracekit.analysis.follow.backlog import Past
-from tracekit.analysis.follow.checker import Progress
+from tracekit.analysis.follow.checker import CheckerState
 from tracekit.analysis.follow.checkpoint_log import StoredLog
 from tracekit.analysis.follow.groups import Collected
 from tracekit.analysis.follow.keyed_windows import WindowsByKey
@@ -48,7 +48,7 @@ CLASSES: Mapping[str, type[Any]] = {
     "merged": Merged,
     "past": Past,
     "piece": ChunkSummary,
-    "progress": Progress,
+    "progress": CheckerState,
     "run": Run,
     "sent-ids": SentIds,
     "set-aside": SetAside,

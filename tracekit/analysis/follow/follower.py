@@ -6,7 +6,7 @@ import gc
 import hashlib
 import time
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from itertools import islice
 from typing import NamedTuple, Protocol
 
@@ -14,7 +14,7 @@ from tracekit.analysis.blame.ranking import in_causal_order
 from tracekit.analysis.follow.checker import Checker
 from tracekit.analysis.follow.checkpoint import CheckpointFile
 from tracekit.analysis.follow.inputs import Arrival, Input
-from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.logs import FollowedLog
 from tracekit.analysis.follow.stalls import Change, StallWatch
 from tracekit.analysis.follow.state import Checkpoint, Event, Phase, Reading, Waiting
 from tracekit.analysis.follow.verdict import final_result, with_fewer_listed
@@ -63,6 +63,7 @@ class Status:
     stall: the one that has begun and not ended.
     """
 
+    _: KW_ONLY
     events: int
     violations: int
     is_behind: bool
@@ -102,7 +103,7 @@ def id_of(violation: Violation) -> str:
     return hashlib.sha256(text.encode("utf-8", "replace")).hexdigest()[:16]
 
 
-def _describe_loss(log: Log) -> str:
+def _describe_loss(log: FollowedLog) -> str:
     return f"{log.state.lost}, so lines may have been lost and no check can hold"
 
 
@@ -321,17 +322,17 @@ class Follower:
             log.name: self.inputs[log.name] for log in self.logs if Reading.CAUGHT_UP in log.state
         }
         return Status(
-            sum(log.events for log in self.logs),
-            len(self.checker.progress.printed),
-            is_behind,
-            tuple(name for name, one in caught_up.items() if not one.source.exists),
-            {
+            events=sum(log.events for log in self.logs),
+            violations=len(self.checker.progress.printed),
+            is_behind=is_behind,
+            missing=tuple(name for name, one in caught_up.items() if not one.source.exists),
+            silent={
                 name: one.silent_s
                 for name, one in caught_up.items()
                 if one.silent_s and one.source.exists
             },
-            self.checker.holding_back,
-            self.stalls.current,
+            holding_back=self.checker.holding_back,
+            stall=self.stalls.current,
         )
 
     # The end

@@ -12,7 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from tracekit.analysis.follow.recent import Lines, RecentBytes
+from tracekit.analysis.follow.recent import FileTail, RecentBytes
 from tracekit.analysis.follow.rereading import Rereader
 from tracekit.analysis.follow.sources import Chunk, Feed, Tail
 from tracekit.analysis.follow.state import Activity, Event, InputState, event_after_read
@@ -59,7 +59,7 @@ class Arrival:
     logs_calls_at_end: bool
     is_reread: bool = False
     is_loss_earlier: bool = False
-    lines: Lines | None = None
+    lines: FileTail | None = None
     starts_file: bool = False
 
 
@@ -101,7 +101,7 @@ class Input:
             self._recent.restore(*source.read_back(self._recent.limit))
 
     @property
-    def lines(self) -> Lines:
+    def lines(self) -> FileTail:
         """The last lines of the current file. They match the rows just after those were read."""
         reader = self._reader
         if isinstance(reader, LogReader):

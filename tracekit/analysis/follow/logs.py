@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from tracekit.analysis.follow.inputs import Arrival
-from tracekit.analysis.follow.recent import Lines
+from tracekit.analysis.follow.recent import FileTail
 from tracekit.analysis.follow.state import Event, LogState, Loss, Mode
 from tracekit.analysis.parts.linking import as_one_log, is_unlinked, without_open_links
 from tracekit.analysis.parts.rows import stack
@@ -37,7 +37,7 @@ LOST_LINES = "lines may have been lost"
 
 
 @dataclass
-class Log:
+class FollowedLog:
     """One log of the run.
 
     Attributes
@@ -59,7 +59,7 @@ class Log:
     chunks: list[Trace] = field(default_factory=list)
     summary: ChunkSummary | None = None
     repeats: tuple[str, ...] = ()
-    lines: Lines | None = None
+    lines: FileTail | None = None
 
     @property
     def file(self) -> Path | None:
@@ -154,7 +154,7 @@ class Log:
         return self.chunks[0]
 
 
-def while_growing(log: Log) -> Log:
+def while_growing(log: FollowedLog) -> FollowedLog:
     """Returns a log without what only the end of the run can link.
 
     Logs that have any such thing are reread.
@@ -165,7 +165,7 @@ def while_growing(log: Log) -> Log:
     return replace(log, chunks=[rows], summary=ChunkSummary.of(rows))
 
 
-def find_unused_templates(logs: Sequence[Log], config: Config) -> Iterator[UnusedTemplate]:
+def find_unused_templates(logs: Sequence[FollowedLog], config: Config) -> Iterator[UnusedTemplate]:
     """Yields the templates without a match, if all lines were read. Raises like `find_unused`."""
     if any(log.state.is_behind or log.state.lost for log in logs):
         return
@@ -180,7 +180,7 @@ def find_unused_templates(logs: Sequence[Log], config: Config) -> Iterator[Unuse
         )
 
 
-def with_servers_joined(logs: Sequence[Log]) -> list[Log]:
+def with_servers_joined(logs: Sequence[FollowedLog]) -> list[FollowedLog]:
     """Puts one log in the place of the servers' logs that are reread.
 
     Joining may change their names and times.
@@ -200,11 +200,11 @@ def with_servers_joined(logs: Sequence[Log]) -> list[Log]:
     return [joined, *(log for log in logs if all(log is not server for server in servers))]
 
 
-def freeze(logs: Sequence[Log]) -> None:
+def freeze(logs: Sequence[FollowedLog]) -> None:
     """Keeps the rows of the logs that are reread as they are, so that windows can have them."""
     joined = {log.name: log for log in with_servers_joined(logs)}
     for log in filter(lambda log: Mode.REREAD in log.state, logs):
-        own = joined.get(log.name, Log(log.name))
+        own = joined.get(log.name, FollowedLog(log.name))
         log.events = own.events
         log.chunks = own.chunks
         log.summary = own.summary
@@ -212,7 +212,7 @@ def freeze(logs: Sequence[Log]) -> None:
         log.state.handle(Event.OUTGREW_MEMORY, why)
 
 
-def sample_of_run(logs: Sequence[Log], config: Config) -> Trace:
+def sample_of_run(logs: Sequence[FollowedLog], config: Config) -> Trace:
     """Joins the samples of the logs that have a summary. Raises TracekitError like `join`."""
     samples = {
         log.name: replace(log.sample, inferred=(*log.sample.inferred, *log.repeats))
@@ -222,7 +222,7 @@ def sample_of_run(logs: Sequence[Log], config: Config) -> Trace:
     return _join(samples, logs, config)
 
 
-def whole_run(logs: Sequence[Log], config: Config) -> Trace:
+def whole_run(logs: Sequence[FollowedLog], config: Config) -> Trace:
     """Joins logs that have handed no row to the windows, as if they had been read at once."""
 
     def read_at_once(rows: Trace) -> Trace:
@@ -236,7 +236,7 @@ def whole_run(logs: Sequence[Log], config: Config) -> Trace:
     return _join({log.name: read_at_once(log.rows()) for log in logs if log.summary}, logs, config)
 
 
-def _join(traces: Mapping[str, Trace], logs: Sequence[Log], config: Config) -> Trace:
+def _join(traces: Mapping[str, Trace], logs: Sequence[FollowedLog], config: Config) -> Trace:
     origins: Origins = {}
     for log in (log for log in logs if log.name in traces):
         rows = traces[log.name] if Mode.REREAD in log.state else as_one_log(traces[log.name])

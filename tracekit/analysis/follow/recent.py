@@ -31,7 +31,7 @@ OLD = "tracekit.old"
 
 
 @immutable
-class Lines:
+class FileTail:
     """The last lines of a file that its reader has dealt with.
 
     Attributes
@@ -83,7 +83,7 @@ class Lines:
 class _RecentFile(MemoryPath):
     """Its text is put together only if somebody opens it, which takes a violation."""
 
-    lines: Lines | None = None
+    lines: FileTail | None = None
 
     @cached_property
     def _text(self) -> bytes | None:
@@ -127,9 +127,9 @@ class RecentBytes:
         self._size = after_last_line(data)
         self._pieces = deque([data[: self._size]])
 
-    def as_lines(self, unread: int, last: int) -> Lines:
+    def as_lines(self, unread: int, last: int) -> FileTail:
         """Returns a view that later bytes do not change, so that another thread can read on."""
-        return Lines(self.path, tuple(self._pieces), unread, last, self._is_cut)
+        return FileTail(self.path, tuple(self._pieces), unread, last, self._is_cut)
 
 
 class RecentEvents:

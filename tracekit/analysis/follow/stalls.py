@@ -20,14 +20,19 @@ from numpy.typing import NDArray
 from tracekit.analysis.follow.checker import Checker
 from tracekit.analysis.follow.groups import AFTERWARDS
 from tracekit.analysis.follow.inputs import Arrival
-from tracekit.analysis.follow.logs import Log, find_unused_templates, while_growing, whole_run
-from tracekit.analysis.follow.recent import OLD, Lines, RecentEvents
+from tracekit.analysis.follow.logs import (
+    FollowedLog,
+    find_unused_templates,
+    while_growing,
+    whole_run,
+)
+from tracekit.analysis.follow.recent import OLD, FileTail, RecentEvents
 from tracekit.analysis.follow.state import Mode
 from tracekit.analysis.parts.rows import with_columns, without_columns
 from tracekit.analysis.progress.check import add_progress, without_progress
 from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.obstacles import OF_SERVICE
-from tracekit.analysis.progress.search import Progress, find_work, search
+from tracekit.analysis.progress.search import StallSearch, find_work, search
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
 from tracekit.base.arrays import Bool, Int64, isin
@@ -79,7 +84,7 @@ class _View:
     """
 
     execution: Execution
-    lines: Mapping[str, Lines]
+    lines: Mapping[str, FileTail]
     old: Int64
     has_all_events: bool
     has_all_lines: bool
@@ -164,7 +169,7 @@ class StallWatch:
         self,
         checker: Checker,
         tell: Callable[[Change, Stall, str], None],
-        lines: Mapping[str, Lines],
+        lines: Mapping[str, FileTail],
     ) -> None:
         self.checker = checker
         self.tell = tell
@@ -185,7 +190,7 @@ class StallWatch:
         self._changed = self._searched = time.monotonic()
         self._search_s = 0.0
 
-    def receive(self, log: Log, arrival: Arrival) -> None:
+    def receive(self, log: FollowedLog, arrival: Arrival) -> None:
         """Takes what the checker has just received."""
         if arrival.lines is not None:
             self._lines[log.name] = arrival.lines
@@ -260,7 +265,7 @@ class StallWatch:
         execution = Execution(run, self.checker.settings.options)
         return _View(execution, lines, old, has_all_events, not lacks_lines)
 
-    def _with_kept_rows(self, log: Log) -> Log:
+    def _with_kept_rows(self, log: FollowedLog) -> FollowedLog:
         if log.waiting == log.events or Mode.FROZEN in log.state:
             rows = log.rows()
         else:
@@ -271,7 +276,7 @@ class StallWatch:
             rows = with_columns(rows, **{ROTATED: Column(is_rotated, is_rotated)})
         return replace(log, chunks=[rows])
 
-    def _search(self, view: _View, is_asked: bool = False, is_judged: bool = True) -> Progress:
+    def _search(self, view: _View, is_asked: bool = False, is_judged: bool = True) -> StallSearch:
         texts = {name: Text(name, lines.read, lines.last) for name, lines in view.lines.items()}
         progress = search(view.execution, is_asked=is_asked, is_judged=is_judged, texts=texts)
         return replace(progress, stall=progress.stall and self._weigh(progress.stall, view))
@@ -348,13 +353,13 @@ def _suspect(stall: Stall, advice: str) -> Stall:
     return replace(stall, state=State.SUSPECTED, advice=advice) if stall.is_stuck else stall
 
 
-def _has_all_events(log: Log) -> bool:
+def _has_all_events(log: FollowedLog) -> bool:
     is_absent = not log.summary and not log.state.has_ended
     is_cut = log.waiting < log.events or any(OLD in rows for rows in log.chunks)
     return not (is_absent or is_cut or log.state.lost or log.state.is_behind)
 
 
-def _count_lines(log: Log) -> int:
+def _count_lines(log: FollowedLog) -> int:
     """How many lines a log has had, in all of its files."""
     return sum(account.total for account in log.sample.accounts) if log.summary else 0
 

@@ -336,7 +336,7 @@ class RunState(Machine):
 
 
 class LogState(Machine):
-    """The state of a `Log`, with the reason for its `Loss`."""
+    """The state of a `FollowedLog`, with the reason for its `Loss`."""
 
     def __init__(
         self,

@@ -11,13 +11,13 @@ from tracekit.analysis.follow.checker import (
     LISTED,
     MAX_CULPRITS,
     Checker,
-    Progress,
+    CheckerState,
     feed,
     with_open_ends,
 )
 from tracekit.analysis.follow.groups import AFTERWARDS, Group
 from tracekit.analysis.follow.keyed_windows import WindowsByKey
-from tracekit.analysis.follow.logs import Log, find_unused_templates, whole_run
+from tracekit.analysis.follow.logs import FollowedLog, find_unused_templates, whole_run
 from tracekit.analysis.follow.stalls import StallWatch
 from tracekit.analysis.follow.state import Event
 from tracekit.analysis.parts.analysis import comparable_models
@@ -95,12 +95,26 @@ def _judge_rest(checker: Checker, is_cut_short: bool) -> RunResult:
     return replace(result, checks=tuple(checks))
 
 
-def _without_events(logs: Sequence[Log]) -> RunResult:
+def _without_events(logs: Sequence[FollowedLog]) -> RunResult:
     names = ", ".join(log.name for log in logs)
-    return RunResult(TraceSummary(names, "", 0, (), 0, {}, (), "no events"), (), (), tool=TOOL)
+    return RunResult(
+        TraceSummary(
+            path=names,
+            digest="",
+            events=0,
+            processes=(),
+            set_aside=0,
+            set_aside_counts={},
+            set_aside_first=(),
+            title="no events",
+        ),
+        (),
+        (),
+        tool=TOOL,
+    )
 
 
-def _as_it_stands(run: Trace, logs: Sequence[Log], is_cut_short: bool) -> Trace:
+def _as_it_stands(run: Trace, logs: Sequence[FollowedLog], is_cut_short: bool) -> Trace:
     """Marks the run with what it lacks.
 
     That is the rest of the logs that go on, and the logs that have never had a line.
@@ -231,7 +245,7 @@ def _with_certain(check: CheckResult, certain: Mapping[str, CheckResult]) -> Che
 
 
 def _with_all_culprits(
-    check: CheckResult, ahead: Sequence[Violation], progress: Progress
+    check: CheckResult, ahead: Sequence[Violation], progress: CheckerState
 ) -> CheckResult:
     """Lists the further violations of a key, and counts each response once."""
     if check.check != LINEARIZABLE or not check.violations or not progress.culprits:
@@ -251,7 +265,7 @@ def _with_all_culprits(
     return replace(check, violations=tuple(first.values()), violations_total=total)
 
 
-def _doubt_pass(check: CheckResult, logs: Sequence[Log]) -> CheckResult:
+def _doubt_pass(check: CheckResult, logs: Sequence[FollowedLog]) -> CheckResult:
     """No check holds for a run of which some lines have not been read."""
     reasons = [
         Statement(Why.INPUT_SKIPPED, f"lines may have been lost: {log.state.lost}")

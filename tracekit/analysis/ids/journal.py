@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import KW_ONLY
 from functools import cached_property
 
 import numpy as np
@@ -18,7 +19,7 @@ LOGGING_DELAY_NS = 25_000_000
 
 
 @immutable
-class Log:
+class ServiceLog:
     """What one service or instance wrote into one file, in the order of writing.
 
     Attributes
@@ -71,11 +72,12 @@ class Journal:
     Attributes
     ----------
     log, position: where each row comes from.
-    messages: the texts of `Log.table`.
-    texts, times, parents, events: see `Log`. Parents are rows.
+    messages: the texts of `ServiceLog.table`.
+    texts, times, parents, events: see `ServiceLog`. Parents are rows.
     """
 
-    logs: Sequence[Log]
+    _: KW_ONLY
+    logs: Sequence[ServiceLog]
     log: Int64
     position: Int64
     messages: pa.Array
@@ -85,7 +87,7 @@ class Journal:
     events: Int64
 
     @classmethod
-    def merge(cls, logs: Sequence[Log]) -> Journal:
+    def merge(cls, logs: Sequence[ServiceLog]) -> Journal:
         """Merges logs by time. Each one that is in order keeps its order."""
         sizes = np.array([len(log.table) for log in logs], np.int64)
         times = _join(
@@ -100,7 +102,16 @@ class Journal:
             texts = _join_texts([log.texts for log in logs]).take(order)
         parents = inverse_permutation(order)[_join([log.parents for log in logs])[order] + start]
         events = _join([log.events for log in logs])[order]
-        return cls(logs, log, order - start, messages, texts, times[order], parents, events)
+        return cls(
+            logs=logs,
+            log=log,
+            position=order - start,
+            messages=messages,
+            texts=texts,
+            times=times[order],
+            parents=parents,
+            events=events,
+        )
 
     def __len__(self) -> int:
         return len(self.log)

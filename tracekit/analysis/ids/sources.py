@@ -13,7 +13,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.analysis.ids.documents import split_records
-from tracekit.analysis.ids.journal import Journal, Log, is_in_order
+from tracekit.analysis.ids.journal import Journal, ServiceLog, is_in_order
 from tracekit.analysis.ids.per import Per, parse_per, spell_key
 from tracekit.base.arrays import Int64, combine_codes, order_by
 from tracekit.inputs.find.process_names import name_files
@@ -46,7 +46,7 @@ class _File(NamedTuple):
 def read_journal(trace: Trace, pers: Sequence[Per]) -> Journal:
     """Returns all that a run has logged. Raises TracekitError if a file cannot be read whole."""
     paths = list(filter(is_text, trace.files))
-    logs: list[Log] = []
+    logs: list[ServiceLog] = []
     has_spans = "span.name" in trace
     is_all_text = 0 < len(paths) == len(trace.files)
     if len(trace) and (has_spans or not (is_all_text or (paths and trace.run.is_described))):
@@ -93,7 +93,7 @@ def _find_torn_line(path: Path) -> int | None:
     return None if text.ends_with_feed else text.lines
 
 
-def _split_by_writer(file: _File, times: Int64, pers: Sequence[Per]) -> Iterator[Log]:
+def _split_by_writer(file: _File, times: Int64, pers: Sequence[Per]) -> Iterator[ServiceLog]:
     table = file.table
     texts = _name_columns(table.texts, pers)
     is_kept = ~find_frames(table.texts, table.heads)
@@ -105,7 +105,7 @@ def _split_by_writer(file: _File, times: Int64, pers: Sequence[Per]) -> Iterator
 
     for own in _partition(kept, writer[kept]):
         lines = table if len(own) == len(table) else table.take(own)
-        yield Log(
+        yield ServiceLog(
             writer=names[writer[own[0]]],
             table=lines,
             texts=lines.texts if texts is table.texts else texts.take(own),
@@ -153,7 +153,7 @@ def _name_columns(lines: pa.Array, pers: Sequence[Per]) -> pa.Array:
 # Spans and other events
 
 
-def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[Log]:
+def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[ServiceLog]:
     """Yields a log for each instance. Its lines are the spans' names, or those of the events."""
     rows = np.arange(len(trace))
     if "span.name" in trace:
@@ -180,7 +180,7 @@ def _read_events(trace: Trace, pers: Sequence[Per]) -> Iterator[Log]:
         source = sources.codes[own[0]]
         file = sources.distinct[source].as_py() if source >= 0 else Path(trace.path or "trace").name
         parents = pc.index_in(parent_ids.take(own), span_ids.take(own), skip_nulls=True)
-        yield Log(
+        yield ServiceLog(
             writer=writers.distinct[writers.codes[own[0]]].as_py(),
             table=LineTable(file, lines[own], names.take(own)),
             texts=texts.take(own),

@@ -221,6 +221,13 @@ class Stories:
                 used[file] += number
                 totals[file] = max(totals[file], used[file], int(np.abs(log.table.numbers).max()))
         return [
-            Account(file, READER, "line", total, used[file], total - used[file])
+            Account(
+                source=file,
+                reader=READER,
+                unit="line",
+                total=total,
+                used=used[file],
+                ignored=total - used[file],
+            )
             for file, total in totals.items()
         ]

@@ -50,14 +50,14 @@ def analyze_in_parts(
     # A check that lacks its bound has no verdict, so the run can pass without it.
     deciding = frozenset(name for name in required if not chosen[name].only_measures(sample))
     job = Job(
-        run.outline,
-        options,
-        deciding,
-        request.asked,
-        settings.all,
-        place.scratch,
-        place.for_report,
-        run.events,
+        outline=run.outline,
+        options=options,
+        required=deciding,
+        asked=request.asked,
+        everything=settings.all,
+        scratch=place.scratch,
+        for_report=place.for_report,
+        events=run.events,
     )
     schedule = Schedule(
         run, job, place, sizes, comparable_models(run.outline, run.in_program_order, sample)

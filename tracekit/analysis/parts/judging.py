@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import gc
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 
 from tracekit.analysis.parts.merging import Merged
 from tracekit.analysis.parts.rows import without_columns
@@ -41,6 +41,7 @@ class Job:
     events: the size of the run, if it is known.
     """
 
+    _: KW_ONLY
     outline: Outline
     options: Options
     required: frozenset[str]

@@ -24,7 +24,13 @@ from tracekit.analysis.parts.estimate import TEXT_FACTOR, analysis_bytes, file_b
 from tracekit.analysis.parts.large_run import LOG, LargeRun, has_moved_times
 from tracekit.analysis.parts.linking import is_unlinked
 from tracekit.analysis.parts.rows import with_columns, without_columns
-from tracekit.analysis.parts.scanning import Log, log_in_memory, log_of, scan_chunks, scan_text
+from tracekit.analysis.parts.scanning import (
+    ScannedLog,
+    log_in_memory,
+    log_of,
+    scan_chunks,
+    scan_text,
+)
 from tracekit.analysis.parts.schedule import Sizes
 from tracekit.analysis.parts.scratch import scratch_folder
 from tracekit.analysis.result import RunResult
@@ -99,8 +105,8 @@ class LargeInput:
 
     place: Workplace
     horizon: int
-    logs: list[Log] = field(default_factory=list)
-    _outcomes: dict[Key, Log | TracekitError] = field(default_factory=dict)
+    logs: list[ScannedLog] = field(default_factory=list)
+    _outcomes: dict[Key, ScannedLog | TracekitError] = field(default_factory=dict)
     _files: Files = field(default_factory=Files)
     _config: Config = field(default_factory=Config)
     _origins: Mapping[Trace, Sequence[str]] = field(default_factory=dict)
@@ -134,7 +140,7 @@ class LargeInput:
             own = list(islice(outcomes, len(some)))
             failure = next((outcome for outcome in own if isinstance(outcome, TracekitError)), None)
             log = failure or log_of([scanned for outcome in own for scanned in outcome], file)
-            if isinstance(log, Log):
+            if isinstance(log, ScannedLog):
                 log = replace(log, sample=with_doubts_of_order(replace(log.sample, path=str(file))))
             self._outcomes[key] = log
 
@@ -181,9 +187,9 @@ class LargeInput:
         if key not in self._outcomes or isinstance(file, JoinedPath):
             self._scan([(file, choices)])
         log = self._outcomes[key]
-        if isinstance(log, Log) and not log.events and is_unlinked(log.sample):
+        if isinstance(log, ScannedLog) and not log.events and is_unlinked(log.sample):
             return [without_columns(log.sample, [WEIGHT])]
-        if isinstance(log, Log):
+        if isinstance(log, ScannedLog):
             self.logs.append(log)
             sample = with_missing_parts(
                 log.sample, file.live if isinstance(file, JoinedPath) else file
@@ -355,7 +361,7 @@ def _check_files(files: Files, settings: Settings, inferred: Sequence[str]) -> R
     )
 
 
-def _refuse_moved_times(sample: Trace, logs: Sequence[Log]) -> None:
+def _refuse_moved_times(sample: Trace, logs: Sequence[ScannedLog]) -> None:
     if has_moved_times(sample, [log.sample for log in logs]):
         error = too_large(
             sample.path or "the run",
@@ -365,7 +371,7 @@ def _refuse_moved_times(sample: Trace, logs: Sequence[Log]) -> None:
         raise error
 
 
-def _refuse_shared_processes(sample: Trace, logs: Sequence[Log]) -> None:
+def _refuse_shared_processes(sample: Trace, logs: Sequence[ScannedLog]) -> None:
     """Joining has ordered such events only in the sample."""
     if shared := shared_without_seq([log.sample for log in logs]):
         error = too_large(

@@ -11,7 +11,7 @@ import numpy as np
 
 from tracekit.analysis.parts.linking import Meanings, find_meanings, link_chunk
 from tracekit.analysis.parts.rows import LOST, conform, with_columns, without_columns
-from tracekit.analysis.parts.scanning import Log, Scan
+from tracekit.analysis.parts.scanning import Scan, ScannedLog
 from tracekit.analysis.parts.stats import ChunkStats, by_row, largest, untriable
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
@@ -113,7 +113,7 @@ class LargeRun:
         return int(self.weights[chosen].sum())
 
     @classmethod
-    def of(cls, sample: Trace, logs: Sequence[Log]) -> LargeRun:
+    def of(cls, sample: Trace, logs: Sequence[ScannedLog]) -> LargeRun:
         """sample: the samples of the logs, joined, and with all that is declared about the run."""
         scans = [scan for log in logs for scan in log.scans]
         chunk_stats = [stats for scan in scans for stats in scan.chunk_stats]

@@ -55,7 +55,7 @@ class Scan:
 
 
 @immutable
-class Log:
+class ScannedLog:
     """A file or a table that has been scanned.
 
     Attributes
@@ -102,7 +102,7 @@ def _with_row_numbers(chunks: Iterable[Trace]) -> Iterator[Trace]:
         rows += len(chunk)
 
 
-def log_of(scanned: Sequence[Scanned], path: Path) -> Log:
+def log_of(scanned: Sequence[Scanned], path: Path) -> ScannedLog:
     """Puts together what the tasks have found in the ranges of one log."""
     summaries = [summary for _, some in scanned for summary in some]
     first = scanned[0][0]
@@ -126,7 +126,7 @@ def log_of(scanned: Sequence[Scanned], path: Path) -> Log:
         chunk_stats = [summary.stats for summary in summaries[own]]
         has_repeats = any(summary.dropped_repeats for summary in some)
         scans.append(Scan(reader, chunk_stats, offsets[own] or None, has_repeats))
-    return Log(as_one_log(sample), scans, overlap)
+    return ScannedLog(as_one_log(sample), scans, overlap)
 
 
 def _describe_table(
@@ -163,7 +163,7 @@ def _describe_table(
     return replace(sample, inferred=(*sample.inferred, guess))
 
 
-def log_in_memory(trace: Trace, chunk_rows: int) -> Log:
+def log_in_memory(trace: Trace, chunk_rows: int) -> ScannedLog:
     """Scans a run that has been read whole."""
     trace = replace(trace, kept=np.arange(len(trace)) if trace.kept is None else trace.kept)
     starts = range(0, max(len(trace), 1), chunk_rows)

@@ -8,7 +8,7 @@ nothing from its checks. Every splitter is compared with the whole analysis in
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import field
+from dataclasses import KW_ONLY, field
 from fnmatch import fnmatchcase
 from typing import Any
 
@@ -130,6 +130,7 @@ class Window:
     is_live: whether the run is still going on, so that violations should be found at once.
     """
 
+    _: KW_ONLY
     execution: Execution
     new: Bool
     recent: Bool

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 
 import numpy as np
 
@@ -44,6 +44,7 @@ class ChunkStats:
     overlap: the result of `client_overlap`.
     """
 
+    _: KW_ONLY
     processes: tuple[str, ...]
     events: Int64
     first: Int64
@@ -67,14 +68,14 @@ class ChunkStats:
         is_in_order = order.in_file_order and not len(order.repeated(chunk))
         process_switches = int(np.count_nonzero(chunk.process[1:] != chunk.process[:-1]))
         return cls(
-            tuple(chunk.processes[code] for code in codes),
-            events[codes],
-            seq[starts],
-            seq[ends - 1],
-            sum_of_squares,
-            is_in_order,
-            process_switches,
-            client_overlap(chunk, calls[:-1], calls[1:]),
+            processes=tuple(chunk.processes[code] for code in codes),
+            events=events[codes],
+            first=seq[starts],
+            last=seq[ends - 1],
+            checksum=sum_of_squares,
+            in_order=is_in_order,
+            turns=process_switches,
+            overlap=client_overlap(chunk, calls[:-1], calls[1:]),
         )
 
     def later_by(self, offsets: Int64) -> ChunkStats:
@@ -243,7 +244,15 @@ def with_metadata_of_all(
 
     total = sum(account.total for account in accounts)
     used = sum(account.used for account in accounts)
-    of_table = Account(source, "parquet", "row", total, used, 0, tuple(shapes.values()))
+    of_table = Account(
+        source=source,
+        reader="parquet",
+        unit="row",
+        total=total,
+        used=used,
+        ignored=0,
+        shapes=tuple(shapes.values()),
+    )
     inferred = [phrase for chunk in chunks for phrase in chunk.inferred]
     return replace(
         sample,

@@ -162,14 +162,14 @@ class Windows:
 
         recent = np.arange(len(rows)) >= len(rows) - self.horizon
         window = Window(
-            execution,
-            state == NEW,
-            recent,
-            self.forgot,
-            final,
-            state == SPARE,
-            self.horizon,
-            not job.events,
+            execution=execution,
+            new=state == NEW,
+            recent=recent,
+            forgot=self.forgot,
+            final=final,
+            spare=state == SPARE,
+            horizon=self.horizon,
+            is_live=not job.events,
         )
         carry = self.splitter.carry(window)
         if self.splitter.forgets_messages and self.ids.note(window, carry.keep):

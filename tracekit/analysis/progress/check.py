@@ -21,7 +21,7 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 if TYPE_CHECKING:
-    from tracekit.analysis.progress.search import Progress
+    from tracekit.analysis.progress.search import StallSearch
 
 FEW_EVENTS = 5
 
@@ -106,7 +106,7 @@ def _search(result: RunResult, execution: Execution, is_asked: bool) -> RunResul
     return result
 
 
-def add_progress(result: RunResult, progress: Progress, is_asked: bool) -> RunResult:
+def add_progress(result: RunResult, progress: StallSearch, is_asked: bool) -> RunResult:
     """Adds the outcome of a search to a result."""
     result = replace(
         result, stall=progress.stall, log_summary=progress.summary, outages=progress.outages
@@ -154,7 +154,7 @@ def _add_check(result: RunResult, check: CheckResult) -> RunResult:
     return replace(result, checks=tuple(sorted((*result.checks, check), key=lambda one: one.check)))
 
 
-def _judge(progress: Progress) -> CheckResult:
+def _judge(progress: StallSearch) -> CheckResult:
     stall = progress.stall
     result = CheckResult(
         examined=dict(progress.finished), method="owed work, at the run's own pace"

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
 from tracekit.analysis.stall import Quote, Stall, State
 from tracekit.analysis.summary.model import TROUBLE, Citation, LogSummary, Part
@@ -89,7 +89,9 @@ def remark_on(summary: LogSummary | None, logs: Logs | None = None) -> Stall | N
         return None
     sentence = "The log ends with errors, which may or may not matter."
     shown = tuple(quotes[:MAX_QUOTES])
-    return Stall(State.NOTED, "errors", sentence, source=shown[0].source, quotes=shown)
+    return Stall(
+        state=State.NOTED, kind="errors", summary=sentence, source=shown[0].source, quotes=shown
+    )
 
 
 def _quote_error(error: Citation, logs: Logs | None) -> list[Quote]:
@@ -104,7 +106,7 @@ def _as_quote(role: str, first: Citation, last: Citation) -> Quote:
     return Quote(role, shorten_within(first.text, MAX_QUOTED), first.source, last.source)
 
 
-def _find_sole_writers(logs: Iterable[Log]) -> tuple[str, ...]:
+def _find_sole_writers(logs: Iterable[RunLog]) -> tuple[str, ...]:
     """The process of each log whose events have only one."""
     names = set()
     for log in logs:

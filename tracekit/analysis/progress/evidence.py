@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Sequence
 
 import numpy as np
 
-from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.quotes import (
     ERROR,
     FAILURE,
@@ -117,7 +117,7 @@ def _quote_complaints(root: Overdue) -> list[Quote]:
 
 
 def _find_repeated(
-    root: Overdue, log: Log, bystanders: Collection[str], spared: Collection[str]
+    root: Overdue, log: RunLog, bystanders: Collection[str], spared: Collection[str]
 ) -> list[Lead]:
     """The lines that have become frequent, except those by `bystanders` or about `spared` peers."""
     wait = root.wait
@@ -146,7 +146,7 @@ def _find_repeated(
     return [*leads, *(lead for lead in earlier if lead.gravity >= FAILURE)]
 
 
-def _locate_last_progress(root: Overdue, log: Log) -> int:
+def _locate_last_progress(root: Overdue, log: RunLog) -> int:
     """The position at which the work last moved, among a log's lines around the wait."""
     stretch, _ = log.since(root.since)
     return int(np.searchsorted(stretch.numbers, log.locate(np.array([root.moved]))[0]))
@@ -180,7 +180,7 @@ def _choose_repeated(
     return bad if len(bad) > 1 or (bad and not root.is_long) else chosen
 
 
-def _find_rare(root: Overdue, log: Log) -> Iterator[Lead]:
+def _find_rare(root: Overdue, log: RunLog) -> Iterator[Lead]:
     """The lines of the waiting processes between their last progress and the start of the loop."""
     stretch, start = log.since(root.since)
     moved = _locate_last_progress(root, log)

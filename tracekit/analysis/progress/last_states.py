@@ -43,7 +43,13 @@ def add_last_states(stall: Stall | None, trace: Trace) -> Stall | None:
     summary = f"The test {outcome}, and no rule is known to be broken. The servers ended like this:"
     quotes = stall.quotes if stall else ()
     return Stall(
-        State.NOTED, "test-failed", summary, notes[0].event, notes[0].source, notes, quotes
+        state=State.NOTED,
+        kind="test-failed",
+        summary=summary,
+        event=notes[0].event,
+        source=notes[0].source,
+        notes=notes,
+        quotes=quotes,
     )
 
 

@@ -9,7 +9,7 @@ from typing import NamedTuple
 import numpy as np
 
 from tracekit.analysis.progress.faults import Faults
-from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.summary import words
 from tracekit.base.arrays import Int64, unique
@@ -115,7 +115,7 @@ def _find_peers(loop: Loop, trace: Trace) -> set[str]:
 
 
 def _find_loops(
-    log: Log, since: int, least_ns: int, excused: Collection[str] = ()
+    log: RunLog, since: int, least_ns: int, excused: Collection[str] = ()
 ) -> Iterator[Loop]:
     """Yields the loops that begin after an event of the run, and last for some time."""
     if log.text is None or not len(log.rows) or since < 0:

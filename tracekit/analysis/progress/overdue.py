@@ -21,7 +21,7 @@ from functools import cached_property
 import numpy as np
 
 from tracekit.analysis.progress.faults import Faults
-from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.quotes import MIN_REPEATS
 from tracekit.base.arrays import Int64, combine_codes, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
@@ -63,7 +63,7 @@ class Overdue:
     work: Work
     wait: Wait
     owner: str
-    log: Log
+    log: RunLog
     moved: int
     since: int
     undisturbed: int
@@ -221,7 +221,7 @@ class _Judge:
             repairs = np.append(repairs[2 * MIN_ROUNDS], self.faults.repairs_of(owner))
         return self.order.last(np.append(repairs, since))
 
-    def _is_recent(self, log: Log, row: int) -> bool:
+    def _is_recent(self, log: RunLog, row: int) -> bool:
         """Whether the end is so near that no line needs to be read."""
         time = self.order.time
         if time is None:
@@ -260,7 +260,7 @@ class _Judge:
         lengths = self.order.between(work.opened[self.finished], work.closed[self.finished])
         return lengths[lengths >= 0]
 
-    def _count_lines(self, log: Log) -> Int64:
+    def _count_lines(self, log: RunLog) -> Int64:
         work = self.work
         lengths = log.locate(work.closed[self.finished]) - log.locate(work.opened[self.finished])
         return lengths[lengths >= 0]

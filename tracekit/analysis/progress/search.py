@@ -57,7 +57,7 @@ Waits = list[tuple[Doubt, Overdue]]
 
 
 @immutable
-class Progress:
+class StallSearch:
     """What the search found.
 
     Attributes
@@ -83,7 +83,7 @@ def search(
     is_judged: bool = True,
     texts: Mapping[str, Text] | None = None,
     summary: LogSummary | None = None,
-) -> Progress:
+) -> StallSearch:
     """Searches a run for overdue work, a panic, a missed target and leaders that do not last.
 
     is_asked: the user wants to know about progress, even if there is little to say.
@@ -131,7 +131,9 @@ def search(
     obstacle = health.obstacle or (ERROR_LOOP if loops else None)
     if is_asked and obstacle is None:
         obstacle = next(find_missing_evidence(logs, works), None)
-    return Progress(stall, _count_finished(works), undescribed, obstacle, summary, health.outages)
+    return StallSearch(
+        stall, _count_finished(works), undescribed, obstacle, summary, health.outages
+    )
 
 
 def _is_told(doubt: Doubt, overdue: Overdue, is_asked: bool, is_judged: bool) -> bool:
@@ -276,7 +278,14 @@ def _add_test_failure(stall: Stall | None, verdict: Sequence[Quote], logs: Logs)
         event = f"{trace.processes[trace.process[last]]} {logs.execution.text(last)}"
         (note,) = as_notes([(f"The last event is: {event}.", last)], trace)
         summary = "The test failed, but the lines that were read show no unfinished work."
-        stall = Stall(State.NOTED, "test-failed", summary, note.event, note.source, (note,))
+        stall = Stall(
+            state=State.NOTED,
+            kind="test-failed",
+            summary=summary,
+            event=note.event,
+            source=note.source,
+            notes=(note,),
+        )
     if stall.is_stuck:  # Its story needs only the tester's reason.
         verdict = [line for line in verdict if "FAIL" not in line.text]
     elif all(line.role != "last" for line in stall.quotes):

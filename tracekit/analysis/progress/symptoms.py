@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.analysis.progress.faults import Faults
-from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.panics import ANY_PANIC, find_panic, shows_work
 from tracekit.analysis.progress.lines.quotes import MAX_REPEATED, NEARBY, quote
 from tracekit.analysis.progress.overdue import TIMES_SLOW
@@ -44,7 +44,7 @@ def find_death(logs: Logs, with_events: bool) -> Stall | None:
     return None
 
 
-def _find_death_in(log: Log) -> Stall | None:
+def _find_death_in(log: RunLog) -> Stall | None:
     assert log.text is not None, "only such logs are searched"
     trace = log.trace
     last_lines = np.zeros(len(trace.processes), np.int64)
@@ -102,7 +102,14 @@ def find_missed_target(execution: Execution) -> Stall | None:
 
     ends = calls.completion[(calls.outcome != Outcome.OK) & (calls.completion >= 0)]
     notes = (first, *as_notes(describe_errors(trace, ends), trace))
-    return Stall(State.STUCK, "availability", summary, first.event, first.source, notes)
+    return Stall(
+        state=State.STUCK,
+        kind="availability",
+        summary=summary,
+        event=first.event,
+        source=first.source,
+        notes=notes,
+    )
 
 
 def find_churn(logs: Logs) -> Stall | None:
@@ -145,7 +152,14 @@ def find_churn(logs: Logs) -> Stall | None:
         trace.event(elected[0]),
         trace.source(elected[0]),
     )
-    return Stall(State.NOTED, "leader-churn", summary, first.event, first.source, (first,))
+    return Stall(
+        state=State.NOTED,
+        kind="leader-churn",
+        summary=summary,
+        event=first.event,
+        source=first.source,
+        notes=(first,),
+    )
 
 
 def quote_failed_test(logs: Logs) -> list[Quote]:

@@ -50,7 +50,14 @@ class CausalPast:
         send_of = np.full(len(b.rows), -1)
         none = np.empty(0, np.int64)
         send_of[at] = send
-        messages = Messages(b.trace, send_of, np.full(len(b.rows), -1), none, none, Origin.MATCHED)
+        messages = Messages(
+            trace=b.trace,
+            send_of=send_of,
+            identity=np.full(len(b.rows), -1),
+            ambiguous=none,
+            resent=none,
+            origin=Origin.MATCHED,
+        )
         self.order = HappensBefore.of_messages(b.trace, program, messages)
         self.sends = np.sort(b.rows[broadcasts.at])
         deliveries = Deliveries(at, send, b.trace.process[at].astype(np.int64), program.index[at])

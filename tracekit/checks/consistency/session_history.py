@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import KW_ONLY, field, replace
 from functools import partial
 from graphlib import CycleError, TopologicalSorter
 from typing import Any, TypeVar
@@ -112,6 +112,7 @@ class SessionHistory(History):
     first: the reads that speak against an empty start, if there may be any.
     """
 
+    _: KW_ONLY
     sessions: Sessions
     ambiguity: Statement | None
     unjudged: Statement | None
@@ -204,15 +205,15 @@ def session_history(execution: Execution, unread: Int64 | None = None) -> Sessio
     unjudged = _describe_unclear(history, sessions)
     ambiguity = _ambiguity(history, sessions)
     return SessionHistory(
-        execution,
-        history.choice,
-        history.undeclared,
-        sessions,
-        ambiguity,
-        unjudged,
-        why_late,
-        assumes,
-        first,
+        execution=execution,
+        choice=history.choice,
+        undeclared=history.undeclared,
+        sessions=sessions,
+        ambiguity=ambiguity,
+        unjudged=unjudged,
+        beginning=why_late,
+        assumes=assumes,
+        first=first,
     )
 
 

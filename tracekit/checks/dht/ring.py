@@ -8,7 +8,7 @@ In this package, "position" means a position on the ring. An index into the time
 from __future__ import annotations
 
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from functools import cached_property
 
 import numpy as np
@@ -43,6 +43,7 @@ class States(Facts):
     changed: whether the state differs from the node's previous one.
     """
 
+    _: KW_ONLY
     node: Int64
     process: Int64
     incarnation: Int64
@@ -99,6 +100,7 @@ class Lookups(Calls):
     bounded: whether it cannot have begun before `began`.
     """
 
+    _: KW_ONLY
     has_start: Bool
     bounded: Bool
 
@@ -113,6 +115,7 @@ class Moves(Calls):
     arc: a code for the pair of nodes between which the key lies.
     """
 
+    _: KW_ONLY
     call: Int64
     arc: Int64
 
@@ -242,15 +245,15 @@ class Ring(Timeline):
         says = np.stack([node[at], self.incarnation[at], member, successor, predecessor])
         changed = np.append(True, (says[:, 1:] != says[:, :-1]).any(axis=0))[: len(at)]
         return States(
-            at,
-            node[at],
-            self.process[at],
-            self.incarnation[at],
-            member,
-            successor,
-            predecessor,
-            known,
-            changed,
+            at=at,
+            node=node[at],
+            process=self.process[at],
+            incarnation=self.incarnation[at],
+            member=member,
+            successor=successor,
+            predecessor=predecessor,
+            known=known,
+            changed=changed,
         )
 
     @cached_property
@@ -426,7 +429,13 @@ class Ring(Timeline):
         )
         began = np.where(recorded, began, self.begin[at])
         return Lookups(
-            at, began, process, position[at], self.rank("dht.owner")[at], recorded, bounded
+            at=at,
+            began=began,
+            process=process,
+            position=position[at],
+            node=self.rank("dht.owner")[at],
+            has_start=recorded,
+            bounded=bounded,
         )
 
     @cached_property
@@ -446,7 +455,15 @@ class Ring(Timeline):
         beyond = own[np.minimum(slot, len(own) - 1)] // width != host if len(own) else host < 0
         slot = np.where(beyond | (slot == len(own)), np.searchsorted(own, host * width), slot)
         arc = np.searchsorted(nodes.node, position[at])
-        return Moves(at, began, host, position[at], own[slot] % width, self.call[at], arc)
+        return Moves(
+            at=at,
+            began=began,
+            process=host,
+            position=position[at],
+            node=own[slot] % width,
+            call=self.call[at],
+            arc=arc,
+        )
 
     # Keys
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import KW_ONLY
 from enum import Enum, auto
 from functools import partial
 
@@ -55,6 +56,7 @@ class Objects:
     unanswered: the dequeues with an unknown outcome.
     """
 
+    _: KW_ONLY
     sort: Sort
     writes: Accesses
     final_reads: Accesses
@@ -113,13 +115,13 @@ def _from_assignments(history: History, is_final: Bool) -> Objects:
     ]
     name_key = partial(_name_object, history)
     return Objects(
-        Sort.REGISTER,
-        writes,
-        reads,
-        reads,
-        name_key,
-        actions.values.text,
-        (ABSENT, actions.initial),
+        sort=Sort.REGISTER,
+        writes=writes,
+        final_reads=reads,
+        seen=reads,
+        name_key=name_key,
+        name_value=actions.values.text,
+        initial=(ABSENT, actions.initial),
     )
 
 
@@ -142,19 +144,26 @@ def _from_calls(history: History, is_final: Bool) -> Objects:
         seen = _split_lists(
             reads, writes, partial(_spell_value, calls.values), calls.values.members
         )
-        return Objects(Sort.LIST, writes, reads, seen, name_key, calls.values.text)
+        return Objects(
+            sort=Sort.LIST,
+            writes=writes,
+            final_reads=reads,
+            seen=seen,
+            name_key=name_key,
+            name_value=calls.values.text,
+        )
 
     drains = results[is_final & are("dequeue") & (calls.answered == ABSENT)]
     dequeues = results[are("dequeue")]
     is_unanswered = dequeues.value == UNANSWERED
     seen = dequeues[~is_unanswered]
     return Objects(
-        Sort.QUEUE,
-        writes,
-        drains,
-        seen,
-        name_key,
-        calls.values.text,
+        sort=Sort.QUEUE,
+        writes=writes,
+        final_reads=drains,
+        seen=seen,
+        name_key=name_key,
+        name_value=calls.values.text,
         unanswered=dequeues[is_unanswered],
     )
 
@@ -191,12 +200,27 @@ def _from_transactions(txns: Transactions, is_final: Bool) -> tuple[list[Objects
         (list_reads.value == NIL) | txns.values.matching(r"^\[.*\]$", list_reads.value)
     ]
     seen = _split_lists(list_reads, appends, txns.values.text, partial(_list_members, txns.values))
-    lists = Objects(Sort.LIST, appends, list_reads, seen, txns.keys.text, name_value)
+    lists = Objects(
+        sort=Sort.LIST,
+        writes=appends,
+        final_reads=list_reads,
+        seen=seen,
+        name_key=txns.keys.text,
+        name_value=name_value,
+    )
 
     writes = _keep_last(accesses[is_write])
     reads = accesses[is_read & ~of_list]
     initial = (NIL,) if txns.declared_initial is None else (NIL, txns.declared_initial)
-    registers = Objects(Sort.REGISTER, writes, reads, reads, txns.keys.text, name_value, initial)
+    registers = Objects(
+        sort=Sort.REGISTER,
+        writes=writes,
+        final_reads=reads,
+        seen=reads,
+        name_key=txns.keys.text,
+        name_value=name_value,
+        initial=initial,
+    )
     return [lists, registers], txns.reasons
 
 

@@ -17,6 +17,7 @@ after that, the trouble may have been one follower's own, and the logs give only
 
 from __future__ import annotations
 
+from dataclasses import KW_ONLY
 from functools import cached_property
 
 import numpy as np
@@ -49,6 +50,7 @@ class Gaps(Facts):
     old, new: the reign before it and the one that ends it, as indexes of the reigns, or -1.
     """
 
+    _: KW_ONLY
     start: Int64
     stop: Int64
     served: Int64
@@ -140,7 +142,16 @@ class Availability:
         old = np.where(new >= 0, new - 1, np.maximum.accumulate(begun_reign)[last])
         old_section = np.append(self.view.sections.of(self.reigns.at), -1)[old]
         old[old_section != self._section[last]] = -1
-        return Gaps(signs.at[last], first, last + 1, served, attempt, ~serves[last], old, new)
+        return Gaps(
+            at=signs.at[last],
+            start=first,
+            stop=last + 1,
+            served=served,
+            attempt=attempt,
+            is_open=~serves[last],
+            old=old,
+            new=new,
+        )
 
     def _anticipates(self, begun_reign: Int64) -> Bool:
         """Which signs are about the next leader, whose own line has a later time."""

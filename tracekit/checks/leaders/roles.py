@@ -6,7 +6,7 @@ The other modules then need not know the protocol.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import field
+from dataclasses import KW_ONLY, field
 
 import numpy as np
 
@@ -49,6 +49,7 @@ class Roles:
     all_recorded: whether every process that could lead has a log.
     """
 
+    _: KW_ONLY
     view: Timeline
     word: str
     term: Int64
@@ -119,13 +120,13 @@ def raft_roles(raft: ServerStates) -> Roles:
     named = known[raft.process[known.at] != known.process]
     all_recorded = _is_complete(raft) and bool((raft.members < len(raft.trace.processes)).all())
     return Roles(
-        raft,
-        "term",
-        raft.term,
-        role == LEADER,
-        stands,
-        campaigns,
-        role == PRE_CANDIDATE,
+        view=raft,
+        word="term",
+        term=raft.term,
+        leads=role == LEADER,
+        stands=stands,
+        campaigns=campaigns,
+        tentative=role == PRE_CANDIDATE,
         named=named[~named.among(raft.leaders, "group", "term")].first("group", "term"),
         all_recorded=all_recorded,
     )
@@ -140,7 +141,14 @@ def zab_roles(view: Timeline) -> Roles:
     campaigns = _between(view, look, ends | lead)
     epoch = np.where(leads, view.carry_forward(view.numbers("zab.epoch"), lead), -1)
     return Roles(
-        view, "epoch", epoch, leads, look, campaigns, campaigns, all_recorded=_is_complete(view)
+        view=view,
+        word="epoch",
+        term=epoch,
+        leads=leads,
+        stands=look,
+        campaigns=campaigns,
+        tentative=campaigns,
+        all_recorded=_is_complete(view),
     )
 
 
@@ -153,13 +161,13 @@ def _paxos(view: Timeline) -> Roles:
     leads = _between(view, lead, ends | start)
     campaigns = _between(view, start, ends | lead)
     return Roles(
-        view,
-        "ballot",
-        ballot,
-        leads,
-        start,
-        campaigns,
-        _never(view),
+        view=view,
+        word="ballot",
+        term=ballot,
+        leads=leads,
+        stands=start,
+        campaigns=campaigns,
+        tentative=_never(view),
         all_recorded=_is_complete(view),
     )
 
@@ -189,13 +197,13 @@ def _pbft(view: Timeline) -> Roles:
     leads = _between(view, proposes, rises)
     campaigns = _between(view, stands, rises | enters | proposes)
     return Roles(
-        view,
-        "view",
-        current,
-        leads,
-        stands,
-        campaigns,
-        _never(view),
+        view=view,
+        word="view",
+        term=current,
+        leads=leads,
+        stands=stands,
+        campaigns=campaigns,
+        tentative=_never(view),
         all_recorded=_is_complete(view),
     )
 
@@ -206,7 +214,16 @@ def _locks(view: Timeline) -> Roles:
     never = _never(view)
     epoch = view.carry_forward(view.numbers("lock.epoch"), lead)
     leads = _between(view, lead, view.numbers("lock.message_epoch") > epoch)
-    return Roles(view, "epoch", epoch, leads, never, never, never, all_recorded=_is_complete(view))
+    return Roles(
+        view=view,
+        word="epoch",
+        term=epoch,
+        leads=leads,
+        stands=never,
+        campaigns=never,
+        tentative=never,
+        all_recorded=_is_complete(view),
+    )
 
 
 def _lease(view: Timeline, name: str, group: str) -> Roles:
@@ -215,21 +232,29 @@ def _lease(view: Timeline, name: str, group: str) -> Roles:
     leads = _between(view, own & view.named(*HOLDS_LEASE), own & view.named(*LOSES_LEASE))
     never = _never(view)
     return Roles(
-        view,
-        "",
-        np.full(len(leads), -1),
-        leads,
-        never,
-        never,
-        never,
-        group,
+        view=view,
+        word="",
+        term=np.full(len(leads), -1),
+        leads=leads,
+        stands=never,
+        campaigns=never,
+        tentative=never,
+        group=group,
         all_recorded=_is_complete(view),
     )
 
 
 def _without_roles(view: Timeline) -> Roles:
     never = _never(view)
-    return Roles(view, "", np.full(len(never), -1), never, never, never, never)
+    return Roles(
+        view=view,
+        word="",
+        term=np.full(len(never), -1),
+        leads=never,
+        stands=never,
+        campaigns=never,
+        tentative=never,
+    )
 
 
 def _leases(trace: Trace) -> list[str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 
 import numpy as np
 
@@ -31,6 +31,7 @@ class Ends(Facts):
     renewed: the event at which another lease replaces this one; -1 if none does.
     """
 
+    _: KW_ONLY
     holding: Int64
     process: Int64
     since: Int64
@@ -44,14 +45,14 @@ class Ends(Facts):
         """Builds ends that have no clock reading."""
         nothing = np.full(len(at), -1)
         return cls(
-            at,
-            holding,
-            process,
-            since,
-            until,
-            nothing - 2 * MAX_READING,
-            nothing + 2 * MAX_READING,
-            nothing,
+            at=at,
+            holding=holding,
+            process=process,
+            since=since,
+            until=until,
+            early=nothing - 2 * MAX_READING,
+            late=nothing + 2 * MAX_READING,
+            renewed=nothing,
         )
 
     @property

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import KW_ONLY
 from functools import cached_property
 
 import numpy as np
@@ -50,6 +51,7 @@ class Events(Facts):
     holding: the number of its holding (see `Holdings`); -1 until that is assigned.
     """
 
+    _: KW_ONLY
     process: Int64
     lock: Int64
     holder: Int64
@@ -73,6 +75,7 @@ class Calls(Facts):
     done: whether it succeeded.
     """
 
+    _: KW_ONLY
     asked: Int64
     process: Int64
     op: Int64
@@ -163,14 +166,14 @@ class Locks(Timeline):
             what[self.named(name)] = code
         at = np.flatnonzero((what >= 0) & ~self.kind(Kind.FAULT))
         return Events(
-            at,
-            self.process[at],
-            self.lock[at],
-            self.holder[at],
-            self.token[at],
-            what[at],
-            at,
-            np.full(len(at), -1),
+            at=at,
+            process=self.process[at],
+            lock=self.lock[at],
+            holder=self.holder[at],
+            token=self.token[at],
+            what=what[at],
+            since=at,
+            holding=np.full(len(at), -1),
         )
 
     @cached_property
@@ -197,7 +200,15 @@ class Locks(Timeline):
         refused = self.kind(Kind.FAIL) | self._returns_false
         outcome = np.select([refused[at], self.kind(Kind.OK)[at]], [NO, YES], MAYBE)
         is_acquire = gets[at] | gets[other]
-        calls = Calls(at, asked, self.process[at], self.values("op")[at], lock, is_acquire, outcome)
+        calls = Calls(
+            at=at,
+            asked=asked,
+            process=self.process[at],
+            op=self.values("op")[at],
+            lock=lock,
+            gets=is_acquire,
+            done=outcome,
+        )
         calls = calls[is_acquire | gives[at] | gives[other]]
 
         # A call without an invocation takes that of the call with the same id.
@@ -234,9 +245,16 @@ class Locks(Timeline):
         since = np.where(ends & ~asked & ~self.first[at], at - 1, at)
         none = np.full(len(at), -1)
         what = np.where(ends, END, GRANT)
-        return Events(at, calls.process, calls.lock, calls.process, none, what, since, none).first(
-            "at"
-        )
+        return Events(
+            at=at,
+            process=calls.process,
+            lock=calls.lock,
+            holder=calls.process,
+            token=none,
+            what=what,
+            since=since,
+            holding=none,
+        ).first("at")
 
     def begins(self, at: int) -> str:
         """Describes the first event of a holding."""

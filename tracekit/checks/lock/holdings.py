@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from functools import cached_property
 
 import numpy as np
@@ -40,6 +40,7 @@ class Holding(Facts):
     sure: whether its events certainly belong together, in their order.
     """
 
+    _: KW_ONLY
     process: Int64
     lock: Int64
     holder: Int64
@@ -79,7 +80,13 @@ class Holdings:
         begun = isin(np.arange(len(heads)), events.holding[events.what == GRANT])
         self.events = events
         self.all = Holding(
-            heads.at, heads.process, heads.lock, heads.holder, heads.token, begun, self._sure(heads)
+            at=heads.at,
+            process=heads.process,
+            lock=heads.lock,
+            holder=heads.holder,
+            token=heads.token,
+            begun=begun,
+            sure=self._sure(heads),
         )
         known = events[events.holding >= 0]
         ended = known[known.what == END]

@@ -67,7 +67,16 @@ def _read_steps(locks: Locks) -> Events:
     holder = np.select([holder >= 0, is_from_peer], [holder, peer], locks.process[at])
     lock = locks.texts("lock.name", at=at)
     none = np.full(len(at), -1)
-    return Events(at, locks.process[at], lock, holder, none, what[at], at, none)
+    return Events(
+        at=at,
+        process=locks.process[at],
+        lock=lock,
+        holder=holder,
+        token=none,
+        what=what[at],
+        since=at,
+        holding=none,
+    )
 
 
 class _Requests:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import KW_ONLY
+
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin
@@ -28,6 +30,7 @@ class Releases(Facts):
     holding: the number of the holding that ended; -1 if none is known.
     """
 
+    _: KW_ONLY
     asked: Int64
     lock: Int64
     who: Int64
@@ -45,7 +48,15 @@ def returns(holdings: Holdings) -> Releases:
         by = locks.texts("lock.by", lambda name: locks.codes.get(name, -1))[events.at]
         holder = np.where(locks.present("lock.holder")[events.at], events.holder, -1)
         by = np.where(by >= 0, by, events.holder)
-        return Releases(events.at, events.at, events.lock, by, holder, events.token, events.holding)
+        return Releases(
+            at=events.at,
+            asked=events.at,
+            lock=events.lock,
+            who=by,
+            holder=holder,
+            token=events.token,
+            holding=events.holding,
+        )
     calls = locks.calls[~locks.calls.gets & (locks.calls.done == YES)]
     by = np.argsort(events.at)
     which = by[
@@ -53,7 +64,13 @@ def returns(holdings: Holdings) -> Releases:
     ]
     nothing = np.full(len(calls), -1)
     return Releases(
-        calls.at, calls.asked, calls.lock, calls.process, nothing, nothing, events.holding[which]
+        at=calls.at,
+        asked=calls.asked,
+        lock=calls.lock,
+        who=calls.process,
+        holder=nothing,
+        token=nothing,
+        holding=events.holding[which],
     )
 
 

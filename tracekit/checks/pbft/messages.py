@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from functools import cached_property
 from typing import Any
 
@@ -76,6 +76,7 @@ class Contradictions(Facts):
     those of the second.
     """
 
+    _: KW_ONLY
     first_at: Int64
     signer: Int64
     view: Int64
@@ -250,7 +251,13 @@ class Pbft(Timeline):
         pair = signed[other]
         before = signed[first[other]]
         return Contradictions(
-            pair.at, before.at, pair.signer, pair.view, pair.sequence, before.digest, pair.digest
+            at=pair.at,
+            first_at=before.at,
+            signer=pair.signer,
+            view=pair.view,
+            sequence=pair.sequence,
+            before=before.digest,
+            digest=pair.digest,
         )
 
     @cached_property

@@ -37,7 +37,7 @@ def find_work(execution: Execution) -> Iterator[Work]:
     if "raft" not in execution.topics and not execution.trace.run.is_described:
         return  # Other protocols need not bring every replica up to date.
     for cluster in execution.derive(unsettled_clusters):
-        log = _Log(cluster)
+        log = _GroupPositions(cluster)
         yield log.find_first_commit() or log.find_commits()
         if log.shows_followers(log.commits):
             # Leaders log their commits in other words, so one that is not known would seem behind.
@@ -76,7 +76,7 @@ class _Steps:
         return np.append(self.rows[own], OPEN)[np.searchsorted(highest, goals)]
 
 
-class _Log:
+class _GroupPositions:
     """How far the servers of one group have come."""
 
     def __init__(self, cluster: Cluster) -> None:

@@ -42,7 +42,7 @@ class LastEntry(Facts):
 
 
 @immutable
-class Progress(Facts):
+class StaleInstalls(Facts):
     """How far a process had come when it installed an older snapshot.
 
     `at` is -1 if the snapshot is not older.
@@ -120,7 +120,7 @@ def committed_before(logs: Logs, snapshots: Snapshots) -> Answers:
     return raft.unless_deferred(snapshots.at, answers)
 
 
-def progress_beyond(raft: ServerStates, snapshots: Snapshots) -> Progress:
+def progress_beyond(raft: ServerStates, snapshots: Snapshots) -> StaleInstalls:
     """Finds where a process had passed a snapshot that it installs.
 
     Progress is what it had applied since it started, or its commit index if applied entries are
@@ -129,7 +129,7 @@ def progress_beyond(raft: ServerStates, snapshots: Snapshots) -> Progress:
     applied = raft.numbers("raft.apply_index")
     commit = raft.before(raft.commit)[snapshots.at]
     applies = raft.sections.any(applied >= 0) or bool(raft.appliers)
-    progress = Progress(
+    progress = StaleInstalls(
         np.full(len(snapshots), -1),
         np.zeros(len(snapshots), np.int64),
         np.full(len(snapshots), applies),

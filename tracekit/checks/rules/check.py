@@ -111,14 +111,14 @@ def check(
 
     def register(function: CheckFunction) -> CheckFunction:
         REGISTERED[name] = Check(
-            name,
-            function,
-            applies,
-            columns,
-            measured,
-            declared,
-            search,
-            asked,
+            name=name,
+            run=function,
+            applies=applies,
+            columns=columns,
+            measured=measured,
+            declared=declared,
+            search=search,
+            asked=asked,
             why_not=why_not,
             only_measures=only_measures,
             on_request=on_request,

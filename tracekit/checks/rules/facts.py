@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import fields
 from functools import cached_property
 from typing import Any, Generic, Self, TypeVar, overload
 
@@ -38,20 +39,21 @@ class Facts:
 
     def __getitem__(self, rows: Any) -> Self:
         """Selects facts by a mask, by row numbers or by a slice."""
-        return type(self)(*[values[rows] for values in self.columns.values()])
+        return type(self)(**{name: values[rows] for name, values in self.columns.items()})
 
     def __add__(self, other: Self) -> Self:
         """Appends other facts of the same relation."""
-        own_columns = self.columns
         others = other.columns
-        return type(self)(
-            *[np.concatenate((own_columns[name], others[name]), axis=None) for name in own_columns]
-        )
+        both = {
+            name: np.concatenate((values, others[name]), axis=None)
+            for name, values in self.columns.items()
+        }
+        return type(self)(**both)
 
     @property
     def columns(self) -> Mapping[str, Any]:
         """The arrays by name."""
-        return {name: getattr(self, name) for name in self.__match_args__}
+        return {field.name: getattr(self, field.name) for field in fields(self)}
 
     def by(self, *names: str) -> Self:
         """The facts sorted by these columns. The sort is stable. O(n log n)."""

@@ -47,13 +47,13 @@ def violation(
         rows = list(dict.fromkeys(int(row) for row, _ in events))
         links = tuple(dict.fromkeys(execution.edge(*tie) for tie in ties))
     return Violation(
-        anomaly,
-        summary,
-        execution.witness([(row, texts[row]) for row in rows]),
-        links,
-        {name: _to_json(value) for name, value in facts.items()},
-        damage,
-        moment,
+        anomaly=anomaly,
+        summary=summary,
+        events=execution.witness([(row, texts[row]) for row in rows]),
+        edges=links,
+        facts={name: _to_json(value) for name, value in facts.items()},
+        damage=damage,
+        moment=moment,
     )
 
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from dataclasses import KW_ONLY
 
 import numpy as np
 
@@ -43,6 +44,7 @@ class Spans(Facts):
     is_open: the line may also cover the indexes between `before` and `low`.
     """
 
+    _: KW_ONLY
     machine: Int64
     low: Int64
     high: Int64
@@ -71,7 +73,15 @@ def find_spans(execution: Execution) -> Spans:
             before = np.where(before < 0, -1, np.roll(last, 1))
         elif _tells_only_progress(machines.trace):
             is_open = lacks_range
-    return Spans(steps.at, steps.machine, first, last, before, is_counted, is_open)
+    return Spans(
+        at=steps.at,
+        machine=steps.machine,
+        low=first,
+        high=last,
+        before=before,
+        is_counted=is_counted,
+        is_open=is_open,
+    )
 
 
 def may_have_batches(sample: Trace) -> bool:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from functools import cached_property, partial
 from typing import Any
 
@@ -52,6 +52,7 @@ class ReplicaSteps(Facts):
     restart: the process restarts here, or crashes with no recorded restart.
     """
 
+    _: KW_ONLY
     process: Int64
     machine: Int64
     replica: Int64
@@ -91,17 +92,17 @@ class Machines(Timeline):
         index = np.where(own, index[at], -1)
         slots = replace(events, process=index).codes("machine", "process")
         return ReplicaSteps(
-            at,
-            events.process,
-            events.machine,
-            events.codes("process", "machine"),
-            index,
-            slots,
-            command[at],
-            request[at],
-            state[at],
-            executed[at],
-            (self._restart | self._crash)[at],
+            at=at,
+            process=events.process,
+            machine=events.machine,
+            replica=events.codes("process", "machine"),
+            index=index,
+            slot=slots,
+            command=command[at],
+            request=request[at],
+            state=state[at],
+            executed=executed[at],
+            restart=(self._restart | self._crash)[at],
         )
 
     @cached_property

@@ -20,7 +20,7 @@ from tracekit.checks.snapshot.channel_states import (
 )
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import MARKER, Snapshots
-from tracekit.checks.snapshot.skipped import Progress, doubt_skipped, last_marker
+from tracekit.checks.snapshot.skipped import LaterActivity, doubt_skipped, last_marker
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels
 from tracekit.checks.snapshot.violations import forbid
 from tracekit.execution import Execution
@@ -49,7 +49,7 @@ def chandy_lamport(s: Snapshots) -> Finding:
 def judge_markers(s: Snapshots) -> Finding:
     """Applies all rules to the snapshots that are taken with markers."""
     c = s.channels(s.marked)
-    progress = Progress(s, c)
+    progress = LaterActivity(s, c)
     rules = [
         *once(s, c),
         *marker_sending_rule(s, c, progress),
@@ -63,7 +63,7 @@ def judge_markers(s: Snapshots) -> Finding:
     return judge(s, c, *rules)
 
 
-def marker_sending_rule(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Finding]:
+def marker_sending_rule(s: Snapshots, c: Channels, progress: LaterActivity) -> Iterator[Finding]:
     """Section 3: p sends one marker along each channel, after p records its state and before p
     sends further messages along the channel.
     """
@@ -103,7 +103,7 @@ def marker_sending_rule(s: Snapshots, c: Channels, progress: Progress) -> Iterat
     )
 
 
-def marker_receiving_rule(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Finding]:
+def marker_receiving_rule(s: Snapshots, c: Channels, progress: LaterActivity) -> Iterator[Finding]:
     """Section 3: if q has not recorded its state when it receives a marker, q records it then.
 
     It does so before it goes on.
@@ -136,7 +136,7 @@ def marker_receiving_rule(s: Snapshots, c: Channels, progress: Progress) -> Iter
     )
 
 
-def reliable_channels(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Finding]:
+def reliable_channels(s: Snapshots, c: Channels, progress: LaterActivity) -> Iterator[Finding]:
     """Section 2: channels are error-free and deliver messages in the order sent."""
     later = replace(c, went_on=s.traffic.next_received(c, c.marker_sent))
     is_too_late = (later.went_on < UNRECORDED) | progress.is_abandoned(c.marker_sent)
@@ -181,7 +181,7 @@ def reliable_channels(s: Snapshots, c: Channels, progress: Progress) -> Iterator
     )
 
 
-def channel_states(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Finding]:
+def channel_states(s: Snapshots, c: Channels, progress: LaterActivity) -> Iterator[Finding]:
     """Section 3: on the marker, q records the state of the channel. It is empty if q records its
     own state on this marker, else it is what q has received along the channel since then.
     """
@@ -215,7 +215,7 @@ def channel_states(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Fi
     yield from _channel_contents(s, c[is_due & is_recorded])
 
 
-def skipped_steps(s: Snapshots, c: Channels, progress: Progress) -> Iterator[Finding]:
+def skipped_steps(s: Snapshots, c: Channels, progress: LaterActivity) -> Iterator[Finding]:
     """Only the end of the log may leave a snapshot unfinished."""
     if not len(progress.finished_states):  # That alone prevents a pass.
         return

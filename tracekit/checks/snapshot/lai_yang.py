@@ -19,7 +19,7 @@ from tracekit.checks.rules.rule import Finding, rule
 from tracekit.checks.snapshot.channel_states import compare_channel_states, with_listed_messages
 from tracekit.checks.snapshot.global_state import judge, once
 from tracekit.checks.snapshot.reading import CHANNEL_STATE, RECORD, Snapshots
-from tracekit.checks.snapshot.skipped import Progress, doubt_skipped
+from tracekit.checks.snapshot.skipped import LaterActivity, doubt_skipped
 from tracekit.checks.snapshot.traffic import UNRECORDED, Channels, Notes
 from tracekit.checks.snapshot.violations import forbid
 from tracekit.execution import Execution
@@ -64,7 +64,7 @@ def judge_colors(s: Snapshots) -> Finding:
 
 def _skipped_steps(s: Snapshots, c: Channels) -> Iterator[Finding]:
     """Once a later snapshot is finished, only a slow message may still hold up an earlier one."""
-    progress = Progress(s, c)
+    progress = LaterActivity(s, c)
     is_overtaken = progress.finishes_another(c.sender_recorded)
     yield from doubt_skipped(s, c, "receiver_recorded", is_overtaken)
     if not s.logs_each_channel:

@@ -15,7 +15,7 @@ from tracekit.checks.snapshot.violations import snapshot_name
 from tracekit.trace.schema import Kind
 
 
-class Progress:
+class LaterActivity:
     """How far each process got after the events that made a step due.
 
     The positions that the methods take may be `UNRECORDED`.

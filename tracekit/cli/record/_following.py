@@ -10,10 +10,10 @@ from typing import Any
 
 from tracekit.analysis.analyst import HORIZON, Resources
 from tracekit.analysis.config_file import find_config
-from tracekit.analysis.follow.checker import Checker, Progress
+from tracekit.analysis.follow.checker import Checker, CheckerState
 from tracekit.analysis.follow.follower import Follower, Status
 from tracekit.analysis.follow.inputs import Input
-from tracekit.analysis.follow.logs import Log
+from tracekit.analysis.follow.logs import FollowedLog
 from tracekit.analysis.follow.sources import Feed
 from tracekit.analysis.follow.stalls import Change
 from tracekit.analysis.stall import Stall
@@ -62,7 +62,7 @@ def showing_violations(history: History, run: Run, say: Callable[[str], None]) -
     feed.write(json.dumps(header).encode() + b"\n")
     history.listener = lambda event, number: feed.write(_line(event, number))
     room = (Resources().memory - BASE) // 2  # The history and the servers need memory too.
-    checker = Checker(Progress([Log(NAME)]), find_config(), room, HORIZON)
+    checker = Checker(CheckerState([FollowedLog(NAME)]), find_config(), room, HORIZON)
     follower = Follower(
         [Input(Path(NAME), feed, [ByFormat("tracekit-jsonl")])], checker, _Commentary(say), None
     )

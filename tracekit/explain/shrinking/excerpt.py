@@ -171,15 +171,15 @@ def excerpt_of(
     (check,) = with_stored_cause([CheckResult(violations=(target.violation,))], target.mark)
     inputs = (*execution.trace.files, *map(Path, filter(None, [execution.trace.path])))
     return Excerpt(
-        target.marked(trace),
-        replace(check.violations[0], check=violation.check),
-        target.mark.events,
-        minimal,
-        target.mark.coverage is None,
-        target.mark.needs,
-        notes,
-        target,
-        inputs,
+        trace=target.marked(trace),
+        violation=replace(check.violations[0], check=violation.check),
+        original_events=target.mark.events,
+        minimal=minimal,
+        proves=target.mark.coverage is None,
+        needs=target.mark.needs,
+        notes=notes,
+        _target=target,
+        _inputs=inputs,
     )
 
 
@@ -289,13 +289,13 @@ def _plain(execution: Execution, violation: Violation) -> Trace:
         run = replace(run, model=choice.spelled(), model_inferred=True)
     columns = {name: column for name, column in trace.columns.items() if name != RUN_SEQ}
     return Trace(
-        trace.processes,
-        trace.components,
-        trace.process,
-        trace.run_seq,
-        trace.kind,
-        columns,
-        run,
+        processes=trace.processes,
+        components=trace.components,
+        process=trace.process,
+        seq=trace.run_seq,
+        kind=trace.kind,
+        columns=columns,
+        run=run,
         kept=trace.kept,
     )
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import KW_ONLY, dataclass
 
 import numpy as np
 
@@ -37,6 +37,7 @@ class Search:
     original: the messages that order the original.
     """
 
+    _: KW_ONLY
     target: Target
     budget: Budget
     progress: Progress
@@ -68,15 +69,15 @@ class Search:
         call[operations.completion[paired]] = operations.invoke[paired]
         unit = np.where(send_of >= 0, send_of, call)
         return cls(
-            target,
-            budget,
-            progress,
-            trace,
-            call,
-            unit,
-            isin(call, call[pinned]),
-            np.arange(len(trace)),
-            execution.happens_before.messages,
+            target=target,
+            budget=budget,
+            progress=progress,
+            trace=trace,
+            call=call,
+            unit=unit,
+            pinned=isin(call, call[pinned]),
+            rows=np.arange(len(trace)),
+            original=execution.happens_before.messages,
         )
 
     def guess(self, masks: Iterable[Bool]) -> bool:

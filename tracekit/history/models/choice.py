@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
-from dataclasses import field, replace
+from dataclasses import KW_ONLY, field, replace
 from enum import StrEnum
 from functools import cache, cached_property
 
@@ -71,6 +71,7 @@ class Choice:
     workload: the Jepsen workload that stands for this model, if any.
     """
 
+    _: KW_ONLY
     model: Model
     fail_asserts: bool = False
     nil_any: bool = False
@@ -155,7 +156,7 @@ def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.
         defines no model.
     """
     if isinstance(text, Model):
-        return Choice(text, origin=origin)
+        return Choice(model=text, origin=origin)
     if names_file(text):
         if origin is not Chosen.ASKED:
             raise TracekitError(
@@ -165,7 +166,7 @@ def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.
                 found=text,
                 help=f"if you trust it: {shell.quoted('--model', text)}",
             )
-        return Choice(load(text, at), origin=origin)
+        return Choice(model=load(text, at), origin=origin)
 
     name, _, options = text.partition(":")
     name = name.strip()
@@ -190,7 +191,15 @@ def parse_model(text: str | Model, at: str = "--model", origin: Chosen = Chosen.
     chosen, initial = _parse_options(model, text, at)
     own = {option: chosen[option] for option in model.options}
     fail, nil, revision = (chosen.get(option) == value for option, value in ASSERTING.items())
-    return Choice(model, fail, nil, origin, own, revision, initial)
+    return Choice(
+        model=model,
+        fail_asserts=fail,
+        nil_any=nil,
+        origin=origin,
+        settings=own,
+        revision_asserts=revision,
+        initial=initial,
+    )
 
 
 def _parse_options(model: Model, text: str, at: str) -> tuple[dict[str, str], str | None]:

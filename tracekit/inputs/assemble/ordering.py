@@ -52,7 +52,7 @@ def doubt_chunk(chunk: Trace, file: Path) -> list[Guess]:
 
 def _gather(log: Trace, file: Path | None = None) -> Evidence | None:
     if clock := log.get(physical_clock(log)):
-        return Evidence(log, clock, written=partial(_quote_line, log, file))
+        return Evidence(trace=log, times=clock, written=partial(_quote_line, log, file))
     names = [name for name in log.columns if _may_hold_times(log, name)]
     has_unread_text = file and _may_have_unread_times(log, file)
     if not names and not has_unread_text:

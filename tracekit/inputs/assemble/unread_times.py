@@ -194,9 +194,28 @@ def _read(log: Trace, written: Values, unit: str | None, texts: pa.Array) -> Evi
     times = parse_times(written, unit)
     if times and times.reads_all(written):
         column = Column(times.continued(), None if written.present.all() else written.present)
-        return Evidence(log, column, "the time", Trust.LIKELY, True, cite, times.period)
+        return Evidence(
+            trace=log,
+            times=column,
+            name="the time",
+            trust=Trust.LIKELY,
+            are_ns=True,
+            written=cite,
+            period=times.period,
+        )
     ranks = rank_times(written)
-    return Evidence(log, ranks, "the time", Trust.NOT_UNDERSTOOD, False, cite) if ranks else None
+    return (
+        Evidence(
+            trace=log,
+            times=ranks,
+            name="the time",
+            trust=Trust.NOT_UNDERSTOOD,
+            are_ns=False,
+            written=cite,
+        )
+        if ranks
+        else None
+    )
 
 
 def _is_time(evidence: Evidence, written: Values) -> bool:

@@ -107,7 +107,9 @@ def _with_times(trace: Trace, unwrapped: Unwrapped, sources: Sequence[str]) -> T
         readings = readings + rollovers.unwrap_years(readings, trace.process)
     column = Column(readings)
     if has_own:
-        return use_finer_times(Evidence(trace, column, written=lambda row: written[row].as_py()))
+        return use_finer_times(
+            Evidence(trace=trace, times=column, written=lambda row: written[row].as_py())
+        )
     timed = replace(trace, columns={**trace.columns, "time_ns": column})
     if has_line_order(trace) and not has_fact(trace, DECLARED):
         timed = break_ties(without_line_order(timed))

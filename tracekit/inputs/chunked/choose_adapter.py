@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from tracekit.inputs.chunked.adapter import Adapter
-from tracekit.inputs.chunked.jepsen import Lines, Maps
+from tracekit.inputs.chunked.jepsen import Maps, OperationLines
 from tracekit.inputs.chunked.native import Csv, JsonLines
 from tracekit.inputs.config import Config
 from tracekit.inputs.open.compression import compression_of
@@ -148,7 +148,7 @@ def adapter_for(path: Path, saved: Mapping[str, str]) -> Adapter:
         "tracekit-jsonl": JsonLines(),
         "tracekit-csv": Csv(),
         "jepsen-edn": Maps(path),
-        "jepsen-log": Lines(path),
+        "jepsen-log": OperationLines(path),
     }
     if name in own:
         return own[name]

@@ -91,7 +91,7 @@ class Maps(Adapter):
         return int(lines[:2][-1])
 
 
-class Lines(Maps):
+class OperationLines(Maps):
     """Histories with an operation on each line, among other output."""
 
     def chunk_end(self, data: bytes, context: bytes) -> int:

@@ -108,7 +108,9 @@ class Totals:
 
     def _add_account(self, new: Account, chunk: Trace, used_before: Collection[str]) -> None:
         if all(account.source != new.source for account in self.accounts):
-            self.accounts.append(Account(new.source, new.reader, new.unit, 0, 0))
+            self.accounts.append(
+                Account(source=new.source, reader=new.reader, unit=new.unit, total=0, used=0)
+            )
         if len(self.accounts) > MAX_ACCOUNTS:
             self.accounts[:2] = [replace(_sum(*self.accounts[:2]), source="earlier files")]
 
@@ -261,13 +263,13 @@ def _sum(earlier: Account, later: Account) -> Account:
 
     rare_first = sorted(shapes.values(), key=lambda shape: (shape.count, not shape.fields))
     return Account(
-        later.source,
-        later.reader,
-        later.unit,
-        earlier.total + later.total,
-        earlier.used + later.used,
-        earlier.ignored + later.ignored,
-        tuple(rare_first),
+        source=later.source,
+        reader=later.reader,
+        unit=later.unit,
+        total=earlier.total + later.total,
+        used=earlier.used + later.used,
+        ignored=earlier.ignored + later.ignored,
+        shapes=tuple(rare_first),
         templates=tuple(joint_uses([earlier, later])),
     )
 

@@ -79,13 +79,13 @@ class Rotated:
             for name in names
         )
         account = Account(
-            self.live.name,
-            "a rotated log",
-            "file",
-            len(self.files) + len(names),
-            len(self.files),
-            0,
-            shapes,
+            source=self.live.name,
+            reader="a rotated log",
+            unit="file",
+            total=len(self.files) + len(names),
+            used=len(self.files),
+            ignored=0,
+            shapes=shapes,
         )
         return replace(trace, accounts=(*trace.accounts, account))
 

@@ -104,13 +104,13 @@ def with_missing_parts(trace: Trace, path: Path) -> Trace:
         return trace
     what = "parts may be missing: the job that writes this table has not written _SUCCESS"
     account = Account(
-        folder.name,
-        "an unfinished table",
-        "folder",
-        1,
-        0,
-        0,
-        (Shape(what, "_temporary", 1, (ANY_FIELD,)),),
+        source=folder.name,
+        reader="an unfinished table",
+        unit="folder",
+        total=1,
+        used=0,
+        ignored=0,
+        shapes=(Shape(what, "_temporary", 1, (ANY_FIELD,)),),
     )
     return in_every_reading(lambda one: replace(one, accounts=(*one.accounts, account)), trace)
 

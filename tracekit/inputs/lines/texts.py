@@ -28,7 +28,7 @@ from tracekit.trace.columns import matching
 
 if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable
-    from tracekit.inputs.open.wrappers.lines import Lines
+    from tracekit.inputs.open.wrappers.lines import UnwrappedLines
 
 REACH = 20_000
 """A stretch has at least this many lines on each side of its point, and at the end of the log."""
@@ -238,7 +238,7 @@ def _unwrap(path: Path, name: str) -> dict[str, Text]:
     return texts
 
 
-def _take_times(lines: Lines, numbers: Int64) -> pa.Array:
+def _take_times(lines: UnwrappedLines, numbers: Int64) -> pa.Array:
     return lines.times.take(np.searchsorted(lines.numbers, np.abs(numbers)))
 
 

@@ -7,7 +7,7 @@ rotated log, or starts with a heading such as a table's header. Each is turned a
 from __future__ import annotations
 
 import re
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from pathlib import Path
 
 import numpy as np
@@ -45,6 +45,7 @@ class ReversedText:
     is_certain: whether the times are those of the lines, and fall too often for a wrong clock.
     """
 
+    _: KW_ONLY
     file: Path
     origin: Origin
     texts: pa.Array
@@ -76,7 +77,15 @@ class ReversedText:
             return None
         is_data = _is_in_sentence(texts[starts[0]].as_py(), expression)
         is_certain = direction is Direction.BACKWARD and not is_data
-        return cls(file, origin, texts, sections, starts, times, is_certain)
+        return cls(
+            file=file,
+            origin=origin,
+            texts=texts,
+            sections=sections,
+            starts=starts,
+            times=times,
+            is_certain=is_certain,
+        )
 
     def oldest_first(self) -> MemoryPath:
         """Returns the file with its entries in the opposite order."""

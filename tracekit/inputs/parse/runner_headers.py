@@ -81,7 +81,7 @@ def announces_test(headers: list[Header]) -> bool:
 
 
 @dataclass
-class Progress:
+class RunnerPosition:
     """Where a runner is in its output. It is plain JSON, so that a log can be read in pieces.
 
     Attributes

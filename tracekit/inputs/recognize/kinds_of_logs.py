@@ -22,7 +22,7 @@ SHARED_WORDS = 0.6
 MAX_GROUPS = 8
 START = 1 << 16
 NO_EVENTS = Draft(
-    f"""{DRAFTED}
+    text=f"""{DRAFTED}
 ignore = '.'
 [text]
 pattern = '(?<line>.+)'
@@ -30,7 +30,7 @@ pattern = '(?<line>.+)'
 process = "@file"
 kind = {{ constant = "internal" }}
 """,
-    "a server's log",
+    kind="a server's log",
     understood=0,
     total=0,
     checkable=True,

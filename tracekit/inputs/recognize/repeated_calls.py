@@ -77,7 +77,7 @@ class Side(Enum):
     UNCLEAR = auto()
 
 
-class Lines:
+class UnmappedLines:
     """What some lines say without a mapping. Each attribute has one entry for each line."""
 
     def __init__(self, texts: pa.Array) -> None:
@@ -194,7 +194,7 @@ class Comparison:
         if not self.is_whole:
             texts = texts.filter(matching(texts, f"{CALL}|{STAGE}|{KEY_LABEL}"))[:MAX_LINES]
         self.history = history
-        self.lines = lines = Lines(texts)
+        self.lines = lines = UnmappedLines(texts)
         self.has_key, key, value = history.find_pairs(texts)
         self.has_value = matching(value, ".")
         self.pairs = _join(key, value)
@@ -267,7 +267,7 @@ class Comparison:
             return Side.UNCLEAR
         return Side.SERVER
 
-    def has_other_caller(self, lines: Lines) -> bool:
+    def has_other_caller(self, lines: UnmappedLines) -> bool:
         """Whether some of the log's lines may be calls of a writer that is not one of its servers."""
         writers = self.lines.writer.filter(self.is_proof)
         is_server = _among(lines.writer, writers) | matching(lines.writer, SERVER_NAME)

@@ -33,8 +33,8 @@ from tracekit.inputs.recognize.repeated_calls import (
     REPLICATION,
     Comparison,
     History,
-    Lines,
     Side,
+    UnmappedLines,
     with_labels,
 )
 from tracekit.inputs.recognize.server_line import SKIPPED, same_server
@@ -144,7 +144,7 @@ def _clients_first(logs: Sequence[Path]) -> list[Sequence[Path]]:
     texts = pa.concat_arrays(starts)
     owner = np.repeat(np.arange(len(logs)), list(map(len, starts)))
     matters = matching(texts, f"{CALL}|{KEY_LABEL}")
-    ranks = Lines(texts.filter(matters)).rank(owner[matters], len(logs))
+    ranks = UnmappedLines(texts.filter(matters)).rank(owner[matters], len(logs))
     return [list(compress(logs, ranks == rank)) for rank in unique(ranks)[::-1]]
 
 
@@ -168,7 +168,7 @@ def _is_quiet_server(log: Path, comparison: Comparison) -> bool:
 
 def _has_caller(texts: pa.Array, comparison: Comparison) -> bool:
     calls = texts.filter(matching(texts, CALL) & ~matching(texts, REPLICATION))
-    return comparison.has_other_caller(Lines(calls))
+    return comparison.has_other_caller(UnmappedLines(calls))
 
 
 def _is_harmless(data: bytes, comparison: Comparison) -> bool:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import KW_ONLY, dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -64,6 +64,7 @@ class Logs:
     join_logs: joins the logs of a run. Without it, a draft is not translated into lines.
     """
 
+    _: KW_ONLY
     read: Reader
     choices: Sequence[Choice]
     join: bool | None

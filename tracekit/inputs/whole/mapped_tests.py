@@ -17,7 +17,7 @@ from tracekit.inputs.parse.go_tests import find_tests
 from tracekit.inputs.parse.lines import lines_by_number, with_line_feeds
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.chunk_scope import ChunkScope
-from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.runs.counters import COUNTERS
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
 from tracekit.inputs.read.language.mapping import MappingFile
@@ -38,7 +38,7 @@ def read_tests(path: Path, mapping: MappingFile) -> Trace:
         return trace
 
     numbers = np.arange(1, len(texts) + 1)
-    log = Log(path.name, numbers, texts, Values.absent(len(texts)), ChunkScope())
+    log = DescribedLog(path.name, numbers, texts, Values.absent(len(texts)), ChunkScope())
     events = _as_events(trace, line.array - 1)
     runs = np.searchsorted([test.last_line for test in tests], numbers)
     read_some = partial(_read_some, path, mapping, data, events.rows)

@@ -181,7 +181,9 @@ def _read_own_columns(columns: Mapping[str, Values], choices: Sequence[Choice]) 
     buffer = pa.BufferOutputStream()
     pq.write_table(table, buffer, compression="none")
     file = MemoryPath.of_file(Path("table"), buffer.getvalue().to_pybytes())
-    logs, errors = Logs(read_file, choices, join=None, named={"table"}).read_all({"table": file})
+    logs, errors = Logs(read=read_file, choices=choices, join=None, named={"table"}).read_all(
+        {"table": file}
+    )
     if logs:
         trace = next(iter(logs))
         notes = {

@@ -289,7 +289,15 @@ def _read_logs(
             logs |= _read_with_function(choices, alike, bool(join))
             continue
         about = {subject for path in alike for subject in config.settings(path).subjects}
-        reader = Logs(read, choices, join, files.named, about, in_parallel, join_aligned)
+        reader = Logs(
+            read=read,
+            choices=choices,
+            join=join,
+            named=files.named,
+            about=about,
+            in_parallel=in_parallel,
+            join_logs=join_aligned,
+        )
         if any(map(has_lines, choices)):
             from tracekit.inputs.whole.described_files import read_described_logs
 

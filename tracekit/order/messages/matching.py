@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from enum import IntEnum
 from functools import cached_property
 
@@ -57,6 +57,7 @@ class Messages:
         missing.
     """
 
+    _: KW_ONLY
     trace: Trace
     send_of: NDArray[np.int64]
     identity: NDArray[np.int64]
@@ -217,7 +218,9 @@ def match(trace: Trace, program: ProgramOrder) -> Messages:
         ambiguous = receives[sent == loops.AMBIGUOUS]
         resent = receives[sent == loops.RESENT]
         _prefer_addressed(trace, program, identity, resent, send_of)
-    return Messages(trace, send_of, identity, ambiguous, resent)
+    return Messages(
+        trace=trace, send_of=send_of, identity=identity, ambiguous=ambiguous, resent=resent
+    )
 
 
 def deduce(messages: Messages, program: ProgramOrder) -> Messages | None:
@@ -326,7 +329,14 @@ def _match_by_timestamp(trace: Trace) -> Messages | None:
     none = np.empty(0, np.int64)
     if send_of is None:
         return None
-    return Messages(trace, send_of, np.full(len(trace), -1), none, none, Origin.STAMPED)
+    return Messages(
+        trace=trace,
+        send_of=send_of,
+        identity=np.full(len(trace), -1),
+        ambiguous=none,
+        resent=none,
+        origin=Origin.STAMPED,
+    )
 
 
 def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:
@@ -359,7 +369,15 @@ def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:
         )
         _, here, there = np.intersect1d(sent, received, assume_unique=True, return_indices=True)
         send_of[receives[there]] = sends[here]
-    return Messages(trace, send_of, np.full(n, -1, np.int64), none, none, Origin.MATCHED, doubtful)
+    return Messages(
+        trace=trace,
+        send_of=send_of,
+        identity=np.full(n, -1, np.int64),
+        ambiguous=none,
+        resent=none,
+        origin=Origin.MATCHED,
+        doubtful=doubtful,
+    )
 
 
 def _whole_until(trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]) -> NDArray[np.int64]:

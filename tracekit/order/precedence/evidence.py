@@ -7,6 +7,7 @@ at one.
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import KW_ONLY
 from enum import Enum, auto
 from functools import cached_property
 
@@ -49,6 +50,7 @@ class Evidence:
     period: after how many ns the times repeat as they are written, or 0 if never.
     """
 
+    _: KW_ONLY
     trace: Trace
     times: Column
     name: str = "the time"

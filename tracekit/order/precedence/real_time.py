@@ -115,7 +115,7 @@ def readings_in_order(trace: Trace, clock: Column) -> Int64:
     rows = np.flatnonzero(clock.filled)
     best = trace.get(ordering_clock(trace, rows)) or clock
     readings = np.where(clock.filled, clock.array, -1)
-    if best is not clock and not Evidence(trace, best).has_repeats:
+    if best is not clock and not Evidence(trace=trace, times=best).has_repeats:
         readings[rows[order_by(best.array[rows])]] = np.sort(readings[rows])
     return readings
 
@@ -215,7 +215,9 @@ def _guess_backwards(evidence: Evidence) -> Guess:
 
 def _recorded_index(trace: Trace) -> Evidence | None:
     index = None if has_line_order(trace) else trace.get("index")
-    return None if index is None else Evidence(trace, index, "`index`", are_ns=False)
+    return (
+        None if index is None else Evidence(trace=trace, times=index, name="`index`", are_ns=False)
+    )
 
 
 def _cite_fall(evidence: Evidence) -> str:
@@ -487,5 +489,11 @@ def _is_in_effect(trace: Trace, option: str) -> bool:
         clock = trace.get(physical_clock(trace))
         if index is None or clock is None:
             return True
-        return Evidence(trace, index).refines(Evidence(trace, clock))  # It only breaks ties.
-    return not physical_clock(trace) if index is None else Evidence(trace, index).only_rises
+        return Evidence(trace=trace, times=index).refines(
+            Evidence(trace=trace, times=clock)
+        )  # It only breaks ties.
+    return (
+        not physical_clock(trace)
+        if index is None
+        else Evidence(trace=trace, times=index).only_rises
+    )

@@ -53,7 +53,14 @@ def record(
         clients = [
             Session(f"c{number + 1}", history, connect, name) for number in range(load.clients)
         ]
-        Trial(load, history, say, clients, [Session("r1", history, connect, name)], server).run()
+        Trial(
+            load=load,
+            history=history,
+            say=say,
+            clients=clients,
+            readers=[Session("r1", history, connect, name)],
+            cluster=server,
+        ).run()
 
 
 @contextmanager

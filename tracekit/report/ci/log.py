@@ -206,7 +206,15 @@ def _list_findings(outcome: Outcome, verbose: bool) -> list[Case]:
     cases = [case for case in outcome.findings if case.status is not Status.UNKNOWN]
     for run in outcome.runs:
         if is_fruitless_draft(run.result) and not verbose:
-            cases.append(Case(run.name, "", Status.UNKNOWN, run.locate(None), NO_VERDICT))
+            cases.append(
+                Case(
+                    run=run.name,
+                    check="",
+                    status=Status.UNKNOWN,
+                    place=run.locate(None),
+                    summary=NO_VERDICT,
+                )
+            )
         elif undecided := _list_undecided(run, verbose):
             first, *others = undecided
             more = f" (and {count(len(others), 'more check')})" if others else ""

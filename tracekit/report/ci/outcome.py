@@ -12,7 +12,7 @@ import hashlib
 import os
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import KW_ONLY, field, replace
 from enum import StrEnum
 from functools import cached_property
 from pathlib import Path
@@ -106,6 +106,7 @@ class Case:
     test: the name of the run's test, if it has one.
     """
 
+    _: KW_ONLY
     run: str
     check: str
     status: Status
@@ -213,7 +214,14 @@ class CheckedRun:
             text += f": {clean(test.message)}"
         accounts = self.result.trace.accounts
         place = self.locate(f"{accounts[0].source}:{test.last_line}" if accounts else None)
-        return Case(self.name, "test", Status.FAILED, place, shorten(text, 500), text)
+        return Case(
+            run=self.name,
+            check="test",
+            status=Status.FAILED,
+            place=place,
+            summary=shorten(text, 500),
+            text=text,
+        )
 
     def _stall_case(self, stall: Stall, status: Status) -> Case:
         from tracekit.report.stall import describe_stall
@@ -226,21 +234,21 @@ class CheckedRun:
             if note.event
         )
         return Case(
-            self.name,
-            PROGRESS,
-            status,
-            self.locate(stall.source),
-            shorten(clean(summary), 500),
-            "\n".join(lines),
-            steps,
+            run=self.name,
+            check=PROGRESS,
+            status=status,
+            place=self.locate(stall.source),
+            summary=shorten(clean(summary), 500),
+            text="\n".join(lines),
+            steps=steps,
         )
 
     def _case(self, check: CheckResult) -> Case:
         case = Case(
-            self.name,
-            clean(check.check),
-            Status(check.verdict),
-            self.locate(None),
+            run=self.name,
+            check=clean(check.check),
+            status=Status(check.verdict),
+            place=self.locate(None),
             seconds=check.seconds,
         )
         if check.check in self.gone:
@@ -346,12 +354,12 @@ class Outcome:
         """
         cases = [
             Case(
-                clean(path),
-                e.code,
-                Status.UNREADABLE,
-                Place(path),
-                clean(e.summary),
-                clean(str(e), lines=True),
+                run=clean(path),
+                check=e.code,
+                status=Status.UNREADABLE,
+                place=Place(path),
+                summary=clean(e.summary),
+                text=clean(str(e), lines=True),
             )
             for path, e in self.errors.items()
         ]

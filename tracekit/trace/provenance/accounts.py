@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
-from dataclasses import field, replace
+from dataclasses import KW_ONLY, field, replace
 from itertools import pairwise
 from typing import Any
 
@@ -131,6 +131,7 @@ class Account:
         the following runs without events start, and the line after them.
     """
 
+    _: KW_ONLY
     source: str
     reader: str
     unit: str

@@ -25,7 +25,7 @@ _PAIRS = (
 
 
 @dataclass(frozen=True, slots=True)
-class Log:
+class RetainedEntries:
     """The entries that a server has not compacted.
 
     Attributes
@@ -52,7 +52,7 @@ class RaftState:
     """A server's state: its log, and everything else as the fields of an event."""
 
     fields: dict[str, Any]
-    log: Log
+    log: RetainedEntries
 
 
 def read_fields(
@@ -74,7 +74,7 @@ def read_fields(
 
 def read_log(
     log: Iterable[Any], first_index: int, snapshot_term: int | None, previous: RaftState | None
-) -> Log:
+) -> RetainedEntries:
     """Copies the caller's log, and digests the commands that the previous state does not have."""
     first_index = _read_number("first_index", first_index, minimum=1)
     if snapshot_term is not None:
@@ -93,7 +93,7 @@ def read_log(
             entries = previous.log.entries[compacted : compacted + unchanged]
     for position in range(len(entries), len(pairs)):
         entries.append(_read_entry(first_index + position, pairs[position]))
-    return Log(first_index, snapshot_term, pairs, entries)
+    return RetainedEntries(first_index, snapshot_term, pairs, entries)
 
 
 def describe_change(old: RaftState | None, new: RaftState) -> tuple[str, dict[str, Any]] | None:
@@ -158,7 +158,7 @@ def _count_common(old: list[Any], new: list[Any]) -> int:
     return next(position for position in range(length) if old[position] != new[position])
 
 
-def _describe_end(log: Log) -> dict[str, Any]:
+def _describe_end(log: RetainedEntries) -> dict[str, Any]:
     if log.last_index == 0:
         return {"raft.last_index": 0, "raft.last_term": 0}
     last_term = log.entries[-1][0] if log.entries else log.snapshot_term
@@ -167,7 +167,7 @@ def _describe_end(log: Log) -> dict[str, Any]:
     return {"raft.last_index": log.last_index, "raft.last_term": last_term}
 
 
-def _describe_entries(log: Log, kept: int) -> dict[str, Any]:
+def _describe_entries(log: RetainedEntries, kept: int) -> dict[str, Any]:
     written = log.entries[kept:]
     return {
         "raft.log_from": log.first_index + kept,
@@ -176,7 +176,7 @@ def _describe_entries(log: Log, kept: int) -> dict[str, Any]:
     }
 
 
-def _describe_whole(log: Log) -> dict[str, Any]:
+def _describe_whole(log: RetainedEntries) -> dict[str, Any]:
     fields = _describe_entries(log, kept=0)
     if log.first_index > 1:
         fields["raft.log_known_from"] = log.first_index

@@ -22,7 +22,7 @@ NO_TIME = -(2**63)
 """Is less than any time. Those without a date are negative."""
 
 
-class Log:
+class RunLog:
     """One log of a run.
 
     Attributes
@@ -143,7 +143,7 @@ class Logs:
             self._codes = source.array.astype(np.int32) + 1
             self._separate_containers()
         self._bounds = {account.source: account.run_bounds for account in trace.accounts}
-        self._logs: dict[str, Log] = {}
+        self._logs: dict[str, RunLog] = {}
 
     def _shorten(self, sources: list[str]) -> list[str]:
         """Returns the names that some sources have in `texts`. A reader may give whole paths."""
@@ -161,43 +161,45 @@ class Logs:
                 self._codes[is_own] = len(self._names)
                 self._names.append(name)
 
-    def named(self, name: str) -> Log:
+    def named(self, name: str) -> RunLog:
         """The log with this name. It may have no events."""
         if name not in self._logs:
             code = self._names.index(name) if name in self._names else -1
             rows = np.flatnonzero(self._codes == code)
-            self._logs[name] = Log(self.execution, name, rows, self._cut(name, 1))
+            self._logs[name] = RunLog(self.execution, name, rows, self._cut(name, 1))
         return self._logs[name]
 
-    def with_events(self) -> list[Log]:
+    def with_events(self) -> list[RunLog]:
         """The logs that have events."""
         return [self.named(self._names[code]) for code in np.flatnonzero(np.bincount(self._codes))]
 
-    def with_empty_runs(self, name: str) -> Log:
+    def with_empty_runs(self, name: str) -> RunLog:
         """A log together with the runs that follow in its file and have no events."""
         log = self.named(name)
         if len(self._bounds.get(name, ())) <= 2:
             return log
-        return Log(self.execution, name, log.rows, self._cut(name, -1))
+        return RunLog(self.execution, name, log.rows, self._cut(name, -1))
 
     def end_at(self, place: str) -> None:
         """Leaves out a log's lines from a ``file:line`` on, unless they have events."""
         name, _, line = place.rpartition(":")
         log = self.named(name)
         if log.text and line.isdecimal() and log.numbers.max(initial=0) < int(line) <= log.length:
-            self._logs[name] = Log(self.execution, name, log.rows, log.text.between(0, int(line)))
+            self._logs[name] = RunLog(
+                self.execution, name, log.rows, log.text.between(0, int(line))
+            )
 
     def _cut(self, name: str, end: int) -> Text | None:
         text = self.texts.get(name)
         bounds = self._bounds.get(name) or self._bounds.get(text.file if text else "")
         return text.between(bounds[0], bounds[end]) if text and bounds else text
 
-    def of(self, process: str) -> Log | None:
+    def of(self, process: str) -> RunLog | None:
         """The log with the last event of a process, if it has one."""
         rows = np.flatnonzero(self.trace.process == self.trace.process_code(process))
         row = self.execution.derive(chronology_of).last(rows)
         return self.having(row) if row >= 0 else None
 
-    def having(self, row: int) -> Log:
+    def having(self, row: int) -> RunLog:
         """The log that has an event."""
         return self.named(self._names[self._codes[row]])

@@ -140,11 +140,11 @@ def _find_fatal_exit(logs: Logs) -> Stall | None:
         at = int(np.searchsorted(stretch.numbers, log.numbers[log.rows == row][0]))
         lines = read_stack(stretch.table, at) if stretch.table else [at]
         return Stall(
-            State.STUCK,
-            "panic",
-            with_subjects(summary, trace.processes),
-            trace.event(row),
-            trace.source(row),
+            state=State.STUCK,
+            kind="panic",
+            summary=with_subjects(summary, trace.processes),
+            event=trace.event(row),
+            source=trace.source(row),
             notes=tuple(_describe_deaths(ending, int(deaths[-1]))),
             quotes=tuple(quote(stretch, "panic", line) for line in lines),
             waits_for=tuple(names),

@@ -13,7 +13,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.analysis.progress.lines.logs import Log, Logs
+from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.quotes import (
     FAILURE,
     MAX_COMPARED,
@@ -70,7 +70,7 @@ def _choose_distinct(leads: list[Lead]) -> list[Lead]:
     return chosen
 
 
-def _find_leads(log: Log, row: int, marks: Int64, from_ns: int, to_ns: int) -> Iterator[Lead]:
+def _find_leads(log: RunLog, row: int, marks: Int64, from_ns: int, to_ns: int) -> Iterator[Lead]:
     """Yields the marks and the repeated failures in one log, which has the event `row`."""
     stretch, _ = log.since(row)
     times = stretch.times

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 
 import numpy as np
 
@@ -35,6 +35,7 @@ class FinalReads:
     unclear: the operations because of which some key is not judged.
     """
 
+    _: KW_ONLY
     entry: Int64
     key: Int64
     replica: Int64
@@ -135,17 +136,17 @@ def final_reads(history: SessionHistory, settle: int, skew: int) -> FinalReads:
     is_at_rest = start - margin > write_end.max(initial=BEGINNING)
     order = order_by(key, replica, start, reads)
     return FinalReads(
-        reads[order],
-        key[order],
-        replica[order],
-        value[order],
-        is_unwritten[order],
-        is_at_rest[order],
-        names,
-        last_write,
-        is_judged,
-        has_changed,
-        unclear,
+        entry=reads[order],
+        key=key[order],
+        replica=replica[order],
+        value=value[order],
+        unwritten=is_unwritten[order],
+        rest=is_at_rest[order],
+        names=names,
+        last_write=last_write,
+        judged=is_judged,
+        certain=has_changed,
+        unclear=unclear,
     )
 
 

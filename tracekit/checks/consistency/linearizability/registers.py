@@ -28,7 +28,7 @@ In both cases the culprit is the read whose response first makes the history non
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from functools import partial
 
 import numpy as np
@@ -178,6 +178,7 @@ class _Zones:
     order: the clusters that have operations, sorted by their zones.
     """
 
+    _: KW_ONLY
     clusters: Clusters
     wrong: Int64
     one: Int64
@@ -212,15 +213,15 @@ def _zones_of(subhistories: Subhistories) -> _Zones:
     count = np.zeros(keys, np.int64)
     run.conflicts(order, cluster_key, low, high, one, two, count)
     return _Zones(
-        clusters,
-        wrong,
-        one,
-        two,
-        low,
-        high,
-        last,
-        count + np.bincount(key[wrong], minlength=keys),
-        order,
+        clusters=clusters,
+        wrong=wrong,
+        one=one,
+        two=two,
+        low=low,
+        high=high,
+        last=last,
+        count=count + np.bincount(key[wrong], minlength=keys),
+        order=order,
     )
 
 

@@ -7,8 +7,9 @@ comes after a growing set of writes, so one edge out of it replaces an edge out 
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from enum import IntEnum
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -50,6 +51,7 @@ class Constraints:
         if `ahead`.
     """
 
+    _: KW_ONLY
     start: Int32
     end: Int32
     axiom: NDArray[np.int8]
@@ -73,13 +75,13 @@ class Constraints:
         )
         n = len(start)
         return cls(
-            start,
-            end,
-            np.full(n, axiom, np.int8),
-            read,
-            np.full(n, -1, np.int32) if before is None else before.astype(np.int32),
-            np.empty(0, np.int32) if beside is None else beside.astype(np.int32),
-            ahead,
+            start=start,
+            end=end,
+            axiom=np.full(n, axiom, np.int8),
+            read=read,
+            before=np.full(n, -1, np.int32) if before is None else before.astype(np.int32),
+            beside=np.empty(0, np.int32) if beside is None else beside.astype(np.int32),
+            ahead=ahead,
         )
 
     def __add__(self, other: Constraints) -> Constraints:
@@ -88,7 +90,9 @@ class Constraints:
             "gatherers of both would have the same numbers"
         )
         names = ("start", "end", "axiom", "read", "before", "beside")
-        both = {name: np.concatenate([getattr(self, name), getattr(other, name)]) for name in names}
+        both: dict[str, Any] = {
+            name: np.concatenate([getattr(self, name), getattr(other, name)]) for name in names
+        }
         return replace(self, ahead=self.ahead or other.ahead, **both)
 
     def in_cycles(self, place: Int32) -> Int64:

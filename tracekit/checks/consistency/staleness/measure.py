@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import KW_ONLY
 from functools import cached_property
 from typing import Any
 
@@ -49,6 +50,7 @@ class Staleness:
         writes only.
     """
 
+    _: KW_ONLY
     history: SessionHistory
     reads: Int64
     versions: Int64
@@ -257,17 +259,17 @@ def _measure(history: SessionHistory, start: Int64, end: Int64) -> Staleness:
             versions += missed
             replaced_by = np.where((replaced_by < 0) & (missed > 0), first_missed, replaced_by)
     return Staleness(
-        history,
-        reads,
-        versions,
-        replaced_by,
-        done_by,
-        start,
-        end,
-        done,
-        early,
-        _clock(history.execution),
-        bound,
+        history=history,
+        reads=reads,
+        versions=versions,
+        replaced_by=replaced_by,
+        done_by=done_by,
+        start=start,
+        end=end,
+        done=done,
+        early=early,
+        clock=_clock(history.execution),
+        skew_ns=bound,
     )
 
 

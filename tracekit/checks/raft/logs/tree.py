@@ -5,6 +5,7 @@ All logs share one tree of entries. A log is the path from the root to its last 
 
 from __future__ import annotations
 
+from dataclasses import KW_ONLY
 from functools import cached_property
 from typing import Any
 
@@ -72,6 +73,7 @@ class Entries(Facts):
     inner: whether the same event also wrote the preceding entry.
     """
 
+    _: KW_ONLY
     group: Int64
     entry: Int64
     index: Int64
@@ -196,14 +198,14 @@ class EntryTree:
         inner = self.spans[self.nodes[entry, CHANGE], LOG_FROM] < index[entry]
         at = self.writer(entry)
         return Entries(
-            at,
-            self.raft.sections.of(at),
-            entry,
-            index[entry],
-            term[entry],
-            command[entry],
-            previous_term[entry],
-            inner,
+            at=at,
+            group=self.raft.sections.of(at),
+            entry=entry,
+            index=index[entry],
+            term=term[entry],
+            command=command[entry],
+            previous_term=previous_term[entry],
+            inner=inner,
         )
 
     # Building the tree

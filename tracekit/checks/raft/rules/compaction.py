@@ -14,8 +14,8 @@ from tracekit.checks.raft.rules.common import (
 )
 from tracekit.checks.raft.snapshots import (
     LastEntry,
-    Progress,
     Snapshots,
+    StaleInstalls,
     committed_before,
     last_entries,
     progress_beyond,
@@ -88,7 +88,7 @@ def _disputed(snapshots: Snapshots, facts: Facts, column: str) -> Bool:
     return snapshots.among(conflicting, "group", "index") & is_stated
 
 
-def _describe_step_back(raft: Raft, snapshot: Snapshots, progress: Progress) -> Violation:
+def _describe_step_back(raft: Raft, snapshot: Snapshots, progress: StaleInstalls) -> Violation:
     at = int(progress.at[0])
     reached = raft.shown(progress.reached[0])
     if progress.applied[0]:

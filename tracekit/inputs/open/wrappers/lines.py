@@ -30,7 +30,7 @@ them."""
 
 
 @immutable
-class Lines:
+class UnwrappedLines:
     """A log's lines without some wrappers, with what those said.
 
     Sources and times are null where they said nothing.
@@ -44,12 +44,12 @@ class Lines:
     times: pa.Array
     is_unended: Bool
 
-    def take(self, rows: Int64) -> Lines:
+    def take(self, rows: Int64) -> UnwrappedLines:
         """Returns some of the lines."""
         texts, sources, times = (
             column.take(rows) for column in (self.texts, self.sources, self.times)
         )
-        return Lines(self.numbers[rows], texts, sources, times, self.is_unended[rows])
+        return UnwrappedLines(self.numbers[rows], texts, sources, times, self.is_unended[rows])
 
 
 def matches(texts: pa.Array, expression: str) -> Bool:
@@ -89,7 +89,7 @@ def json_fields(texts: pa.Array, paths: Sequence[str]) -> Fields:
     return dict(zip(paths, extract_strings(texts, routes), strict=True))
 
 
-def join_pieces(lines: Lines, fields: Fields) -> Lines:
+def join_pieces(lines: UnwrappedLines, fields: Fields) -> UnwrappedLines:
     """Puts each long line in the place of its first piece.
 
     Other streams and sources may come between its pieces.

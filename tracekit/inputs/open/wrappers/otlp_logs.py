@@ -23,7 +23,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.words import count
 from tracekit.inputs.open.text import head_of, read_text
-from tracekit.inputs.open.wrappers.lines import Lines
+from tracekit.inputs.open.wrappers.lines import UnwrappedLines
 from tracekit.inputs.open.wrappers.losses import Loss
 from tracekit.inputs.open.wrappers.otlp_requests import Batch, Record, read_json, read_protobuf
 from tracekit.inputs.open.wrappers.otlp_values import LOGS_LOST, service_of
@@ -43,7 +43,7 @@ MILLISECOND = 10**6
 class LogRecords(NamedTuple):
     """The records of a file, those that are missing, and a sentence on how they were read."""
 
-    lines: Lines
+    lines: UnwrappedLines
     losses: list[Loss]
     note: str
 
@@ -101,13 +101,13 @@ def _is_unrepeatable(batch: Batch) -> bool:
     return len(times) > 1 or any(time % MILLISECOND for time in times)
 
 
-def _sort_by_time(texts: list[bytes], times: list[int], sources: list[str]) -> Lines:
+def _sort_by_time(texts: list[bytes], times: list[int], sources: list[str]) -> UnwrappedLines:
     """Returns the lines. A record without a time stays behind the one before it."""
     ns = np.array(times, np.int64)
     rows = np.arange(len(ns))
     last_timed = np.maximum.accumulate(np.where(ns > 0, rows, 0))
     order = order_by(ns[last_timed])
-    return Lines(
+    return UnwrappedLines(
         numbers=rows + 1,
         texts=pa.array(texts, pa.large_string()).take(order),
         sources=pa.array(sources, pa.large_string()).take(order),

@@ -97,14 +97,14 @@ def _json_record(record: dict[str, Any]) -> Record:
     get = record.get
     time = _as_time(get("timeUnixNano") or get("time_unix_nano"))
     return Record(
-        time or _as_time(get("observedTimeUnixNano") or get("observed_time_unix_nano")),
-        get("severityText") or get("severity_text"),
-        get("severityNumber") or get("severity_number"),
-        value_of(get("body")),
-        get("eventName") or get("event_name"),
-        json_attributes(record),
-        hexadecimal(str(get("traceId") or get("trace_id") or "")).lower(),
-        hexadecimal(str(get("spanId") or get("span_id") or "")).lower(),
+        time=time or _as_time(get("observedTimeUnixNano") or get("observed_time_unix_nano")),
+        level=get("severityText") or get("severity_text"),
+        severity=get("severityNumber") or get("severity_number"),
+        body=value_of(get("body")),
+        event=get("eventName") or get("event_name"),
+        attributes=json_attributes(record),
+        trace=hexadecimal(str(get("traceId") or get("trace_id") or "")).lower(),
+        span=hexadecimal(str(get("spanId") or get("span_id") or "")).lower(),
     )
 
 
@@ -175,14 +175,14 @@ def _protobuf_batch(data: bytes) -> Batch | None:
         return Batch({}, [])
     records = [
         Record(
-            _as_time(record.time_unix_nano or record.observed_time_unix_nano),
-            record.severity_text,
-            record.severity_number,
-            protobuf_value(record.body),
-            getattr(record, "event_name", ""),  # Older versions of the package lack it.
-            protobuf_attributes(record),
-            record.trace_id.hex(),
-            record.span_id.hex(),
+            time=_as_time(record.time_unix_nano or record.observed_time_unix_nano),
+            level=record.severity_text,
+            severity=record.severity_number,
+            body=protobuf_value(record.body),
+            event=getattr(record, "event_name", ""),  # Older versions of the package lack it.
+            attributes=protobuf_attributes(record),
+            trace=record.trace_id.hex(),
+            span=record.span_id.hex(),
         )
         for record in messages
     ]

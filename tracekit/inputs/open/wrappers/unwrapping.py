@@ -29,7 +29,7 @@ from tracekit.inputs.open.wrappers import journal
 from tracekit.inputs.open.wrappers.docker_json import read_docker_json
 from tracekit.inputs.open.wrappers.lines import (
     Fields,
-    Lines,
+    UnwrappedLines,
     concatenate,
     join_pieces,
     matches,
@@ -105,7 +105,7 @@ class Unwrapped:
                 help="keep only the lines from your system, for example with grep",
             )
 
-    def _remove_all(self, data: bytes) -> Lines:
+    def _remove_all(self, data: bytes) -> UnwrappedLines:
         """Splits a text into lines, and removes one wrapper after another."""
         self.removed = ["colours"] if has_escapes(data) else []
         if is_pasted(data):
@@ -118,7 +118,7 @@ class Unwrapped:
         is_unended = np.zeros(len(numbers), np.bool_)
         is_unended[-1:] = not data.endswith((b"\n", b"\r", b"}"))
         unknown = pa.nulls(len(texts), pa.large_string())
-        lines = Lines(numbers, texts, unknown, unknown, is_unended)
+        lines = UnwrappedLines(numbers, texts, unknown, unknown, is_unended)
         for _ in range(MAX_LAYERS):
             wrapper = wrapper_of(
                 [text for text in lines.texts[:SAMPLE].to_pylist() if text.strip()]
@@ -135,7 +135,7 @@ class Unwrapped:
             ]
         return lines
 
-    def _remove(self, wrapper: Wrapper, lines: Lines) -> Lines:
+    def _remove(self, wrapper: Wrapper, lines: UnwrappedLines) -> UnwrappedLines:
         """Removes one wrapper, joins the lines that it cut, and notes those that it lost."""
         if wrapper in (JOURNAL_EXPORT, JOURNAL_VERBOSE):
             rows, fields, damage = journal.read_fields(lines.numbers, lines.texts)
@@ -240,7 +240,7 @@ def _read_fields(wrapper: Wrapper, texts: pa.Array) -> Fields:
     return fields
 
 
-def _with_fields(lines: Lines, fields: Fields) -> Lines:
+def _with_fields(lines: UnwrappedLines, fields: Fields) -> UnwrappedLines:
     """Returns the lines with a wrapper's texts, times and sources.
 
     An outer wrapper knows the sources better.
@@ -310,13 +310,13 @@ def _without_escapes(texts: pa.Array, *, is_syslog: bool) -> pa.Array:
     return texts
 
 
-def _split_messages(lines: Lines) -> Lines:
+def _split_messages(lines: UnwrappedLines) -> UnwrappedLines:
     """Turns strings from JSON into lines."""
     pieces = pc.split_pattern(pc.replace_substring_regex(lines.texts, r"\r?\n$", ""), "\n")
     return replace(lines.take(numbers_of(pc.list_parent_indices(pieces))), texts=pieces.flatten())
 
 
-def _with_times(lines: Lines) -> pa.Array:
+def _with_times(lines: UnwrappedLines) -> pa.Array:
     """Puts the time before each line, or into it if it is a JSON object."""
     in_front = concatenate(lines.times, " ", lines.texts)
     inside = concatenate('{"time":"', lines.times, '",', pc.utf8_slice_codeunits(lines.texts, 1))

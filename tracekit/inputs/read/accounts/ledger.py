@@ -384,14 +384,14 @@ class Ledger(Rejects):
         else:
             status = self.status[self._are_new(np.arange(len(self.status)))]
         account = Account(
-            self.source,
-            self.reader,
-            self.unit,
-            len(status),
-            int((status == USED).sum()),
-            int((status == PASSED_OVER).sum()),
-            self._shapes(groups, clues, trace),
-            tuple(self.notes),
+            source=self.source,
+            reader=self.reader,
+            unit=self.unit,
+            total=len(status),
+            used=int((status == USED).sum()),
+            ignored=int((status == PASSED_OVER).sum()),
+            shapes=self._shapes(groups, clues, trace),
+            notes=tuple(self.notes),
         )
         return account, lost + self._list_undecoded(undecoded) + self._set_aside(relabelled)
 
@@ -645,5 +645,11 @@ def count_records(rejects: Rejects, reader: str, used: int) -> Account:
 
     shapes.sort(key=lambda shape: shape.count)
     return Account(
-        rejects.source, reader, "record", max(total, explained), used, ignored, tuple(shapes)
+        source=rejects.source,
+        reader=reader,
+        unit="record",
+        total=max(total, explained),
+        used=used,
+        ignored=ignored,
+        shapes=tuple(shapes),
     )

@@ -25,7 +25,7 @@ from tracekit.inputs.read.descriptions.doubts.cut_values import Tails
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers
 from tracekit.inputs.read.descriptions.doubts.unused_templates import STEM, closeness, resembles
 from tracekit.inputs.read.descriptions.fields import Batch
-from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.descriptions.templates import fixed_words
 from tracekit.inputs.read.language.line import Line
@@ -62,7 +62,7 @@ class Shapes:
     templates.
     """
 
-    def __init__(self, log: Log, rows: Int64, lines: Sequence[Line]) -> None:
+    def __init__(self, log: DescribedLog, rows: Int64, lines: Sequence[Line]) -> None:
         self.log = log
         stems = sorted(
             {word[:STEM] for line in lines for word in fixed_words(line) if len(word) >= STEM}
@@ -146,7 +146,7 @@ class Accountant:
 
     def __init__(
         self,
-        log: Log,
+        log: DescribedLog,
         ledger: Ledger,
         matches: Sequence[Matches],
         is_free: Bool,

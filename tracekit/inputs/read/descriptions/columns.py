@@ -17,7 +17,7 @@ from tracekit.inputs.parse.lines import joined_lines
 from tracekit.inputs.parse.regex.captures import extract_groups, values_of_key
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.log import Log, scatter
+from tracekit.inputs.read.descriptions.log import DescribedLog, scatter
 from tracekit.inputs.read.descriptions.matching import unquote
 from tracekit.inputs.read.language.mapping import Layout
 from tracekit.inputs.read.mappings.rows.csv_table import read_csv
@@ -40,7 +40,7 @@ value."""
 class Columns:
     """Looks up some names in the lines of a log. All values are strings."""
 
-    def __init__(self, log: Log, names: Collection[str]) -> None:
+    def __init__(self, log: DescribedLog, names: Collection[str]) -> None:
         self.log = log
         self.names = list(names)
 

@@ -25,7 +25,7 @@ from tracekit.inputs.read.descriptions.columns import NIL, NULL
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, are_vectors
-from tracekit.inputs.read.descriptions.log import Log, deduplicate, scatter
+from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, scatter
 from tracekit.inputs.read.descriptions.outcomes import label_outcomes
 from tracekit.inputs.read.language.arithmetic import split_ranges
 from tracekit.inputs.read.language.description import (
@@ -78,7 +78,11 @@ class Translator:
     """
 
     def __init__(
-        self, log: Log, description: Description, line_times: Times | None, zone: int | None
+        self,
+        log: DescribedLog,
+        description: Description,
+        line_times: Times | None,
+        zone: int | None,
     ) -> None:
         self.log = log
         self.description = description

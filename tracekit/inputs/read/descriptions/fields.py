@@ -18,7 +18,13 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import Columns
-from tracekit.inputs.read.descriptions.log import Log, count_within, deduplicate, latest, scatter
+from tracekit.inputs.read.descriptions.log import (
+    DescribedLog,
+    count_within,
+    deduplicate,
+    latest,
+    scatter,
+)
 from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.language.arithmetic import calculate
 from tracekit.inputs.read.language.description import Description
@@ -44,7 +50,7 @@ class Headers:
     values, owners: for each header's row, its value, and its process if it is about one.
     """
 
-    def __init__(self, log: Log, values: Values, owners: Values) -> None:
+    def __init__(self, log: DescribedLog, values: Values, owners: Values) -> None:
         self.log = log
         self.values = deduplicate(values)
         self.owners = deduplicate(owners).only(values.present)
@@ -103,7 +109,11 @@ class Fields:
     """The fields of all matches in one log."""
 
     def __init__(
-        self, log: Log, description: Description, matches: Sequence[Matches], columns: Columns
+        self,
+        log: DescribedLog,
+        description: Description,
+        matches: Sequence[Matches],
+        columns: Columns,
     ) -> None:
         self.log = log
         self.description = description

@@ -19,7 +19,7 @@ from tracekit.trace.building.assemble import file_order
 
 
 @immutable
-class Log:
+class DescribedLog:
     """The lines of a file that are not blank. A row is a position among them.
 
     Attributes

@@ -19,7 +19,7 @@ from tracekit.inputs.parse.regex.prefilter import have_words
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.damage import Damage, hold_any
 from tracekit.inputs.read.accounts.ledger import sample
-from tracekit.inputs.read.descriptions.log import Log, deduplicate, scatter
+from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, scatter
 from tracekit.inputs.read.descriptions.templates import (
     MIN_STEM,
     Expressions,
@@ -80,7 +80,9 @@ class Matcher:
     is_drafted: whether the optional templates are unreviewed guesses.
     """
 
-    def __init__(self, log: Log, description: Description, *, is_drafted: bool = False) -> None:
+    def __init__(
+        self, log: DescribedLog, description: Description, *, is_drafted: bool = False
+    ) -> None:
         self.log = log
         self.description = description
         self.damage = Damage(log.texts, log.scope)
@@ -283,7 +285,7 @@ def _longest_word(line: Line) -> str:
     return max(filter(str.isascii, fixed_words(line)), key=len, default="")
 
 
-def _find_candidates(log: Log, lines: Sequence[Line]) -> Bool:
+def _find_candidates(log: DescribedLog, lines: Sequence[Line]) -> Bool:
     """Returns the rows with the stem of the longest word of some template.
 
     If most lines are chatter, that saves many passes.

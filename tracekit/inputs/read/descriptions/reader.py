@@ -37,7 +37,7 @@ from tracekit.inputs.read.descriptions.doubts.placeholders import (
 from tracekit.inputs.read.descriptions.doubts.unmatched_lines import Leftovers, UnmatchedLines
 from tracekit.inputs.read.descriptions.events import Translator, select
 from tracekit.inputs.read.descriptions.fields import Batch, Fields
-from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching import Matcher, Matches, merge_matches
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
 from tracekit.inputs.read.descriptions.runs.repeated_blocks import doubt_copies, find_copies
@@ -97,7 +97,7 @@ def read_described(
 
 def _read(
     path: Path,
-    log: Log,
+    log: DescribedLog,
     ledger: Ledger,
     mapping: MappingFile,
     reread: Callable[..., list[Trace]],
@@ -209,7 +209,7 @@ def _rebuild(
     return replace(other, accounts=trace.accounts, set_aside=trace.set_aside)
 
 
-def _with_run_bounds(traces: Sequence[Trace], log: Log, runs: Int64) -> list[Trace]:
+def _with_run_bounds(traces: Sequence[Trace], log: DescribedLog, runs: Int64) -> list[Trace]:
     """Tells each run which of the log's lines are its own."""
     numbers = [*(trace.run.other[UNLINKED]["run"] for trace in traces), int(runs.max()) + 1]
     firsts = np.searchsorted(np.maximum.accumulate(runs), np.arange(numbers[-1] + 1))
@@ -253,7 +253,7 @@ def _uses_columns_of_documents(mapping: MappingFile, data: bytes) -> bool:
 
 def _split(
     path: Path, data: bytes, mapping: MappingFile, scope: ChunkScope, writers: Values | None
-) -> Log:
+) -> DescribedLog:
     numbers, texts = split_lines(data)
     if b"\\" in data and b"\\u001" in data:  # A single byte is far quicker to look for.
         texts = remove_from_messages(texts, IN_JSON)
@@ -262,11 +262,11 @@ def _split(
         numbers = numbers[~is_blank]
         texts = texts.filter(~is_blank)
     if writers is not None:
-        return Log(
+        return DescribedLog(
             path.name, numbers, texts, writers.take(np.minimum(numbers, len(writers)) - 1), scope
         )
     name = mapping.layout.file_names.get(str(path)) or mapping.layout.file_names.get(path.name)
-    return Log(
+    return DescribedLog(
         path.name,
         numbers,
         texts,

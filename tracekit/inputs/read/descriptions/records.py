@@ -23,7 +23,7 @@ from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.doubts.placeholders import describe_unread
 from tracekit.inputs.read.descriptions.events import DATA, Translator
 from tracekit.inputs.read.descriptions.fields import Fields
-from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.descriptions.reader import split_runs
 from tracekit.inputs.read.descriptions.traces import build_run
@@ -59,7 +59,7 @@ class Records:
             [exact_json.dumps(record, sort_keys=False) for record in records], pa.string()
         )
         numbers = np.arange(1, len(records) + 1)
-        self.log = Log(
+        self.log = DescribedLog(
             path.name, numbers, texts, Values.constant(process, len(records)), ChunkScope()
         )
         groups = defaultdict(list)
@@ -95,11 +95,11 @@ class Records:
         events = translator.translate(list(fields.batches(self.matches)))
         uses = tuple(map(self._use, self.matches))
         account = Account(
-            self.path.name,
-            self.reader,
-            "record",
-            len(self.log),
-            len(self.log),
+            source=self.path.name,
+            reader=self.reader,
+            unit="record",
+            total=len(self.log),
+            used=len(self.log),
             notes=tuple(describe_unread(description)),
             templates=uses,
         )
@@ -130,7 +130,15 @@ def describe_records(files: Sequence[Records]) -> MappingFile:
         {some.line.at: some.line for records in files for some in records.matches}.values()
     )
     Description(lines).validate()
-    return MappingFile(Path(files[0].reader), Layout("text"), (), (), Run(), (), lines=lines)
+    return MappingFile(
+        path=Path(files[0].reader),
+        layout=Layout("text"),
+        events=(),
+        operation=(),
+        run=Run(),
+        processes=(),
+        lines=lines,
+    )
 
 
 def _fields_of(record: Record) -> tuple[str, ...]:

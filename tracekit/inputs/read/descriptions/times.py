@@ -21,7 +21,7 @@ from tracekit.inputs.parse.times.looks import COLUMNS, FIELDS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import Columns
 from tracekit.inputs.read.descriptions.fields import Batch
-from tracekit.inputs.read.descriptions.log import Log, scatter
+from tracekit.inputs.read.descriptions.log import DescribedLog, scatter
 from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.language.description import Description
 from tracekit.trace.columns import matching
@@ -78,7 +78,7 @@ def _find_candidates(
 
 
 def _first_lines(
-    log: Log, description: Description, matches: Sequence[Matches]
+    log: DescribedLog, description: Description, matches: Sequence[Matches]
 ) -> Iterator[tuple[str, list[str]]]:
     """Yields each template's first line, with the values that it marks as anything but a time."""
     first = np.zeros(1, np.int64)
@@ -91,7 +91,7 @@ def _first_lines(
         yield log.texts[some.rows[0]].as_py(), values
 
 
-def _choose_expression(log: Log, matches: Sequence[Matches], rows: Int64) -> str | None:
+def _choose_expression(log: DescribedLog, matches: Sequence[Matches], rows: Int64) -> str | None:
     """Prefers the start of the events' lines, then their middle, then the start of other lines."""
     sample = _take_sample(log, rows)
     leading = find_spelling(sample, at_start)
@@ -103,18 +103,20 @@ def _choose_expression(log: Log, matches: Sequence[Matches], rows: Int64) -> str
     return leading or find_spelling(_take_sample(log, np.arange(len(log))), at_start)
 
 
-def _take_sample(log: Log, rows: Int64) -> pa.Array:
+def _take_sample(log: DescribedLog, rows: Int64) -> pa.Array:
     return log.texts_at(rows[:: len(rows) // SAMPLE + 1])
 
 
-def _is_in_prefix(expression: str, sample: pa.Array, log: Log, matches: Sequence[Matches]) -> bool:
+def _is_in_prefix(
+    expression: str, sample: pa.Array, log: DescribedLog, matches: Sequence[Matches]
+) -> bool:
     """Whether each line has such a time before its message. In quotes, it is a column's value."""
     if not matching(sample, expression).all() or matching(sample, f'".*{expression}').any():
         return False
     return all(_precedes_match(log, some, expression) for some in matches if len(some.rows))
 
 
-def _precedes_match(log: Log, matches: Matches, expression: str) -> bool:
+def _precedes_match(log: DescribedLog, matches: Matches, expression: str) -> bool:
     """A time within or after the message may be a value, a deadline or a duration."""
     times = extract_times(log.texts.take(matches.rows[:1]), expression).labels
     first = np.zeros(1, np.int64)
@@ -123,7 +125,7 @@ def _precedes_match(log: Log, matches: Matches, expression: str) -> bool:
     return not any(time.split()[-1] in message for time in times)
 
 
-def _extract(log: Log, rows: Int64, expression: str) -> Values:
+def _extract(log: DescribedLog, rows: Int64, expression: str) -> Values:
     """Returns the time of each line, as written. Only the given rows are sure to get theirs."""
     extracted = extract_times(log.texts_at(rows), expression)
     if extracted.present.all():

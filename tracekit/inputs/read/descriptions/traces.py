@@ -21,7 +21,7 @@ from tracekit.inputs.read.descriptions.linking.names import resolve_names
 from tracekit.inputs.read.descriptions.linking.single_process import FILE, PLACEHOLDER
 from tracekit.inputs.read.descriptions.linking.snapshots import BY_CHANNEL, BY_PROCESS
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, with_processes
-from tracekit.inputs.read.descriptions.log import Log, deduplicate
+from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate
 from tracekit.inputs.read.descriptions.operations.calls import (
     complete_calls,
     take_process_from_call,
@@ -212,7 +212,7 @@ def _time_sources(times: Mapping[str, Sequence[Times]]) -> tuple[Source, ...]:
     )
 
 
-def _with_processes(events: Events, log: Log) -> Events:
+def _with_processes(events: Events, log: DescribedLog) -> Events:
     """The writer is the process of the lines that name none.
 
     If the others all call it ``1``, that is ``node1``.

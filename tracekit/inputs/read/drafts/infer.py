@@ -8,7 +8,7 @@ from __future__ import annotations
 import csv
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from functools import lru_cache, partial
 from itertools import compress
 from pathlib import Path
@@ -81,6 +81,7 @@ class Draft:
     meant: for each log, how many of its rows are about that subject.
     """
 
+    _: KW_ONLY
     text: str
     kind: str
     understood: int
@@ -181,7 +182,15 @@ def draft(
         except TracekitError as error:
             if error.code == "TK205":  # That is no fault of the draft. Reading reports it.
                 text = f"# The vector clocks are too large to try this draft.\n\n{body}"
-                return Draft(text, tables.kind, 0, 0, tables.checkable, tables.topic, tables.meant)
+                return Draft(
+                    text=text,
+                    kind=tables.kind,
+                    understood=0,
+                    total=0,
+                    checkable=tables.checkable,
+                    topic=tables.topic,
+                    meant=tables.meant,
+                )
             raise _no_draft(paths[0], error.summary) from None
 
 
@@ -343,7 +352,9 @@ def _annotate(logs: Collection[Path], traces: Sequence[Trace], body: str, kind: 
             *(f"  {shape.place}  {shape.example}" for shape in missed[:SHOWN]),
         ]
     text = "\n".join([*(f"# {clean(line)}" for line in comments), "", body])
-    return Draft(text, kind, understood, total, checkable=NO_CHECK not in body)
+    return Draft(
+        text=text, kind=kind, understood=understood, total=total, checkable=NO_CHECK not in body
+    )
 
 
 def _event(trace: Trace, row: int) -> str | None:
@@ -402,7 +413,13 @@ def _with_layout(
     )
     columns = [name for name in paths or table.names() if table.column(name).present.any()]
     table.columns |= {name: _deduplicate(table.column(name)) for name in columns}
-    log = LogColumns(table, columns, record_of, file, data[: 1 << 20].decode("utf-8", "replace"))
+    log = LogColumns(
+        table=table,
+        paths=columns,
+        log=record_of,
+        file=file,
+        text=data[: 1 << 20].decode("utf-8", "replace"),
+    )
     return Writer(log, top, written, about, partial(_unmatched, data, table, layout))
 
 

@@ -6,7 +6,7 @@ import json
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import KW_ONLY, dataclass, field
 from functools import cached_property
 from typing import Any, NamedTuple, TypeVar
 
@@ -123,6 +123,7 @@ class LogColumns:
     one_recorder: whether line order is to count as event order.
     """
 
+    _: KW_ONLY
     table: LogTable
     paths: list[str]
     log: NDArray[np.int64]
@@ -139,7 +140,11 @@ class LogColumns:
         table = self.table.select(rows)
         paths = [path for path in self.paths if table.column(path).present.any()]
         return LogColumns(
-            table, paths, np.unique(self.log[rows], return_inverse=True)[1], self.file, self.text
+            table=table,
+            paths=paths,
+            log=np.unique(self.log[rows], return_inverse=True)[1],
+            file=self.file,
+            text=self.text,
         )
 
     def present(self, path: str | None) -> Bool:

@@ -268,17 +268,17 @@ def _event(msg: Any, source: str, line: int, after_gap: bool) -> Event:
         message = _message(packet, _name(msg.get("from_node_id", msg.get("from"))), node)
 
     return Event(
-        source,
-        line,
-        function,
-        node,
-        None if role is None else ROLES[role.lower()],
-        natural(state["current_view"]),
-        natural(state["last_idx"]),
-        commit,
-        configurations,
-        message,
-        after_gap,
+        source=source,
+        line=line,
+        function=function,
+        node=node,
+        role=None if role is None else ROLES[role.lower()],
+        term=natural(state["current_view"]),
+        length=natural(state["last_idx"]),
+        commit=commit,
+        configurations=configurations,
+        message=message,
+        after_gap=after_gap,
     )
 
 
@@ -296,14 +296,14 @@ def _message(packet: Any, sender: str, receiver: str) -> Message | None:
     if name == APPEND:
         previous = natural(packet["prev_idx"])
         return Message(
-            name,
-            sender,
-            receiver,
-            term,
-            previous,
-            natural(packet["prev_term"]),
-            max(natural(packet["idx"]) - previous, 0),
-            natural(packet["leader_commit_idx"]),
+            name=name,
+            sender=sender,
+            receiver=receiver,
+            term=term,
+            log_index=previous,
+            log_term=natural(packet["prev_term"]),
+            entries=max(natural(packet["idx"]) - previous, 0),
+            commit=natural(packet["leader_commit_idx"]),
             entry_term=natural(packet["term_of_idx"]),
         )
     if name == ACK:

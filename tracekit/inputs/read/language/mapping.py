@@ -8,7 +8,7 @@ from __future__ import annotations
 import datetime
 import re
 from collections.abc import Iterator, Mapping
-from dataclasses import field, replace
+from dataclasses import KW_ONLY, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -241,6 +241,7 @@ class MappingFile:
     lines: what the lines of the log mean. Such a mapping has no `events` and no `operation`.
     """
 
+    _: KW_ONLY
     path: Path
     layout: Layout
     events: tuple[tuple[Source, ...], ...]

@@ -134,12 +134,12 @@ def parse_mapping(text: str, path: Path) -> MappingFile:
 def mapping_of_lines(texts: Sequence[str]) -> MappingFile:
     """Returns the mapping that some values of ``--line`` stand for. Raises TracekitError TK211."""
     return MappingFile(
-        Path(OPTION),
-        Layout("text"),
-        (),
-        (),
-        Run(),
-        (),
+        path=Path(OPTION),
+        layout=Layout("text"),
+        events=(),
+        operation=(),
+        run=Run(),
+        processes=(),
         lines=_parse_lines(dict.fromkeys(texts, "")),
     )
 
@@ -188,13 +188,13 @@ def _parse_tables(file: MappingText, raw: dict[str, Any]) -> MappingFile:
         declared = replace(declared, claims=(*declared.claims, DEFAULTS))
 
     return MappingFile(
-        file.path,
-        replace(layout, keeps_escapes=file.keeps_escapes),
-        events,
-        calls,
-        declared,
-        processes,
-        bool(file.flag("one_recorder", raw)),
+        path=file.path,
+        layout=replace(layout, keeps_escapes=file.keeps_escapes),
+        events=events,
+        operation=calls,
+        run=declared,
+        processes=processes,
+        one_recorder=bool(file.flag("one_recorder", raw)),
         drafted=is_draft,
         other_readings=tuple(other_readings),
         date=_parse_date(file, raw.get("date")),

@@ -8,7 +8,7 @@ import pytest
 import tracekit
 from tests.checks.raft.machine import Machine
 from tests.inputs.read.formats.raft_states.printing import Printer
-from tracekit.inputs.read.formats.raft_states.lines import Log
+from tracekit.inputs.read.formats.raft_states.lines import TermRuns
 
 STYLES = ("whole", "term first", "role first", "keeps leader", "truncates first")
 COMPARE_COMMANDS = {
@@ -114,7 +114,7 @@ def test_the_lines_show_the_faults_of_a_full_recording(seed, tmp_path):
 def test_runs_differ_where_their_entries_do():
     def in_runs(terms, compacted):
         ends = [(term, k + 1) for k, term in enumerate(terms) if terms[k + 1 : k + 2] != (term,)]
-        return Log(compacted, 1, tuple(run for run in ends if run[1] > compacted))
+        return TermRuns(compacted, 1, tuple(run for run in ends if run[1] > compacted))
 
     logs = [terms for length in range(5) for terms in product((1, 2), repeat=length)]
     for old, new in product(logs, logs):

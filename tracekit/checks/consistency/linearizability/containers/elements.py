@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable
-from dataclasses import field, replace
+from dataclasses import KW_ONLY, field, replace
 from functools import cached_property
 
 import numpy as np
@@ -92,6 +92,7 @@ class Elements:
     anomalies: for each key, a violation that involves a single element.
     """
 
+    _: KW_ONLY
     subhistories: Subhistories
     line: Line
     insert: Int32
@@ -183,7 +184,16 @@ def elements_of(subhistories: Subhistories) -> Elements:
     leave = _narrow_removals(line, inserts, last, remove, line.never[key[inserts]])
 
     elements = Elements(
-        subhistories, line, inserts, remove, first, last, enter, leave, seen, np.flatnonzero(empty)
+        subhistories=subhistories,
+        line=line,
+        insert=inserts,
+        remove=remove,
+        first=first,
+        last=last,
+        enter=enter,
+        leave=leave,
+        seen=seen,
+        empties=np.flatnonzero(empty),
     )
     unmatched = np.flatnonzero(~inserting & ~empty & ~is_matched)
     _find_anomalies(elements, unmatched, np.flatnonzero(is_matched), removing)

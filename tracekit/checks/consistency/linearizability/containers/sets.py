@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 
 import numpy as np
 
@@ -76,6 +76,7 @@ class _Members:
     missed_last: the last to begin among those that did not find it.
     """
 
+    _: KW_ONLY
     subhistories: Subhistories
     line: Line
     role: Roles
@@ -104,16 +105,16 @@ def _members(subhistories: Subhistories) -> _Members:
     start = line.start
     end = line.end
     return _Members(
-        subhistories,
-        line,
-        role,
-        member_of,
-        named // (len(calls.values) + 1),
-        best(role.adds, start),
-        best(role.removes, start),
-        best(role.there, -end),
-        best(role.there, start),
-        best(role.absent, start),
+        subhistories=subhistories,
+        line=line,
+        role=role,
+        of=member_of,
+        key=named // (len(calls.values) + 1),
+        add=best(role.adds, start),
+        remove=best(role.removes, start),
+        found_first=best(role.there, -end),
+        found_last=best(role.there, start),
+        missed_last=best(role.absent, start),
     )
 
 

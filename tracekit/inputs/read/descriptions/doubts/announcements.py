@@ -23,7 +23,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.fields import Batch, Fields
-from tracekit.inputs.read.descriptions.log import Log, deduplicate, latest, scatter
+from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, latest, scatter
 from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.descriptions.templates import fixed_words, stem_of
 from tracekit.inputs.read.language.description import Description
@@ -51,7 +51,7 @@ def find_announcements(
     return np.concatenate(announcements)
 
 
-def _next_events(log: Log, batches: Sequence[Batch], near: Batch) -> Int64:
+def _next_events(log: DescribedLog, batches: Sequence[Batch], near: Batch) -> Int64:
     """Returns, for each near miss, the row of its process's next event, or -1."""
     is_event = np.zeros(len(log), np.bool_)
     for batch in batches:
@@ -63,7 +63,7 @@ def _next_events(log: Log, batches: Sequence[Batch], near: Batch) -> Int64:
     return np.where(from_end < 0, -1, len(log) - 1 - from_end)
 
 
-def _processes(log: Log, batch: Batch) -> Values:
+def _processes(log: DescribedLog, batch: Batch) -> Values:
     return batch.fields.get("process", log.writers.take(batch.rows))
 
 
@@ -78,7 +78,7 @@ def _are_fulfilled(near: Batch, following: Int64, exact: Batch, description: Des
     return is_fulfilled
 
 
-def _by_wording(log: Log, near: Batch) -> Iterator[Bool]:
+def _by_wording(log: DescribedLog, near: Batch) -> Iterator[Bool]:
     """Yields which near misses spell the template's words in the same way, for each spelling."""
     texts = log.texts_at(near.rows)
     wording = np.zeros(len(texts), np.int64)

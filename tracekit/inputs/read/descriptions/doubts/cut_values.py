@@ -31,7 +31,7 @@ from tracekit.history.intervals import READS
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import NIL
 from tracekit.inputs.read.descriptions.fields import Batch
-from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching import Matches
 from tracekit.inputs.read.descriptions.templates import VALUE, compile_line
 from tracekit.inputs.read.language.description import Description
@@ -93,7 +93,7 @@ class _Slot(NamedTuple):
 class Tails:
     """The text that follows the placeholders of one log, where a template does not say."""
 
-    def __init__(self, log: Log, description: Description, *, is_drafted: bool) -> None:
+    def __init__(self, log: DescribedLog, description: Description, *, is_drafted: bool) -> None:
         self.log = log
         self.description = description
         # A draft has suspicions of its own about names.

@@ -15,7 +15,7 @@ from tracekit.base.statements import Assumed
 from tracekit.base.words import clean, listed
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.read.accounts.leftovers import mask
-from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.templates import (
     MAX_ENDING,
     MIN_STEM,
@@ -61,7 +61,7 @@ def compile_near(line: Line, description: Description) -> Expression:
 
 
 def doubt_near_misses(
-    log: Log, rows: Int64, announcements: Int64, reread: Callable[[], Trace]
+    log: DescribedLog, rows: Int64, announcements: Int64, reread: Callable[[], Trace]
 ) -> Guess:
     """Returns the guess that the near misses in some rows mean nothing."""
     advice = "give them a template"
@@ -76,7 +76,7 @@ def doubt_near_misses(
     return Guess(Assumed.READER, NOT_EVENTS, "assumed", "describe them with => ignore", [other])
 
 
-def _quote_rarest(log: Log, rows: Int64) -> str:
+def _quote_rarest(log: DescribedLog, rows: Int64) -> str:
     shapes = mask(log.texts_at(rows)).codes
     _, firsts, counts = np.unique(shapes, return_index=True, return_counts=True)
     rarest = rows[firsts[np.argsort(counts, kind="stable")[:QUOTED_LINES]]]

@@ -13,7 +13,7 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import combine_codes
 from tracekit.base.nobody import NIL_WORDS
 from tracekit.base.statements import Assumed
-from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
@@ -25,7 +25,7 @@ NUMBERED_SLOT = (
 )
 
 
-def doubt_instances(events: Events, description: Description, log: Log) -> Iterator[Guess]:
+def doubt_instances(events: Events, description: Description, log: DescribedLog) -> Iterator[Guess]:
     """Yields a guess if lines may be about different instances, or about no decision at all."""
     learned = events.column("paxos.value").only(events.column("name").among(("paxos.learn",)))
     nil_words = [word for word in learned.labels if word.strip("<>").lower() in NIL_WORDS]
@@ -82,7 +82,7 @@ def _find_sign_of_several(events: Events) -> str:
     return ""
 
 
-def _find_unread_slots(events: Events, log: Log) -> str:
+def _find_unread_slots(events: Events, log: DescribedLog) -> str:
     """Quotes two slots that the run's lines name, or returns an empty string."""
     lines = log.texts[int(events.rows[0]) : int(events.rows[-1]) + 1]
     mentions = pc.extract_regex(lines, NUMBERED_SLOT).drop_null()

@@ -19,7 +19,7 @@ from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.rejects import Rejects
 from tracekit.inputs.read.descriptions.columns import NULL
 from tracekit.inputs.read.descriptions.events import INSTANT, ORIGIN, WHOLE, select
-from tracekit.inputs.read.descriptions.log import Log, deduplicate, latest
+from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate, latest
 from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.inputs.read.mappings.events.blanks import WRITES
 from tracekit.inputs.read.mappings.events.from_rows import Events, operations_as_events
@@ -28,7 +28,7 @@ from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.trace import OUTCOME_WORD
 
 
-def take_process_from_call(events: Events, log: Log) -> Events:
+def take_process_from_call(events: Events, log: DescribedLog) -> Events:
     """Gives a response that names only its request the process of that request."""
     columns = events.columns
     process = columns["process"]
@@ -51,7 +51,9 @@ def take_process_from_call(events: Events, log: Log) -> Events:
     return replace(events, columns={**columns, "process": deduplicate(process)})
 
 
-def pair_calls(events: Events, log: Log, *, are_statements: bool = False) -> tuple[Events, Int64]:
+def pair_calls(
+    events: Events, log: DescribedLog, *, are_statements: bool = False
+) -> tuple[Events, Int64]:
     """Returns the events with their outcomes as kinds, and the latest invocation of each, or -1.
 
     are_statements: whether the calls are parts of transactions.
@@ -97,7 +99,9 @@ def _may_be_error(label: str) -> bool:
     return meaning is Meaning.PRESUMED_FAIL or (meaning.is_presumed and sounds_like_failure(word))
 
 
-def complete_calls(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses) -> Events:
+def complete_calls(
+    events: Events, log: DescribedLog, steps: Mapping[str, int], guesses: Guesses
+) -> Events:
     """Returns the events with the columns that a history has.
 
     steps: the precision of each column of times.
@@ -157,7 +161,7 @@ def _split_instant(events: Events) -> Events:
     return replace(events, rows=events.rows[origins], columns=columns)
 
 
-def _note_calls(events: Events, log: Log, calls: Int64) -> None:
+def _note_calls(events: Events, log: DescribedLog, calls: Int64) -> None:
     """Tells the reader of a piece that responses need their calls."""
     if not log.scope.is_chunked:
         return
@@ -171,7 +175,7 @@ def _note_calls(events: Events, log: Log, calls: Int64) -> None:
     log.scope.keep += lines[is_open].tolist()
 
 
-def _require_values(events: Events, log: Log, calls: Int64) -> None:
+def _require_values(events: Events, log: DescribedLog, calls: Int64) -> None:
     """A missing value would be taken for nil, and a history of nothing but nil always passes."""
     kind = events.columns["kind"]
     own = events.column("f")
@@ -211,7 +215,9 @@ def _require_values(events: Events, log: Log, calls: Int64) -> None:
     _note_calls(events, log, calls)
 
 
-def refuse_events(events: Events, log: Log, is_wrong: Bool, summary: str, advice: str) -> None:
+def refuse_events(
+    events: Events, log: DescribedLog, is_wrong: Bool, summary: str, advice: str
+) -> None:
     """Raises TracekitError TK213 at the first event that is wrong, if there is one."""
     is_wrong = is_wrong & log.scope.owns(log.numbers[events.rows])
     if is_wrong.any():
@@ -242,7 +248,7 @@ def _without_parts(events: Events) -> Events:
     return replace(events, columns=columns)
 
 
-def _split(events: Events, log: Log, steps: Mapping[str, int], guesses: Guesses) -> Events:
+def _split(events: Events, log: DescribedLog, steps: Mapping[str, int], guesses: Guesses) -> Events:
     """Returns an invocation and a response for each whole call, as an [operation] table does."""
     columns = dict(events.columns)
     is_read = columns["f"].among(READS)

@@ -15,7 +15,7 @@ from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.doubts.placeholders import spells_out
 from tracekit.inputs.read.descriptions.events import INSTANT, WHOLE, select
-from tracekit.inputs.read.descriptions.log import Log, count_within, deduplicate, latest
+from tracekit.inputs.read.descriptions.log import DescribedLog, count_within, deduplicate, latest
 from tracekit.inputs.read.descriptions.operations.calls import pair_calls, refuse_events
 from tracekit.inputs.read.language.description import RESPONSES
 from tracekit.inputs.read.mappings.events.from_rows import Events
@@ -30,7 +30,7 @@ FUNCTIONS = {**MICRO_OPERATIONS, "set": "write", **{bound: bound for bound in BO
 STEPS = ("read", "write", "append", "insert", "delete")
 
 
-def group_statements(events: Events, log: Log, *, has_begins: bool) -> Events:
+def group_statements(events: Events, log: DescribedLog, *, has_begins: bool) -> Events:
     """Replaces the calls by an invocation and a completion for each transaction.
 
     has_begins: whether the starts of transactions are described. Only then is a call known to be
@@ -54,7 +54,7 @@ def group_statements(events: Events, log: Log, *, has_begins: bool) -> Events:
     return grouped
 
 
-def doubt_single_calls(events: Events, log: Log) -> Iterator[Guess]:
+def doubt_single_calls(events: Events, log: DescribedLog) -> Iterator[Guess]:
     """Doubts calls that share a `txn`, if no verb says how transactions end."""
     names = [name for name in events.columns if spells_out(name, "txn")]
     if not names:
@@ -78,7 +78,7 @@ def doubt_single_calls(events: Events, log: Log) -> Iterator[Guess]:
     yield Guess(Assumed.READER, "each call takes effect by itself", "assumed", advice, [other])
 
 
-def _list_statements(events: Events, calls: Int64, log: Log) -> dict[str, Values]:
+def _list_statements(events: Events, calls: Int64, log: DescribedLog) -> dict[str, Values]:
     """Returns one row for each call. Its `start` and `end` are the positions of its events."""
     kind = events.columns["kind"]
     is_call = kind.among(("invoke",))

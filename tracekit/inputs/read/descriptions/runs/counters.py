@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import fields
+from dataclasses import KW_ONLY, fields
 
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize
 from tracekit.base.immutable import immutable
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.descriptions.log import Log, deduplicate
+from tracekit.inputs.read.descriptions.log import DescribedLog, deduplicate
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.vocabulary.raft_verbs import ENTRY_COMMAND, ENTRY_TERM
 
@@ -33,6 +33,7 @@ class Counter:
     leads, stands: whether the server acts as the leader, or as a candidate.
     """
 
+    _: KW_ONLY
     row: Int64
     value: Int64
     server: Int64
@@ -46,7 +47,7 @@ class Counter:
 
     def take(self, chosen: slice | Int64) -> Counter:
         """Returns some of the events."""
-        return Counter(*(getattr(self, field.name)[chosen] for field in fields(self)))
+        return Counter(**{field.name: getattr(self, field.name)[chosen] for field in fields(self)})
 
     def between(self, first: int, stop: int) -> Counter:
         """Returns the events from one row up to another, which is left out."""
@@ -59,7 +60,7 @@ class Counter:
         return highest[servers]
 
 
-def read_counters(log: Log, events: Events) -> dict[str, Counter]:
+def read_counters(log: DescribedLog, events: Events) -> dict[str, Counter]:
     """Returns the counters that some events have, by column."""
     names = [name for name in COUNTERS if name in events.columns]
     if not names:
@@ -89,6 +90,14 @@ def read_counters(log: Log, events: Events) -> dict[str, Counter]:
         value = column(name).integers()
         question = combine_codes(group, voter, value)
         answer = answers[name].astype(np.int64)
-        every = Counter(events.rows, value, server, question, answer, leads, stands)
+        every = Counter(
+            row=events.rows,
+            value=value,
+            server=server,
+            question=question,
+            answer=answer,
+            leads=leads,
+            stands=stands,
+        )
         counters[name] = every.take(np.flatnonzero(column(name).present))
     return counters

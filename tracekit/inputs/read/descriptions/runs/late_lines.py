@@ -20,7 +20,7 @@ import numpy as np
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, order_by, unique
 from tracekit.base.statements import Assumed
 from tracekit.inputs.read.descriptions.events import select
-from tracekit.inputs.read.descriptions.log import Log, count_within
+from tracekit.inputs.read.descriptions.log import DescribedLog, count_within
 from tracekit.inputs.read.descriptions.runs.counters import COMMITTED, TERM, Counter, read_counters
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
@@ -36,7 +36,7 @@ ADVICE = "run this test by itself"
 class LateLines:
     """The late lines of one log. `runs` has the run of each row."""
 
-    def __init__(self, log: Log, events: Events, runs: Int64) -> None:
+    def __init__(self, log: DescribedLog, events: Events, runs: Int64) -> None:
         self.log = log
         self._runs = runs
         self._is_late = np.zeros(len(log), np.bool_)

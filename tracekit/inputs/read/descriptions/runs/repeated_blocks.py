@@ -23,7 +23,7 @@ from tracekit.base.arrays import Int64, isin, order_by, unique
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.events import ORIGIN
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN
-from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.mappings.events.blanks import WRITES
 from tracekit.inputs.read.mappings.events.from_rows import Events
 from tracekit.trace.columns import numbers_of
@@ -38,7 +38,7 @@ MAX_TRIES = 1000
 """The lines are compared at this many places at most."""
 
 
-def find_copies(log: Log, events: Events) -> Int64:
+def find_copies(log: DescribedLog, events: Events) -> Int64:
     """Returns the rows of the blocks that repeat earlier ones of the same run."""
     is_copy = np.zeros(len(log), np.bool_)
     suspects = list(_find_suspects(log, events))
@@ -57,7 +57,7 @@ def find_copies(log: Log, events: Events) -> Int64:
     return np.flatnonzero(is_copy)
 
 
-def doubt_copies(log: Log, rows: Int64, data: bytes, read: Callable[..., Trace]) -> Guess:
+def doubt_copies(log: DescribedLog, rows: Int64, data: bytes, read: Callable[..., Trace]) -> Guess:
     """Returns the guess that some rows are new events. read: takes another text as `data`."""
     evidence = f"the lines from {log.place(rows[0])} on repeat an earlier block"
     return guess_separate_events(evidence, partial(_read_without, log.numbers[rows], data, read))
@@ -70,7 +70,9 @@ def _read_without(numbers: Int64, data: bytes, read: Callable[..., Trace]) -> Tr
     return replace(trace, inferred=(*trace.inferred, describe_dropped(len(numbers))))
 
 
-def _find_suspects(log: Log, events: Events) -> Iterator[tuple[int, int, Callable[[slice], bool]]]:
+def _find_suspects(
+    log: DescribedLog, events: Events
+) -> Iterator[tuple[int, int, Callable[[slice], bool]]]:
     """Yields a row, a later one that may repeat it, and a test for the events of that block."""
     if "time_ns" in events.columns:
         time = events.columns["time_ns"]
@@ -88,7 +90,7 @@ def _find_suspects(log: Log, events: Events) -> Iterator[tuple[int, int, Callabl
         yield original, copy, partial(_reuses_marks, events, marks, has_clock)
 
 
-def _find_old_times(log: Log, events: Events) -> Iterator[tuple[int, int]]:
+def _find_old_times(log: DescribedLog, events: Events) -> Iterator[tuple[int, int]]:
     """Yields the equal rows of which the second sets its process's time back."""
     time = events.columns["time_ns"]
     times = time.integers()
@@ -151,7 +153,7 @@ def _as_numbers(column: Values) -> np.ndarray:
     return column.integers().astype(np.int64, copy=False)
 
 
-def _extend(log: Log, original: int, copy: int) -> tuple[int, int]:
+def _extend(log: DescribedLog, original: int, copy: int) -> tuple[int, int]:
     """Returns the bounds of the rows around `copy` that equal those around `original`."""
     distance = copy - original
     later = slice(max(distance, original + 1), min(len(log), copy + distance))

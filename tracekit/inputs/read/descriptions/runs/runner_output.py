@@ -13,7 +13,7 @@ from tracekit.base.arrays import Int64, unique
 from tracekit.base.statements import Assumed
 from tracekit.inputs.parse.go_tests import BANNER, BOUNDARY, find_tests
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.descriptions.log import Log
+from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.runs.counters import COUNTERS, TERM, Counter, read_counters
 from tracekit.inputs.read.descriptions.runs.fresh_starts import FIRST_TERMS, Start, judge_starts
 from tracekit.inputs.read.descriptions.runs.late_lines import LateLines
@@ -32,7 +32,7 @@ DESCRIBE_START = "run go test with -v, and add --line '=== RUN => new-run'"
 class RunnerOutput:
     """The tests in one log. Most logs have none."""
 
-    def __init__(self, log: Log) -> None:
+    def __init__(self, log: DescribedLog) -> None:
         self.log = log
         self.tests = [] if log.scope.is_chunked else find_tests(log.texts, log.numbers)
         self._last_lines = np.array([test.last_line for test in self.tests], np.int64)

@@ -221,7 +221,18 @@ def _views(
             paths = list(dict.fromkeys([*log.paths, *slots]))
             if MEANING in slots:
                 views.append(
-                    (column, LogColumns(table, paths, log.log, log.file, log.text, templates, used))
+                    (
+                        column,
+                        LogColumns(
+                            table=table,
+                            paths=paths,
+                            log=log.log,
+                            file=log.file,
+                            text=log.text,
+                            templates=templates,
+                            used=used,
+                        ),
+                    )
                 )
     yield from sorted(
         views, key=lambda view: (-len(view[1].words(MEANING)), -view[1].present(MEANING).sum())

@@ -38,7 +38,9 @@ def read(path: Path) -> list[Trace]:
     )
     session = runs(np.cumsum(marks == ord("="))[at])
     txn = np.cumsum(isin(marks, list(b"-=")), dtype=np.int64)[at]
-    steps = Accesses(session, txn, marks[at] == ord("w"), key, value, line=at + 1)
+    steps = Accesses(
+        session=session, txn=txn, write=marks[at] == ord("w"), key=key, value=value, line=at + 1
+    )
     return [with_lines(steps.trace(path, "nil"), steps, "awdit", data, r"^\s*(?:-+|=+)\s*$")]
 
 

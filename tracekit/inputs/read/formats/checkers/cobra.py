@@ -101,7 +101,13 @@ def read(path: Path) -> list[Trace]:
     session = np.repeat(np.arange(len(logs)), [table.shape[1] for table in tables])
     txn, write, key, version = np.concatenate(tables, axis=1)
     value = Column(version, (write == 1) | ~isin(version, (INITIAL, ABSENT)))
-    steps = Accesses(session, txn * len(logs) + session, write == 1, Column(key), value)
+    steps = Accesses(
+        session=session,
+        txn=txn * len(logs) + session,
+        write=write == 1,
+        key=Column(key),
+        value=value,
+    )
     trace = steps.trace(path, "nil", [log.stem for log in logs])
     for log, numbers in zip(logs, counts, strict=True):
         trace = with_records(trace, log.name, "cobra", *numbers)

@@ -67,13 +67,13 @@ def read_as_text(path: Path) -> list[Trace]:
     keys, values = text.fields(b"[]!:=-", 2)
     txn = text.count(b"]", at)
     steps = Accesses(
-        runs(text.count(b"-", at)),
-        txn,
-        text.has(b":", at),
-        column(keys),
-        _versions(values),
-        text.has(b"!", text.find(b"]") + 1)[txn],
-        text.count(b"\n", at) + 1,
+        session=runs(text.count(b"-", at)),
+        txn=txn,
+        write=text.has(b":", at),
+        key=column(keys),
+        value=_versions(values),
+        aborted=text.has(b"!", text.find(b"]") + 1)[txn],
+        line=text.count(b"\n", at) + 1,
     )
     return [
         with_lines(
@@ -107,7 +107,14 @@ def read_json(path: Path) -> list[Trace]:
     session, txn = (np.searchsorted(opens[depth == level], at) - 1 for level in (1, 2))
     keys, values = text.fields(b":[]RWcf", 2)
     aborted = text.has(b"f", text.find(b"c") + 2)[txn]
-    steps = Accesses(session, txn, text.has(b"W", at), integers(keys), _versions(values), aborted)
+    steps = Accesses(
+        session=session,
+        txn=txn,
+        write=text.has(b"W", at),
+        key=integers(keys),
+        value=_versions(values),
+        aborted=aborted,
+    )
     trace = steps.trace_from_zero(path, "nil")
     return [with_records(trace, path.name, "dbcop-json", data.count(b'"variable"'), len(at))]
 
@@ -213,7 +220,14 @@ def read_bincode(path: Path) -> list[Trace]:
     key, value = (
         integers(pa.array(unpack_at(data, at[kept] + offset, "<u8"))) for offset in (1, 9)
     )
-    steps = Accesses(session[txn[kept]], txn[kept], write[kept], key, value, ~committed[kept])
+    steps = Accesses(
+        session=session[txn[kept]],
+        txn=txn[kept],
+        write=write[kept],
+        key=key,
+        value=value,
+        aborted=~committed[kept],
+    )
     trace = steps.trace_from_zero(path, "0")
     total = int(size.sum())
     ignored = int((~kept).sum())

@@ -59,13 +59,13 @@ def read(path: Path) -> list[Trace]:
     order: Any = order_by(txn) if are_interleaved else slice(None)
     at = at[order]
     steps = Accesses(
-        session_of[order],
-        txn[order],
-        marks[at] == ord("w"),
-        key.take(order),
-        value.take(order),
-        aborted[order],
-        at + 1,
+        session=session_of[order],
+        txn=txn[order],
+        write=marks[at] == ord("w"),
+        key=key.take(order),
+        value=value.take(order),
+        aborted=aborted[order],
+        line=at + 1,
     )
     names = [
         f"s{code if session.texts is None else session.text(code)}" for code in sessions.tolist()

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from itertools import accumulate, pairwise
 from pathlib import Path
 
@@ -51,6 +51,7 @@ class Accesses:
     line: None if the file has no lines.
     """
 
+    _: KW_ONLY
     session: Int64
     txn: Int64
     write: Bool

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping
-from dataclasses import replace
+from dataclasses import KW_ONLY, replace
 from pathlib import Path
 from typing import NamedTuple
 
@@ -139,6 +139,7 @@ class ServerLog:
     data: the file's contents, or empty if other members wrote to it too.
     """
 
+    _: KW_ONLY
     path: Path
     member: str
     cluster: str
@@ -216,14 +217,14 @@ def read_logs(path: Path) -> list[ServerLog]:
     account, set_aside = rejects.settle(Clues(suspect=ELECTION, may_be_torn=True))
     first, *others = (
         ServerLog(
-            path,
-            member,
-            cluster,
-            members.get(member, []),
-            marked.get(member, []),
-            names,
-            SetAsides(),
-            own,
+            path=path,
+            member=member,
+            cluster=cluster,
+            steps=members.get(member, []),
+            marks=marked.get(member, []),
+            names=names,
+            set_aside=SetAsides(),
+            data=own,
         )
         for member in members or marked
     )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
+from dataclasses import KW_ONLY
 from itertools import pairwise
 from pathlib import Path
 
@@ -61,6 +62,7 @@ class Segment:
     names: the members' names, by id.
     """
 
+    _: KW_ONLY
     path: Path
     member: str
     cluster: str
@@ -121,7 +123,14 @@ def read_segment(path: Path) -> Segment:
     checksums = int(records[0, VALUE]), checksum
     account = count_records(rejects, "etcd-wal", count)
     return Segment(
-        path, member, cluster, records[:count], checksums, names, rejects.result(), (account,)
+        path=path,
+        member=member,
+        cluster=cluster,
+        records=records[:count],
+        checksums=checksums,
+        names=names,
+        set_aside=rejects.result(),
+        accounts=(account,),
     )
 
 

@@ -33,7 +33,7 @@ MAX_ENTRIES = 1024
 one line."""
 
 
-class Log:
+class EntryTerms:
     """The terms of the entries after index `base`."""
 
     def __init__(self, base: int = 0) -> None:
@@ -70,7 +70,7 @@ class Replay:
     """
 
     def __init__(self) -> None:
-        self.logs = defaultdict[str, Log](Log)
+        self.logs = defaultdict[str, EntryTerms](EntryTerms)
         self.contents: dict[Message, Terms] = {}
         self.pending: dict[str, Event] = {}
 
@@ -97,13 +97,15 @@ class Replay:
         else:
             fields = _resize(log, event, event.term if loaded else None, appends)
         if fields is None or _contradicts(event, log):
-            self.logs[event.process] = Log(event.length)
+            self.logs[event.process] = EntryTerms(event.length)
             start = event.length + 1
             fields = {"raft.log_known_from": start, "raft.log_from": start, "raft.entry_terms": []}
         self._note_message(event)
         return fields
 
-    def _store(self, log: Log, request: Message, after: int, length: int) -> dict[str, Any] | None:
+    def _store(
+        self, log: EntryTerms, request: Message, after: int, length: int
+    ) -> dict[str, Any] | None:
         """Writes a request's entries after an index.
 
         Returns None if that cannot give a log of this length.
@@ -152,7 +154,9 @@ def _accepts(event: Event, request: Message, commit: int) -> bool:
     )
 
 
-def _resize(log: Log, event: Event, term: int | None, appends: bool) -> dict[str, Any] | None:
+def _resize(
+    log: EntryTerms, event: Event, term: int | None, appends: bool
+) -> dict[str, Any] | None:
     added = event.length - len(log)
     if added <= 0:
         return log.write(event.length, []) if added else {}
@@ -163,7 +167,7 @@ def _resize(log: Log, event: Event, term: int | None, appends: bool) -> dict[str
     )
 
 
-def _contradicts(event: Event, log: Log) -> bool:
+def _contradicts(event: Event, log: EntryTerms) -> bool:
     """Whether a sent message and the replay disagree on an entry's term in the sender's log."""
     message = event.message
     if (

@@ -278,18 +278,18 @@ def _parse_event(event: dict[str, Any], ts: object, number: int) -> Event:
         raise TypeError("conf")
 
     return Event(
-        number,
-        name,
-        _text(event, "nid"),
-        _count(state, "term"),
-        _text(state, "vote"),
-        _count(state, "commit"),
-        role,
-        _count(event, "log"),
-        (list(conf[0] or []), list(conf[1] or [])),
-        message,
-        _nanoseconds(ts),
-        _changes(event),
+        line=number,
+        name=name,
+        process=_text(event, "nid"),
+        term=_count(state, "term"),
+        vote=_text(state, "vote"),
+        commit=_count(state, "commit"),
+        role=role,
+        length=_count(event, "log"),
+        voters=(list(conf[0] or []), list(conf[1] or [])),
+        message=message,
+        time_ns=_nanoseconds(ts),
+        changes=_changes(event),
     )
 
 
@@ -312,17 +312,17 @@ def _parse_message(event: dict[str, Any]) -> Message:
     ):
         raise TypeError("msg")
     return Message(
-        raw["type"],
-        _count(raw, "term"),
-        _text(raw, "from"),
-        _text(raw, "to"),
-        _count(raw, "entries"),
-        _count(raw, "logTerm"),
-        _count(raw, "index"),
-        _count(raw, "commit"),
-        _text(raw, "vote"),
-        raw["reject"],
-        _count(raw, "rejectHint"),
+        type=raw["type"],
+        term=_count(raw, "term"),
+        sender=_text(raw, "from"),
+        receiver=_text(raw, "to"),
+        entries=_count(raw, "entries"),
+        log_term=_count(raw, "logTerm"),
+        log_index=_count(raw, "index"),
+        commit=_count(raw, "commit"),
+        vote=_text(raw, "vote"),
+        reject=raw["reject"],
+        hint=_count(raw, "rejectHint"),
     )
 
 

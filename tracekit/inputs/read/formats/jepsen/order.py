@@ -22,7 +22,7 @@ def real_time(trace: Trace) -> Trace:
     index = trace.get("index")
     if index is not None and index.filled.all():
         return _doubt_restart(trace, index)
-    if index is not None and choose_winner(Evidence(trace, index)) is not Winner.LINES:
+    if index is not None and choose_winner(Evidence(trace=trace, times=index)) is not Winner.LINES:
         return _with(
             trace,
             index,
@@ -46,7 +46,7 @@ def real_time(trace: Trace) -> Trace:
         about="index",
     )
     time = trace.get("time_ns") or _ranks(trace.get("jepsen.time"))
-    times = Evidence(trace, time) if time else None
+    times = Evidence(trace=trace, times=time) if time else None
     if times is None or (winner := choose_winner(times)) is Winner.LINES:
         return _with(trace, Column(np.arange(len(trace))), by_lines)
 

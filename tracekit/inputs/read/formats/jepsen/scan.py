@@ -383,7 +383,13 @@ def _batch(source: Source, names: dict[str, str], used: int, table: Int64, spans
 
     status = table[2].astype(np.int8)
     return _Batch(
-        narrow(table[:2]).T, status, narrow(table[3]), narrow(table[4]), parts, values, sizes
+        spans=narrow(table[:2]).T,
+        status=status,
+        firsts=narrow(table[3]),
+        lasts=narrow(table[4]),
+        parts=parts,
+        values=values,
+        sizes=sizes,
     )
 
 

@@ -19,7 +19,7 @@ DECLARES = "tracekit."
 COMPLETE = "tracekit.complete"
 
 
-class Lines(NamedTuple):
+class ParsedLines(NamedTuple):
     """Some lines, parsed one by one.
 
     Attributes
@@ -46,7 +46,7 @@ class Events(NamedTuple):
 
     numbers: Int64
     fields: dict[str, Cells]
-    others: Lines
+    others: ParsedLines
 
 
 def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | None:
@@ -99,9 +99,9 @@ def split_events(piece: Piece, guarded: Collection[str], work: int) -> Events | 
     return Events(event_rows + piece.line, fields, others._replace(ambiguous=ambiguous))
 
 
-def _lines_at(piece: Piece, spans: Int64, places: Int64) -> Lines:
+def _lines_at(piece: Piece, spans: Int64, places: Int64) -> ParsedLines:
     texts = [piece.data[start:end] for start, end in spans[places].tolist()]
-    return Lines((places + piece.line).tolist(), texts, parse_lines(texts), {})
+    return ParsedLines((places + piece.line).tolist(), texts, parse_lines(texts), {})
 
 
 def _is_event(row: Any) -> bool:

@@ -47,7 +47,7 @@ from tracekit.inputs.read.formats.native.json_clocks import Clocks, build_column
 from tracekit.inputs.read.formats.native.json_lines import (
     COMPLETE,
     Events,
-    Lines,
+    ParsedLines,
     is_header,
     split_events,
 )
@@ -125,7 +125,7 @@ def read(path: Path) -> list[Trace]:
 
 def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     """Reads a file that holds some lines of a log. Raises TracekitError like `read`."""
-    log = _Log(path, scope)
+    log = _FileReader(path, scope)
     with collector_paused():
         log.parse()
     if not log.count and not log.metadata.sections:
@@ -152,7 +152,7 @@ def _open(path: Path, scope: ChunkScope) -> tuple[Text, Ledger]:
     return text, ledger
 
 
-class _Log:
+class _FileReader:
     """The state of reading one file."""
 
     def __init__(self, path: Path, scope: ChunkScope) -> None:
@@ -216,7 +216,7 @@ class _Log:
                 self.last = rows[-1]
             else:
                 rows, numbers = self._separate_events(
-                    Lines(numbers, texts[start : start + BATCH], rows, ambiguous)
+                    ParsedLines(numbers, texts[start : start + BATCH], rows, ambiguous)
                 )
             names = dict.fromkeys(name for keys in dict.fromkeys(map(tuple, rows)) for name in keys)
             self._add(np.array(numbers, np.int64), names, partial(_values_of, rows), {})
@@ -226,7 +226,7 @@ class _Log:
             events.numbers, events.fields, lambda name: events.fields[name].parsed(), converted
         )
 
-    def _separate_events(self, lines: Lines) -> tuple[list[dict[str, Any]], list[int]]:
+    def _separate_events(self, lines: ParsedLines) -> tuple[list[dict[str, Any]], list[int]]:
         """Returns the events and their line numbers, and handles metadata and bad lines."""
         events: list[dict[str, Any]] = []
         numbers: list[int] = []

@@ -8,7 +8,7 @@ from operator import attrgetter
 from typing import Any
 
 from tracekit.inputs.read.formats.raft_states.half_steps import Elections
-from tracekit.inputs.read.formats.raft_states.lines import NOBODY, Line, Log, State
+from tracekit.inputs.read.formats.raft_states.lines import NOBODY, Line, State, TermRuns
 from tracekit.inputs.read.formats.raft_states.lives import Cluster, Life
 from tracekit.trace.values.code_places import FILE, FUNCTION, describe_place
 
@@ -31,7 +31,7 @@ class Translator:
         self._elections = Elections(cluster)
         self._voters = [name_of(server) for server in range(cluster.size)]
         self._latest: dict[int, State] = {}
-        self._leaders_logs: dict[int, Log] = {}
+        self._leaders_logs: dict[int, TermRuns] = {}
         self._may_refuse_snapshots = False
         for line, state in cluster.states():
             if state.role == "leader":
@@ -131,11 +131,11 @@ def _describe_state(state: State) -> Row:
     }
 
 
-def _describe_log_change(old: Log | None, new: Log) -> Row:
+def _describe_log_change(old: TermRuns | None, new: TermRuns) -> Row:
     change: Row = {}
     after_snapshot = new.snapshot_index + 1
     first_changed = new.first_difference(old) if old else after_snapshot
-    old = old or Log()
+    old = old or TermRuns()
     if new.snapshot_index not in (0, old.snapshot_index):
         own_term = old.term_at(new.snapshot_index)
         change["raft.snapshot_index"] = new.snapshot_index

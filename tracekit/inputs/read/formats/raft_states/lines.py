@@ -20,7 +20,7 @@ EPOCH = datetime.fromtimestamp(0, UTC)
 TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(?:[.,]\d+)?(?:Z|[+-]\d\d:?\d\d)?(?=\s*$)")
 
 
-class Log(NamedTuple):
+class TermRuns(NamedTuple):
     """A server's log. It stays in runs, so that a step takes no longer as the log grows.
 
     runs: for each run of entries after the snapshot, its term and its last index.
@@ -49,7 +49,7 @@ class Log(NamedTuple):
             terms += [term] * (last + 1 - index - len(terms))
         return terms
 
-    def first_difference(self, old: Log) -> int | None:
+    def first_difference(self, old: TermRuns) -> int | None:
         """Returns the first index after this log's snapshot at which an older log differs."""
         changed_runs = set(self.runs) ^ set(old.runs)
         if not changed_runs and self.snapshot_index == old.snapshot_index:
@@ -72,7 +72,7 @@ class State(NamedTuple):
     role: str
     vote: int
     commit: int
-    log: Log
+    log: TermRuns
     next_indexes: str
     saved: str
 
@@ -193,7 +193,7 @@ def _parse_state(fields: Mapping[str, str]) -> State:
 
 
 @lru_cache(maxsize=256)
-def _parse_log(snapshot: str, entries: str) -> Log:
+def _parse_log(snapshot: str, entries: str) -> TermRuns:
     index, _, term = snapshot.partition(":")
     snapshot_index = max(_parse_integer("snapshot", index), 0)
     snapshot_term = max(_parse_integer("snapshot", term or "0"), 0) if snapshot_index else 0
@@ -212,4 +212,4 @@ def _parse_log(snapshot: str, entries: str) -> Log:
         runs.append((run_term, last))
     if last - snapshot_index > MAX_ENTRIES:
         raise ValueError(f"a log can have up to {MAX_ENTRIES:,} entries after its snapshot")
-    return Log(snapshot_index, snapshot_term, tuple(runs))
+    return TermRuns(snapshot_index, snapshot_term, tuple(runs))

@@ -81,7 +81,7 @@ def read(path: Path) -> list[Trace]:
     """
     with open_stream(path) as stream:
         head = read_block(stream, 4096, path)
-    log = _Log(Rejects(path.name))
+    log = _EventCollector(Rejects(path.name))
     bare = head.lstrip().startswith(b"[")
     with collector_paused():
         key = "" if bare else "traceEvents"  # the format allows a bare list that is never closed
@@ -97,7 +97,7 @@ def read(path: Path) -> list[Trace]:
     ]
 
 
-class _Log:
+class _EventCollector:
     """Collects trace events as numeric entries."""
 
     def __init__(self, rejects: Rejects) -> None:
@@ -243,7 +243,7 @@ def _flows(events: Any) -> tuple[Int64, Int64]:
     return rows[:-1][joined], rows[1:][joined]
 
 
-def _trace(path: Path, log: _Log, entries: Any) -> Trace:
+def _trace(path: Path, log: _EventCollector, entries: Any) -> Trace:
     slices = _Slices.of(entries)
     processes = log.processes()
     names = list(log.names)

@@ -19,7 +19,7 @@ import pyarrow as pa
 from tracekit.base.arrays import Bool, Int64, factorize
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
-from tracekit.inputs.parse.runner_headers import Header, Progress
+from tracekit.inputs.parse.runner_headers import Header, RunnerPosition
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.chunk_scope import ChunkScope
 from tracekit.inputs.read.mappings.events.from_rows import Events
@@ -35,7 +35,7 @@ ONE_AT_A_TIME = "run one test at a time, or save each test's output in a separat
 
 @immutable
 class Tests:
-    """For each event, its test and its step as in `Progress`.
+    """For each event, its test and its step as in `RunnerPosition`.
 
     It also says whether other tests wrote at the same time.
     """
@@ -78,7 +78,7 @@ def separate_tests(
 
 
 def _find_tests(lines: Int64, headers: Sequence[Header], scope: ChunkScope) -> Tests:
-    progress = Progress(**scope.memory.get("tests", {}))
+    progress = RunnerPosition(**scope.memory.get("tests", {}))
     own = [header for header in headers if header.line in scope.own]
     states = [(progress.test, progress.step, progress.is_mixed)]
     for header in own:
