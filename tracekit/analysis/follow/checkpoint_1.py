@@ -22,8 +22,8 @@ SETTINGS = (
     "complete", "settle", "assume", "repeats",
 )  # fmt: skip
 CLASS_NAMES = {
-    "tracekit.trace.provenance.accounts:Account": "account",
-    "tracekit.trace.provenance.guesses:Alternative": "alternative",
+    "tracekit.trace.accounts:Account": "account",
+    "tracekit.trace.guesses:Alternative": "alternative",
     "tracekit.base.statements:Assumed": "assumed",
     "tracekit.parts.scratch:Block": "block",
     "tracekit.results:Cause": "cause",
@@ -42,7 +42,7 @@ CLASS_NAMES = {
     "tracekit.parts.traffic:SentIds": "sent-ids",
     "tracekit.trace.trace:SetAside": "set-aside",
     "tracekit.trace.trace:SetAsides": "set-asides",
-    "tracekit.trace.provenance.accounts:Shape": "shape",
+    "tracekit.trace.accounts:Shape": "shape",
     "tracekit.results:Verdict": "verdict",
     "tracekit.results:Violation": "violation",
     "tracekit.base.statements:Why": "why",
