@@ -91,9 +91,8 @@ def test_settings_keep_their_names_and_defaults():
 
 
 def test_every_class_that_the_progress_can_contain_is_in_the_table():
-    classes = reachable(
-        CheckerState, {Alternative, *Code.__subclasses__()}
-    )  # Statements hold these.
+    in_statements = {Alternative, *Code.__subclasses__()}
+    classes = reachable(CheckerState, in_statements)
     assert len(classes) > 20
     assert classes - {Trace} - set(CLASSES.values()) == set()
 

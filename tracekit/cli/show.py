@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from tracekit.base import shell
+from tracekit.base.locations import parse_event
 from tracekit.cli.analyze import GROUPS
 from tracekit.cli.completion import offer
 from tracekit.cli.grouped import Brief, GroupedCommand
@@ -388,7 +389,7 @@ def row_of(execution: Execution, event: str, option: str = "--around") -> int:
     row = trace.find(event)
     if row is not None:
         return row
-    name, _, _ = event.rpartition(":")
+    name = parse_event(event).process
     near = nearest(name, trace.processes)
     code = trace.process_code(near[0]) if near else -1
     rows = (trace.process == code).nonzero()[0] if code >= 0 else []

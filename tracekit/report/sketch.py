@@ -10,6 +10,7 @@ from collections.abc import Sequence
 
 import numpy as np
 
+from tracekit.base.locations import parse_event
 from tracekit.base.words import clean
 from tracekit.execution import Execution
 from tracekit.results import PARTS_OF_SUM, Step, Violation
@@ -41,7 +42,7 @@ def sketch(violation: Violation, execution: Execution | None) -> str:
         time: NAMES + (WIDTH - NAMES) * (2 * k + 1) // (2 * len(times))
         for k, time in enumerate(times)
     }
-    processes = [step.event.rpartition(":")[0] for step in steps]
+    processes = [parse_event(step.event).process for step in steps]
     y_of_lane = {name: LANE * k + LANE // 2 for k, name in enumerate(sorted(set(processes)))}
     boxes = [
         (x_of_time[start], x_of_time[end], y_of_lane[name])

@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import isin
 from tracekit.base.immutable import immutable, immutable_value
+from tracekit.base.locations import parse_event
 from tracekit.base.statements import Statement, facts_of
 from tracekit.base.words import count
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching
@@ -513,10 +514,9 @@ class Trace:
 
         Returns None if there is no such event.
         """
-        name, _, digits = event.rpartition(":")
-        if not digits.isdecimal() or len(digits) > 18:
+        name, number = parse_event(event)
+        if number is None:
             return None
-        number = int(digits)
 
         code = self._codes.get(name, -1)
         if code >= 0:

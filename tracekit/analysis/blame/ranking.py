@@ -18,6 +18,7 @@ import numpy as np
 
 from tracekit.analysis.blame.links import Link, family, is_of_clients, link, rank
 from tracekit.base.arrays import Bool, Int64
+from tracekit.base.locations import parse_event
 from tracekit.base.words import as_sentence
 from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.tally import has_tally
@@ -247,8 +248,8 @@ def _suspects(violation: Violation) -> list[str]:
 
 
 def _split(event: str) -> tuple[str, int]:
-    process, _, seq = event.rpartition(":")
-    return process, int(seq) if seq.isdecimal() else -1
+    process, seq = parse_event(event)
+    return process, -1 if seq is None else seq
 
 
 def _in_order(precedes: Bool, keys: Sequence[Any]) -> list[int]:

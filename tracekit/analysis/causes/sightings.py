@@ -11,6 +11,7 @@ from typing import Any, Protocol
 
 from tracekit.analysis.causes.calls import Call
 from tracekit.base.immutable import immutable
+from tracekit.base.locations import parse_event, parse_place
 from tracekit.inputs.recognize.server_line import Stage
 from tracekit.results import WitnessEvent
 
@@ -43,18 +44,17 @@ class Sighting:
         self, text: str, kind: str = "internal", clock: str = "time_ns"
     ) -> Mapping[str, Any]:
         """The fields of an event that stands for a sighting outside the trace."""
-        source, _, line = (self.event.source or "").rpartition(":")
+        source, line = parse_place(self.event.source)
         fields = {
-            "process": self.event.event.rpartition(":")[0],
+            "process": parse_event(self.event.event).process,
             "seq": self.position,
             "kind": kind,
             "name": text,
+            clock: self.time,
         }
-        return (
-            fields
-            | {clock: self.time}
-            | ({"source": source, "line": int(line)} if line.isdecimal() else {})
-        )
+        if line is not None:
+            fields |= {"source": source, "line": line}
+        return fields
 
 
 class Evidence(Protocol):

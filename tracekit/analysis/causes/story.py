@@ -16,6 +16,7 @@ from tracekit.analysis.causes.disturbances import Disturbances
 from tracekit.analysis.causes.events import Events
 from tracekit.analysis.causes.nearby_faults import NearbyFaults
 from tracekit.analysis.causes.sightings import Evidence, Sighting
+from tracekit.base.locations import parse_event
 from tracekit.base.statements import Link, Statement
 from tracekit.base.words import duration, listed, shorten
 from tracekit.execution import Execution
@@ -394,7 +395,7 @@ class _Story:
         reason = Statement(Link.MESSAGE, f"message {send.message}" if send.message else "a message")
         self.edges.append(Edge(sent, received, reason, (sent, received)))
         for name, kind, other_end in ((sent, "send", received), (received, "receive", sent)):
-            peer, _, _ = other_end.rpartition(":")
+            peer = parse_event(other_end).process
             details = {"kind": kind, "message": sent, "peer": peer}
             self.unmapped[name] = {**self.unmapped.get(name, {}), **details}
 

@@ -16,6 +16,7 @@ from tracekit.analysis.parts.rows import compacted, conform, stack, where
 from tracekit.analysis.parts.splitter import labels_of
 from tracekit.analysis.parts.windows import OPEN, STATE, Windows
 from tracekit.base.arrays import Bool, isin, unique
+from tracekit.base.locations import parse_event
 from tracekit.base.statements import Statement, Why
 from tracekit.history.operations import pair_calls
 from tracekit.order.program import ProgramOrder
@@ -133,9 +134,10 @@ class WindowsByKey(Windows):
 
 def _excuse(rows: Trace, events: Sequence[str]) -> Trace:
     """Returns the rows with an unknown outcome in place of some responses."""
-    names = (event.rpartition(":") for event in events)
+    names = map(parse_event, events)
     wanted = np.array(
-        [(rows.process_code(process) << 40) + int(seq) for process, _, seq in names], np.int64
+        [(rows.process_code(process) << 40) + seq for process, seq in names if seq is not None],
+        np.int64,
     )
     process_and_seq = (rows.process.astype(np.int64) << 40) + rows.seq
     chosen = isin(process_and_seq, wanted) & rows.is_kind(Kind.OK, Kind.FAIL)

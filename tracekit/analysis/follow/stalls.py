@@ -37,6 +37,7 @@ from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable
+from tracekit.base.locations import parse_place
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.work import NO_EVENT, NO_ROWS, OPEN, Work, chronology_of
 from tracekit.errors import TracekitError
@@ -106,8 +107,8 @@ class _View:
         row = self.locate(stall)
         if self.has_all_lines or row == NO_EVENT:
             return self.has_all_lines
-        name, _, number = (self.execution.trace.source(row) or "").rpartition(":")
-        return name in self.lines and self.lines[name].first <= int(number)
+        name, line = parse_place(self.execution.trace.source(row))
+        return line is not None and name in self.lines and self.lines[name].first <= line
 
     def find_last_step(self, stall: Stall) -> str:
         """Names the last event that did such work. Some may have done it after others stopped."""

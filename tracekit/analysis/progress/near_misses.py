@@ -10,6 +10,7 @@ import numpy as np
 
 from tracekit.analysis.progress.lines.logs import Logs
 from tracekit.analysis.progress.overdue import Overdue
+from tracekit.base.locations import parse_place
 from tracekit.checks.rules.work import OPEN, Work
 from tracekit.inputs.read.descriptions.templates import fixed_words, stem_of
 from tracekit.inputs.read.language.line import Clause, parse_line
@@ -21,14 +22,14 @@ EXCUSES = {"crash", "restart", "disconnect", "reconnect", "stopping", "fatal", "
 
 def may_end_wait(shape: Shape, account: Account, overdue: Overdue, logs: Logs) -> bool:
     """Whether the unread lines of a shape could close the open work, or excuse it."""
-    name, _, number = shape.place.rpartition(":")
-    if name not in logs.texts or not number.isdecimal():
+    name, line = parse_place(shape.place)
+    if name not in logs.texts or line is None:
         return True
     work = overdue.work
     log = logs.named(name)
     first_open = log.order.sort(work.opened[work.closed == OPEN])[0]
     stretch, start = log.since(int(first_open))
-    first = np.flatnonzero(stretch.numbers == int(number))
+    first = np.flatnonzero(stretch.numbers == line)
     if not len(first):
         return True
     is_alike = (stretch.shapes.codes == stretch.shapes.codes[first[0]]) & (stretch.rows < 0)

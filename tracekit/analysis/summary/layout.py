@@ -14,6 +14,7 @@ from datetime import UTC, datetime
 from os.path import commonprefix
 
 from tracekit.analysis.summary.model import TROUBLE, Citation, LogSummary, Part
+from tracekit.base.locations import parse_place
 from tracekit.base.words import clean, count, shorten_within
 from tracekit.inputs.lines.times import NO_DATE
 from tracekit.inputs.parse.times.rollovers import DAY
@@ -152,7 +153,7 @@ class Wording:
 
     def where(self, one: Citation) -> str:
         """Returns ``n1.log:7``, and the other logs that have such a line."""
-        file, _, number = one.source.rpartition(":")
+        file, number = parse_place(one.source)
         others = [count(len(one.others), "more log")] if len(one.others) > 1 else one.others
         return " and ".join([f"{self._name(file)}:{number}", *map(self._name, others)])
 

@@ -18,6 +18,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, unique
+from tracekit.base.locations import parse_place
 from tracekit.inputs.lines.files import LogFiles, as_quoted
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.inputs.read.drafts.line_shapes import message_of
@@ -102,8 +103,8 @@ class Absences:
 
     def _line_in(self, path: Path, witness: Witness) -> int:
         """Returns the number of an event's line, or 0 if it is in another file."""
-        source, _, number = witness.place.rpartition(":")
-        return int(number) if source in (self.files.name(path), str(path)) else 0
+        source, line = parse_place(witness.place)
+        return line if line and source in (self.files.name(path), str(path)) else 0
 
     def _one_per_shape(
         self, path: Path, numbers: Int64, texts: pa.Array

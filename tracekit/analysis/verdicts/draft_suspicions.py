@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from tracekit.analysis.verdicts.draft_absences import WITHOUT_ORIGIN, WITHOUT_STEP, Absences
 from tracekit.base.arrays import combine_codes, factorize, unique
+from tracekit.base.locations import parse_place
 from tracekit.base.words import clean
 from tracekit.errors import TracekitError
 from tracekit.inputs.lines.files import LogFiles
@@ -173,8 +174,8 @@ def _starts_over(result: CheckResult, trace: Trace) -> str:
 
 
 def _line_numbers(violation: Violation) -> list[int]:
-    numbers = (one.source.rpartition(":")[2] for one in violation.events if one.source)
-    return [int(number) for number in numbers if number.isdecimal()]
+    numbers = (parse_place(one.source).line for one in violation.events)
+    return [number for number in numbers if number is not None]
 
 
 def _list_places(violation: Violation) -> list[str]:
@@ -192,7 +193,7 @@ def _lost_line(violation: Violation, texts: Mapping[str, str], trace: Trace) -> 
     files = LogFiles(trace)
     unquoted = [place for place in _list_places(violation) if place not in texts]
     sources = {files.name(path) for path in trace.files if unquoted and files.has_lines(path)}
-    lost = [place for place in unquoted if place.rpartition(":")[0] in sources]
+    lost = [place for place in unquoted if parse_place(place).file in sources]
     return f"{lost[0]} cannot be read again" if lost else ""
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from tracekit.base.arrays import Int64, order_by
+from tracekit.base.locations import parse_place
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import DROPPED_EARLIER, SetAside, SetAsides, Trace
 
@@ -27,7 +28,7 @@ def time_of_first_loss(trace: Trace, time: Int64) -> int | None:
 
 
 def _time_before(trace: Trace, time: Int64, loss: SetAside) -> int | None:
-    file, _, number = loss.place.rpartition(":")
+    file, number = parse_place(loss.place)
     source = trace.get("source")
     line = trace.get("line")
     if (
@@ -35,13 +36,13 @@ def _time_before(trace: Trace, time: Int64, loss: SetAside) -> int | None:
         or source.texts is None
         or line is None
         or line.texts is not None
-        or not number.isdecimal()
+        or number is None
     ):
         return None
     is_call = trace.is_kind(Kind.INVOKE, Kind.OK, Kind.FAIL, Kind.INFO)
     rows = np.flatnonzero(is_call & source.filled & (source.array == source.code(file)))
     rows = rows[order_by(line.array[rows])]
-    earlier = rows[line.array[rows] < int(number[:18])]
+    earlier = rows[line.array[rows] < number]
     if not len(earlier):
         return None
 

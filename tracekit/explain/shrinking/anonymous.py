@@ -18,6 +18,7 @@ import pyarrow as pa
 
 from tracekit.analysis.causes.stored import to_stored
 from tracekit.analysis.config_file import BOUNDS, CHANNELS
+from tracekit.base.locations import parse_event
 from tracekit.base.words import listed
 from tracekit.checks.paxos.ballots import Ballots
 from tracekit.errors import TracekitError
@@ -195,8 +196,8 @@ class _Rewriter:
         return target, replace(trace, processes=processes, columns=columns, run=self._run())
 
     def event(self, name: str) -> str:
-        process, colon, seq = name.rpartition(":")
-        return f"{self.aliases.processes.get(process, '')}{colon}{seq}"
+        process = parse_event(name).process
+        return self.aliases.processes.get(process, "") + name.removeprefix(process)
 
     def cause(self, violation: Violation, anonymous: Trace) -> dict[str, Any] | None:
         """Names the server, with those of the cause's steps that are events.

@@ -10,6 +10,7 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from tracekit.base.locations import parse_place
 from tracekit.inputs.open.text import head_of
 from tracekit.inputs.parse.times.looks import CLOCK, NAME, SINCE_1970
 from tracekit.order.precedence.evidence import Evidence
@@ -74,12 +75,12 @@ def _may_hold_times(log: Trace, name: str) -> bool:
 
 def _quote_line(log: Trace, file: Path | None, row: int) -> str:
     """Returns nothing if the event's line is not in this file."""
-    name, _, number = log.place(row).rpartition(":")
-    if file is None or name != file.name or not number.isdecimal():
+    name, line = parse_place(log.place(row))
+    if file is None or name != file.name or line is None:
         return ""
     from tracekit.inputs.assemble.unread_times import quote, read_records
 
-    return quote(read_records(file, int(number)), int(number) - 1)
+    return quote(read_records(file, line), line - 1)
 
 
 def _may_have_unread_times(log: Trace, file: Path) -> bool:

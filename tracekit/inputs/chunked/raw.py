@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from tracekit.base.locations import parse_place
 from tracekit.inputs.parse.columns import constant
 from tracekit.inputs.parse.lines import offsets_of
 from tracekit.trace.columns import Column
@@ -75,8 +76,8 @@ class RawChunk:
 
     def line_at(self, place: str) -> int:
         """Returns the line that a reader's ``file:line`` names, or 0 if it names another file."""
-        name, _, number = place.rpartition(":")
-        return int(number) if name == self.name and number.isdecimal() else 0
+        name, line = parse_place(place)
+        return line if line and name == self.name else 0
 
     def _place(self, line: int) -> tuple[str, int]:
         if 0 < line <= len(self.context):

@@ -16,6 +16,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64, isin, order_by, unique
+from tracekit.base.locations import parse_place
 from tracekit.base.words import shorten
 from tracekit.errors import TracekitError
 from tracekit.history.operations import client_rows
@@ -118,9 +119,9 @@ class LogFiles:
     def quote(self, places: Iterable[str]) -> dict[str, str]:
         """The line at each ``file:line``, if the file is one of these and can still be read."""
         wanted = defaultdict(set)
-        for source, _, number in (place.rpartition(":") for place in places):
-            if number.isdecimal() and len(number) <= 18:
-                wanted[source].add(int(number))
+        for source, number in map(parse_place, places):
+            if number is not None:
+                wanted[source].add(number)
         quoted = {}
         for source, numbers in wanted.items():
             files = [path for path in self.paths if source in (self.name(path), str(path))]

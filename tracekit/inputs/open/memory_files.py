@@ -21,6 +21,7 @@ import numpy as np
 
 from tracekit.base.arrays import Int64
 from tracekit.base.immutable import immutable
+from tracekit.base.locations import parse_place
 from tracekit.inputs.parse.columns import coded
 from tracekit.trace.columns import Column
 from tracekit.trace.files.storage import VirtualPath
@@ -162,12 +163,12 @@ def with_origin(trace: Trace, file: Path) -> Trace:
 
 def _relocate(trace: Trace, name: str, origin: Origin) -> Trace:
     def original_place(written: str) -> str:
-        source, _, number = written.rpartition(":")
-        if Path(source).name != name or not number.isdecimal():
+        source, number = parse_place(written)
+        if Path(source).name != name or number is None:
             return written
-        if not 0 < int(number[:18]) <= len(origin.lines):
+        if not 0 < number <= len(origin.lines):
             return written
-        row = int(number) - 1
+        row = number - 1
         file = origin.names[origin.files[row]]
         return f"{file}:{origin.lines[row]}"
 

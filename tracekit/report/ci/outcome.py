@@ -22,6 +22,7 @@ from tracekit.analysis.blame.ranking import causes_first
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
 from tracekit.base.immutable import immutable_value
+from tracekit.base.locations import parse_place
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clean, count
 from tracekit.errors import TracekitError
@@ -290,12 +291,12 @@ class CheckedRun:
 
         Only files that were read qualify, as a trace may name any source.
         """
-        name, _, line = (source or "").rpartition(":")
+        name, line = parse_place(source)
         fitting = [
             file for file in self.files if Path(file).absolute().as_posix().endswith(f"/{name}")
         ]
-        if len(fitting) == 1 and line.isdecimal() and len(line) < 10:
-            return Place(fitting[0], int(line) or None)
+        if len(fitting) == 1 and line is not None and line < 10**9:
+            return Place(fitting[0], line or None)
         return Place(self.files[0])
 
     def to_json(self) -> dict[str, Any]:

@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.locations import parse_event
 from tracekit.base.statements import Link, code_of
 from tracekit.checks.rules.timeline import Timeline
 from tracekit.execution import Execution
@@ -197,7 +198,7 @@ def _list_arrows(
         link = code_of(edge.reason)
         is_read = link is Link.READS_FROM and check.startswith(READ_RULES)
         is_broadcast = link is Link.MESSAGE and check == "broadcast.causal-order"
-        changes_lane = edge.start.rpartition(":")[0] != edge.end.rpartition(":")[0]
+        changes_lane = parse_event(edge.start).process != parse_event(edge.end).process
         if changes_lane and (is_read or is_broadcast):
             yield columns.of(edge.start), columns.of(edge.end), is_read
 

@@ -20,6 +20,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, order_by
+from tracekit.base.locations import parse_place
 from tracekit.base.statements import Assumed
 from tracekit.base.words import listed, shorten
 from tracekit.trace.columns import Column, numbers_of
@@ -103,8 +104,8 @@ def with_marks_of(pieces: Sequence[Trace], whole: Trace) -> Trace:
         return whole
     for piece in pieces:
         for row, name in _marks(piece):
-            file, _, number = piece.place(row).rpartition(":")
-            rows = np.flatnonzero((source.array == source.code(file)) & (line.array == int(number)))
+            file, number = parse_place(piece.place(row))
+            rows = np.flatnonzero((source.array == source.code(file)) & (line.array == number))
             marks |= dict.fromkeys(rows[whole.kind[rows] == piece.kind[row]].tolist(), name)
     return _marked(whole, marks) if marks else whole
 
@@ -214,9 +215,7 @@ def guess_whole_lines(trace: Trace) -> Guess | None:
 
     if not choices:
         return None
-    files = listed(
-        [completions[0].place.rpartition(":")[0] or "the log" for completions in choices]
-    )
+    files = listed([parse_place(completions[0].place).file or "the log" for completions in choices])
 
     # A crash may tear the logs of several processes at once.
     joint = (

@@ -10,6 +10,7 @@ import numpy as np
 from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.summary.words import SIGNAL
 from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.base.locations import parse_place
 from tracekit.checks.rules.work import chronology_of
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles
@@ -182,12 +183,10 @@ class Logs:
 
     def end_at(self, place: str) -> None:
         """Leaves out a log's lines from a ``file:line`` on, unless they have events."""
-        name, _, line = place.rpartition(":")
+        name, line = parse_place(place)
         log = self.named(name)
-        if log.text and line.isdecimal() and log.numbers.max(initial=0) < int(line) <= log.length:
-            self._logs[name] = RunLog(
-                self.execution, name, log.rows, log.text.between(0, int(line))
-            )
+        if log.text and line is not None and log.numbers.max(initial=0) < line <= log.length:
+            self._logs[name] = RunLog(self.execution, name, log.rows, log.text.between(0, line))
 
     def _cut(self, name: str, end: int) -> Text | None:
         text = self.texts.get(name)

@@ -17,6 +17,7 @@ from tracekit.analysis.stall import Quote
 from tracekit.analysis.summary.words import TEST_REASON
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable
+from tracekit.base.locations import parse_place
 
 MIN_REPEATS = 3
 MORE_FREQUENT = 2
@@ -157,7 +158,7 @@ def _merge(leads: Sequence[Lead]) -> Lead:
         quotes.reverse()
     processes = sorted({name for one in quotes for name in one.processes})
     total = sum(one.count for one in quotes)
-    log = quotes[0].source.rpartition(":")[0]
+    log = parse_place(quotes[0].source).file
     ends = [one.last_source for one in quotes if one.last_source.startswith(f"{log}:")]
     last = max(ends, key=lambda place: (len(place), place), default=quotes[0].last_source)
     merged = replace(quotes[0], last_source=last, count=total, processes=tuple(processes))
