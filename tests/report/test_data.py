@@ -144,7 +144,8 @@ def test_fault_spans() -> None:
         s.event("nemesis", "fault", f"fault.{name}")
     for kind in ("crash", "restart", "crash"):
         s.event("n1", kind)
-    spans = faults(Columns(Execution(s.builder.build())))["spans"]
+    columns = Columns(Execution(s.builder.build()))
+    spans = faults(columns.execution, columns.number)["spans"]
     assert [(x["what"], None if x["end"] is None else x["end"] - x["start"]) for x in spans] == [
         ("fault.partition", 1), ("fault.one_way_partition", 1), ("fault.slow", 1), ("fault.start-kill", 1),
         ("fault.clock-step", 0), ("crash", 1), ("crash", None),
@@ -211,7 +212,8 @@ def test_a_fault_whose_end_is_left_out_does_not_last_forever(
     script = Script(("n1",))
     for kind in ("crash", "restart") * 2:
         script.event("n1", kind)
-    found = faults(Columns(Execution(script.builder.build())))
+    columns = Columns(Execution(script.builder.build()))
+    found = faults(columns.execution, columns.number)
     assert ([span["end"] for span in found["spans"]], found["omitted"]) == ([1, 2], 1)
 
 

@@ -62,7 +62,11 @@ def drawn() -> list[Execution]:
 def answers(shared_tab: Tab) -> list[tuple[Execution, Columns, Any]]:
     runs = [(run, Columns(run)) for run in drawn()]
     asked = [
-        {"packed": c.pack([], 10**7), "processes": list(run.trace.processes), "phases": phases(c)}
+        {
+            "packed": c.pack([], 10**7),
+            "processes": list(run.trace.processes),
+            "phases": phases(c.execution, c.number),
+        }
         for run, c in runs
     ]
     return [

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,9 +16,6 @@ from tracekit.report.html.packing import numbers, plain
 from tracekit.trace.schema import Kind
 from tracekit.vocabulary import vocabularies
 from tracekit.vocabulary.server import ENDS_ROLE
-
-if TYPE_CHECKING:
-    from tracekit.report.html.columns import Columns
 
 MAX_FAULTS = 5_000
 
@@ -94,14 +91,14 @@ def phase_changes(execution: Execution) -> Changes | None:
     return Changes(phase.word, rows[changes], number[changes], leads[changes])
 
 
-def phases(columns: Columns) -> dict[str, Any] | None:
-    """Packs the phase changes. ``at`` holds their event numbers."""
-    changes = columns.execution.derive(phase_changes)
+def phases(execution: Execution, number: Rows) -> dict[str, Any] | None:
+    """Packs the phase changes. `number` has the number of each event on the page."""
+    changes = execution.derive(phase_changes)
     if changes is None:
         return None
     return {
         "word": changes.word,
-        "at": numbers(columns.number[changes.rows]),
+        "at": numbers(number[changes.rows]),
         "phase": numbers(changes.phase),
         "leads": numbers(changes.leads.astype(np.int64)),
     }
@@ -115,14 +112,13 @@ def fault_rows(execution: Execution) -> Rows:
     ]
 
 
-def faults(columns: Columns) -> dict[str, Any]:
+def faults(execution: Execution, number: Rows) -> dict[str, Any]:
     """The faults, each with the numbers of the events that start and end it.
 
     ``end`` is None if none does.
     """
-    trace = columns.trace
-    number = columns.number
-    rows = columns.execution.derive(fault_rows).tolist()
+    trace = execution.trace
+    rows = execution.derive(fault_rows).tolist()
     omitted = int(trace.is_kind(*FAULTS).sum()) - len(rows)
     unended = int(number[rows[-1]]) if omitted else None  # An omitted event may have ended it.
 

@@ -481,10 +481,10 @@ class Report:
                 for name, finding in findings.items()
                 if finding["steps"] or finding["moment"] or finding.get("clock")
             },
-            "phases": phases(columns),
+            "phases": phases(columns.execution, columns.number),
             "types": pack_message_types(columns),
             "holdings": holdings(columns),
-            "faults": faults(columns),
+            "faults": faults(columns.execution, columns.number),
             "state": pack_state(columns, size // 4),
             "charts": self.charts,
             "explanations": self._pack_explanations(size // 3),

@@ -7,15 +7,12 @@ A reader lists its guesses in `Trace.inferred`, and a check in `CheckResult.rest
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from dataclasses import field, replace
+from dataclasses import Field, field, replace
 from functools import partial
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, ClassVar, Protocol, Self, TypeVar
 
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Code, Statement
-
-if TYPE_CHECKING:
-    from tracekit.trace.trace import Trace
 
 ANY_FIELD = "*"
 """In place of a field's name: it could be any field, so it concerns every check."""
@@ -34,6 +31,19 @@ SETTLED = "settles_order"
 """The fact of a guess that changes or questions the order in which a log was read."""
 
 
+class HasGuesses(Protocol):
+    """All that this file needs of a `Trace`, which is defined in terms of guesses."""
+
+    __dataclass_fields__: ClassVar[dict[str, Field[Any]]]
+
+    @property
+    def inferred(self) -> tuple[str, ...]:
+        """What its reader has assumed."""
+
+
+TraceT = TypeVar("TraceT", bound=HasGuesses)
+
+
 @immutable
 class Alternative:
     """Another reading of the input. It is plausible only if something in the input points to it.
@@ -43,7 +53,7 @@ class Alternative:
     reading: a clause that can follow "if", such as ``the number names the thread``.
     evidence: a clause that says what points to it, such as ``no two threads use the same number``.
     declare: the option or mapping line that chooses it.
-    reread: returns the log as this reading has it.
+    reread: returns the trace as this reading has it.
     options: the fields of `Options` that this reading sets.
     reverses: the verdicts that it may reverse.
     fields: for a reading that cannot be tried, the fields that it changes. Only checks that read
@@ -53,7 +63,7 @@ class Alternative:
     reading: str
     evidence: str
     declare: str
-    reread: Callable[[], Trace] | None = None
+    reread: Callable[[], Any] | None = None
     options: Mapping[str, Any] = field(default_factory=dict)
     reverses: tuple[str, ...] = (PASS, VIOLATION)
     fields: tuple[str, ...] = (ANY_FIELD,)
@@ -63,7 +73,7 @@ class Alternative:
         """Whether the checks can be run under this reading."""
         return self.reread is not None or bool(self.options)
 
-    def then(self, change: Callable[[Trace], Trace]) -> Alternative:
+    def then(self, change: Callable[[TraceT], TraceT]) -> Alternative:
         """The same reading of a trace that is changed after it was read."""
         reread = self.reread
         if reread is None:
@@ -162,7 +172,7 @@ def with_evidence(statements: Iterable[str], reword: Callable[[str], str]) -> tu
     return tuple(one.with_evidence(reword) if isinstance(one, Guess) else one for one in statements)
 
 
-def in_every_reading(change: Callable[[Trace], Trace], trace: Trace) -> Trace:
+def in_every_reading(change: Callable[[TraceT], TraceT], trace: TraceT) -> TraceT:
     """Changes a trace, and arranges the same change for each of its other readings."""
     changed = change(trace)
     if not any(guess.alternatives for guess in guesses_among(trace.inferred)):
@@ -176,12 +186,12 @@ def in_every_reading(change: Callable[[Trace], Trace], trace: Trace) -> Trace:
     return replace(changed, inferred=inferred)
 
 
-def _read_and_change(reread: Callable[[], Trace], change: Callable[[Trace], Trace]) -> Trace:
+def _read_and_change(reread: Callable[[], TraceT], change: Callable[[TraceT], TraceT]) -> TraceT:
     return in_every_reading(change, reread())
 
 
 def joint_guesses(
-    logs: Sequence[Trace], join: Callable[[Sequence[Trace]], Trace]
+    logs: Sequence[TraceT], join: Callable[[Sequence[TraceT]], TraceT]
 ) -> dict[str, Guess]:
     """The guesses of several logs as guesses about their run, by sentence.
 
@@ -189,14 +199,14 @@ def joint_guesses(
     same way.
     """
     first: dict[str, Guess] = {}
-    offers: dict[str, dict[str, dict[Trace, Alternative]]] = {}
+    offers: dict[str, dict[str, dict[TraceT, Alternative]]] = {}
     for log in logs:
         for guess in guesses_among(log.inferred):
             first.setdefault(guess, guess)
             for other in guess.alternatives:
                 offers.setdefault(guess, {}).setdefault(other.reading, {})[log] = other
 
-    def joint(by_log: Mapping[Trace, Alternative]) -> Alternative:
+    def joint(by_log: Mapping[TraceT, Alternative]) -> Alternative:
         rereads = {log: other.reread for log, other in by_log.items() if other.reread}
         one = next(iter(by_log.values()))
         if not rereads:
