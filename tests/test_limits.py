@@ -46,7 +46,7 @@ from tracekit.inputs.read.accounts import leftovers
 from tracekit.inputs.read.formats.native.recording import MAX_FIELDS
 from tracekit.inputs.read.formats.tracing import attributes
 from tracekit.inputs.recognize.detection import MAX_SET_UP
-from tracekit.kernels.json.edn import MAX_KEYS
+from tracekit.kernels.edn.maps import MAX_KEYS
 from tracekit.order.global_states import expressions as predicates
 from tracekit.trace.building import vectors
 from tracekit.trace.building.assemble import MAX_COLUMNS, MAX_PROCESSES

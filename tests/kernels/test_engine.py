@@ -24,7 +24,7 @@ from tracekit.kernels import engine
 from tracekit.kernels.compiled import cache, compiler, machine_code, self_test
 from tracekit.kernels.compiled.signatures import signature
 from tracekit.kernels.compiled.symbols import ENTRY, undefined_symbols
-from tracekit.kernels.json import edn
+from tracekit.kernels.edn.forms import skip_form
 from tracekit.kernels.order import events
 
 MUCH = engine.COMPILE_FROM
@@ -67,10 +67,10 @@ def test_a_long_kernel_needs_a_larger_job_but_is_loaded_for_a_smaller_one():
         engine._loaded.clear()
         engine._cache_misses.clear()
         stack = np.zeros(100, np.int64)
-        assert engine.kernels("json.edn", work).skip_form(b"[1 [2]] 3", 0, 9, 0, stack) == 7
+        assert engine.kernels("edn.forms", work).skip_form(b"[1 [2]] 3", 0, 9, 0, stack) == 7
         return bool(engine._loaded)
 
-    enough = engine.repaying_work(edn.skip_form)
+    enough = engine.repaying_work(skip_form)
     assert enough > MUCH
     assert [is_compiled(work) for work in (enough - 1, enough, MUCH)] == [False, True, True]
 

@@ -20,8 +20,10 @@ import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int8, Int64
 from tracekit.base.exact_json import UNUSUAL_NUMBER, Numeral, replace_floats, whole
-from tracekit.kernels.engine import COMPILE_FROM, Kernels, kernels
-from tracekit.kernels.json import edn, json_values
+from tracekit.kernels.edn.forms import MAX_DEPTH, VALID_JSON
+from tracekit.kernels.edn.values import TEXT
+from tracekit.kernels.engine import COMPILE_FROM, kernels
+from tracekit.kernels.json import json_values
 from tracekit.trace.columns import AnyColumn, Column, matching
 
 PLAIN = r'^([\[\],\d]|-[1-9]|true|false|null|"[^"\\]*")*$'
@@ -123,20 +125,18 @@ def rewrite_in_bulk(
     types = np.empty(len(spans), np.int8)
     cells = np.empty((len(spans), 3), np.int64)
     kernels("json.json_values", work).elements(
-        data, spans, np.empty(edn.MAX_DEPTH, np.int64), 0, counts, types, cells
+        data, spans, np.empty(MAX_DEPTH, np.int64), 0, counts, types, cells
     )
     nested = np.flatnonzero((types == json_values.LIST) | (types == json_values.OBJECT))
-    kind, texts = write_canonical(
-        kernels("json.edn", work), data, edn.VALID_JSON, cells[nested, :2].copy(), exact
-    )
-    is_written[nested[kind == edn.TEXT]] = True
+    kind, texts = write_canonical(work, data, VALID_JSON, cells[nested, :2].copy(), exact)
+    is_written[nested[kind == TEXT]] = True
     return is_written, texts
 
 
 def write_canonical(
-    kernel: Kernels, data: bytes | bytearray, syntax: int, spans: Int64, exact: bool
+    work: int, data: bytes | bytearray, syntax: int, spans: Int64, exact: bool
 ) -> tuple[Int8, pa.LargeStringArray]:
-    """Calls ``canonical`` of kernels/json/edn.py.
+    """Calls ``canonical`` of kernels/edn/values.py.
 
     Returns each value's kind, and the JSON of each TEXT.
     """
@@ -147,7 +147,8 @@ def write_canonical(
     kind = np.empty(len(spans), np.int8)
     ends = np.empty(len(spans) + 1, np.int64)
     ends[0] = 0
-    stack = np.empty(edn.MAX_DEPTH, np.int64)
+    stack = np.empty(MAX_DEPTH, np.int64)
+    kernel = kernels("edn.values", work)
     count = kernel.canonical(data, syntax, spans, int(exact), kind, out, ends[1:], stack, marks)
     return kind, pa.LargeStringArray.from_buffers(count, pa.py_buffer(ends), pa.py_buffer(out))
 

@@ -158,7 +158,7 @@ def test_the_kernel_writes_maps_sets_and_symbols_as_the_parser_does(work: int) -
     source = Source(
         "".join(forms).encode(),
         0,
-        engine.kernels("json.edn", work),
+        work,
         lambda text: left.append(text) or parse(text),
     )  # type: ignore[func-returns-value]
     column = JsonColumn.of(

@@ -17,8 +17,7 @@ from tracekit.base.nesting import MAX_DEPTH
 from tracekit.base.words import as_int
 from tracekit.inputs.parse.edn import EdnError, Keyword, Symbol, Tagged, parse, to_json
 from tracekit.inputs.parse.json.columns import JsonColumn, Source
-from tracekit.kernels.engine import kernels
-from tracekit.kernels.json.edn import INTEGER
+from tracekit.kernels.edn.values import INTEGER
 
 
 @pytest.mark.parametrize(
@@ -130,7 +129,7 @@ def test_the_scanner_says_what_the_parser_says(forms: list[str], compiled: bool)
     data = "\n".join(forms).encode()
     ends = np.cumsum([len(form.encode()) + 1 for form in forms])
     spans = np.stack([np.concatenate([[0], ends[:-1]]), ends - 1], axis=1)
-    source = Source(data, False, kernels("json.edn", 10**9 if compiled else 0), canonical)
+    source = Source(data, False, 10**9 if compiled else 0, canonical)
     bad: dict[int, str] = {}
     column = JsonColumn.of(source, spans, bad.setdefault)
     values = column.column()

@@ -24,7 +24,6 @@ from tracekit.inputs.read.descriptions.doubts.fragments import Fragments
 from tracekit.inputs.read.formats.jepsen.scan import canonical_edn
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.mapping_parser import mapping_of_lines
-from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import matching
 
 
@@ -120,6 +119,6 @@ def test_values_that_share_a_slot_stay_distinct() -> None:
     forms = Random(2).choices([":ab1cdefg", ":ab2cdefg", "nil", "7", "[1 2]", "[1,2]", ":a"], k=200)
     ends = np.cumsum([len(form) for form in forms])
     spans = np.stack([np.append(0, ends[:-1]), ends], axis=1)
-    source = Source("".join(forms).encode(), 0, kernels("json.edn", 0), canonical_edn)
+    source = Source("".join(forms).encode(), 0, 0, canonical_edn)
     column = JsonColumn.of(source, spans, print).column()
     assert [column.at(row) for row in range(len(forms))] == list(map(canonical_edn, forms))

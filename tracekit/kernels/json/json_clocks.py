@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from tracekit.kernels.edn.forms import UNSIGNED
 from tracekit.kernels.engine import kernel
-from tracekit.kernels.json.edn import UNSIGNED
 from tracekit.kernels.text.characters import (
     BACKSLASH,
     CLOSE_BRACE,

@@ -11,17 +11,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from tracekit.kernels.edn.forms import MAX_DEPTH, UNSIGNED
+from tracekit.kernels.edn.maps import GAP, GAP_SIZE, NEXT, after_expected_key, key_number
+from tracekit.kernels.edn.scalars import code_unit
 from tracekit.kernels.engine import kernel
-from tracekit.kernels.json.edn import (
-    GAP,
-    GAP_SIZE,
-    MAX_DEPTH,
-    NEXT,
-    UNSIGNED,
-    after_expected_key,
-    code_unit,
-    key_number,
-)
 from tracekit.kernels.text.characters import (
     BACKSLASH,
     CLOSE_BRACE,

@@ -15,8 +15,7 @@ from tracekit.history import canonical
 from tracekit.inputs.parse import edn
 from tracekit.inputs.parse.json.columns import JsonColumn, Source
 from tracekit.inputs.read.formats.jepsen import scan
-from tracekit.kernels.engine import kernels
-from tracekit.kernels.json.edn import EDN, JSON
+from tracekit.kernels.edn.forms import EDN, JSON
 from tracekit.trace.columns import Column
 
 USUAL_PIECES = [
@@ -121,7 +120,7 @@ def read(
             return None
 
     ends = np.cumsum([len(text.encode()) for text in texts])
-    source = Source("".join(texts).encode(), syntax, kernels("json.edn", work), parse)
+    source = Source("".join(texts).encode(), syntax, work, parse)
     column = JsonColumn.of(
         source, np.stack([np.append(0, ends[:-1]), ends], axis=1), print
     ).column()

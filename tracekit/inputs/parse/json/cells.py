@@ -16,8 +16,9 @@ from tracekit.base.arrays import Bool, Int8, Int64, inverse_permutation
 from tracekit.base.exact_json import UNUSUAL_NUMBER
 from tracekit.history.canonical import json_text
 from tracekit.inputs.parse.json.columns import Source, narrow
+from tracekit.kernels.edn.forms import VALID_JSON
+from tracekit.kernels.edn.values import OTHER
 from tracekit.kernels.engine import kernels
-from tracekit.kernels.json import edn
 from tracekit.kernels.json.json_values import ABSENT, NULL, REFUSED, STRING
 from tracekit.trace.columns import matching, numbers_of
 
@@ -39,7 +40,7 @@ class JsonText:
         self.data = data
         self.work = work
         self.kernel = kernels("json.json_values", work)
-        self.source = Source(data, edn.VALID_JSON, kernels("json.edn", work), str)
+        self.source = Source(data, VALID_JSON, work, str)
 
     def objects(self, spans: Int64) -> Members | None:
         """Splits the objects in some byte ranges.
@@ -224,7 +225,7 @@ class Cells(NamedTuple):
         spans = self.spans
         kind, texts = self.text.source._replace(exact=exact).canonical(spans)
         if len(texts) < len(kind):
-            encoded = self.text.source.gather(spans[kind == edn.OTHER]).dictionary_encode()
+            encoded = self.text.source.gather(spans[kind == OTHER]).dictionary_encode()
             write = exact_json.dumps if exact else json_text
             others = pa.array(map(write, _parse_all(encoded.dictionary)), pa.large_string())
             order = inverse_permutation(np.argsort(kind, kind="stable"))

@@ -18,8 +18,9 @@ from tracekit.base.words import as_int
 from tracekit.history.canonical import BYTES_PER_STEP as BYTES_PER_STEP
 from tracekit.history.canonical import rewrite_in_bulk, write_canonical
 from tracekit.inputs.parse.columns import coded
-from tracekit.kernels.engine import Kernels, kernels
-from tracekit.kernels.json.edn import INTEGER, JSON, MAX_DEPTH, NULL, OTHER, TEXT
+from tracekit.kernels.edn.forms import JSON, MAX_DEPTH
+from tracekit.kernels.edn.values import INTEGER, NULL, OTHER, TEXT
+from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column, numbers_of
 
 Bad = Callable[[int, str], object]
@@ -41,8 +42,8 @@ class Source(NamedTuple):
 
     Attributes
     ----------
-    json: as in kernels/json/edn.py.
-    kernel: that file, interpreted or compiled.
+    json: the syntax, as in kernels/edn/forms.py.
+    work: the size of the whole task, which decides whether the kernels are compiled.
     parse: the complete parser, for unusual values. It returns canonical JSON, or None for null, and
         raises ValueError.
     exact: whether numbers keep their spelling.
@@ -50,7 +51,7 @@ class Source(NamedTuple):
 
     data: bytes | bytearray
     json: int
-    kernel: Kernels
+    work: int
     parse: Callable[..., str | None]
     exact: bool = False
 
@@ -77,7 +78,7 @@ class Source(NamedTuple):
         """Copies the given ranges into an array of strings. O(bytes)."""
         out = np.empty(int((spans[:, 1] - spans[:, 0]).sum()), np.uint8)
         ends = np.zeros(len(spans) + 1, np.int64)
-        self.kernel.gather(self.data, spans, out, ends[1:])
+        kernels("edn.values", self.work).gather(self.data, spans, out, ends[1:])
         return pa.LargeStringArray.from_buffers(len(spans), pa.py_buffer(ends), pa.py_buffer(out))
 
     def canonical(self, spans: Int64) -> tuple[Int8, pa.LargeStringArray]:
@@ -85,7 +86,7 @@ class Source(NamedTuple):
 
         See the kernel. O(bytes).
         """
-        return write_canonical(self.kernel, self.data, self.json, spans, self.exact)
+        return write_canonical(self.work, self.data, self.json, spans, self.exact)
 
 
 class Part(NamedTuple):
@@ -151,14 +152,16 @@ def _convert(source: Source, spans: Int64) -> tuple[Int8, Int64, pa.Array]:
     which = np.empty(len(spans), np.int64)
     number = np.empty(len(spans), np.int64)
     rest = np.empty((len(spans), 2), np.int64)
-    count = source.kernel.sift(source.data, source.words, spans, which, number, rest)
+    count = kernels("edn.values", source.work).sift(
+        source.data, source.words, spans, which, number, rest
+    )
     if not count:
         return which.astype(np.int8), number, NO_TEXTS
 
     rest = rest[:count]
     is_repetitive = len(spans) > REPETITIVE * count
     if is_repetitive and (rest[:, 1] - rest[:, 0]).sum() <= FEW_BYTES:
-        source = source._replace(kernel=kernels("json.edn", work=FEW_BYTES))
+        source = source._replace(work=FEW_BYTES)
     kinds, codes, distinct = _convert_rest(source, rest)
     if len(distinct) > 1:
         number += np.append([0, 0], codes).take(which)

@@ -288,14 +288,14 @@ def test_damaged_files_are_survived(tmp_path: Path, data: bytes) -> None:
 def test_compiled_scanning_is_interpreted_scanning(data: bytes, as_json: bool) -> None:
     found = []
     for work in (0, 10**9):
-        kernel = kernels("json.edn", work)
+        kernel = kernels("edn.maps", work)
         text: Any = np.frombuffer(data, np.uint8) if work else data
         keys = np.zeros((63, 5), np.int64)
         state = np.zeros(7, np.int64)
         stack = np.zeros(100, np.int64)
         maps = np.zeros((5, 20), np.int64)
         spans = np.zeros((62, 20, 2), np.int64)
-        words = Source(data, 0, kernel, str).words
+        words = Source(data, 0, work, str).words
         ends = np.append(offsets_of(b"\n", data), len(data))
         used = kernel.scan(text, words, ends, int(as_json), 1, stack, keys, maps, spans, state)
         found.append((used, keys, state, maps, spans))

@@ -41,7 +41,7 @@ from tracekit.inputs.read.formats.jepsen.pasted import (
 )
 from tracekit.inputs.read.formats.jepsen.scan import REASONS, TYPE, Maps, scan, with_plain_spaces
 from tracekit.inputs.read.formats.jepsen.store import with_test
-from tracekit.kernels.json.edn import NO_MAP, TOO_MANY, UNCLOSED
+from tracekit.kernels.edn.maps import NO_MAP, TOO_MANY, UNCLOSED
 from tracekit.trace.building.assemble import assemble, fits
 from tracekit.trace.columns import AnyColumn, Column, texts_of
 from tracekit.trace.damage.nil import spell_out_nil

@@ -237,7 +237,7 @@ def _columns(data: bytes, spans: Int64) -> tuple[dict[str, AnyColumn], tuple[str
     why = failed & _begins_with_colon(data, value)
     error[why] = value[why]
     value[why] = -1
-    source = Source(data, False, kernels("json.edn", len(data) // BYTES_PER_STEP), canonical_edn)
+    source = Source(data, False, len(data) // BYTES_PER_STEP, canonical_edn)
     _split_errors(source, value, error, failed)
     error[_begins_with_colon(data, error), 0] += 1
     bad: dict[int, str] = {}
@@ -260,7 +260,9 @@ def _split_errors(source: Source, value: Int64, error: Int64, failed: Bool) -> N
     The value is the first form.
     """
     ends = np.empty(len(value), np.int64)
-    source.kernel.first_forms(source.data, source.json, value, ends, source.stack)
+    kernels("edn.forms", source.work).first_forms(
+        source.data, source.json, value, ends, source.stack
+    )
     has_more_text = (value[:, 0] >= 0) & (ends < value[:, 1])
     lacks_error = error[:, 0] < 0
     for row in np.flatnonzero(has_more_text & lacks_error).tolist():

@@ -24,8 +24,7 @@ from tracekit.base.threads import MIN_SLICE, parallel_map, parallel_stream
 from tracekit.history.canonical import json_text
 from tracekit.inputs.open.pieces import Piece, Text
 from tracekit.inputs.parse.json.columns import BYTES_PER_STEP, JsonColumn, Part, Source, narrow
-from tracekit.kernels.engine import Kernels, kernels
-from tracekit.kernels.json.edn import (
+from tracekit.kernels.edn.maps import (
     GOOD,
     KNOWN,
     MAPS,
@@ -36,6 +35,7 @@ from tracekit.kernels.json.edn import (
     TOO_MANY,
     UNUSUAL,
 )
+from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import Column
 
 OPERATIONS = 1 << 16
@@ -239,8 +239,8 @@ def scan(text: Text, *, as_json: bool | None = None) -> Maps:
     pieces = text.pieces(_between_operations, is_document=True)
     first = next(pieces)
     as_json = is_json(with_plain_spaces(first.data)) if as_json is None else as_json
-    kernel = kernels("json.edn", text.size // BYTES_PER_STEP)
-    source = partial(_source, as_json=as_json, kernel=kernel)
+    work = text.size // BYTES_PER_STEP
+    source = partial(_source, as_json=as_json, work=work)
 
     def scan_piece(piece: Piece) -> _Scanned:
         scanned = _scan_piece(piece.with_data(with_plain_spaces(piece.data)), source)
@@ -265,8 +265,8 @@ def scan(text: Text, *, as_json: bool | None = None) -> Maps:
     return Maps(text, in_order(), source)
 
 
-def _source(data: bytes | bytearray, as_json: bool, kernel: Kernels) -> Source:
-    return Source(data, int(as_json), kernel, _canonical_json if as_json else canonical_edn)
+def _source(data: bytes | bytearray, as_json: bool, work: int) -> Source:
+    return Source(data, int(as_json), work, _canonical_json if as_json else canonical_edn)
 
 
 def _between_operations(data: bytes) -> int:
@@ -346,7 +346,7 @@ def _scan(piece: Piece, source: Source, earlier: Sequence[str], one_line: bool) 
     spans = np.empty((MAX_KEYS, rows, 2), np.int64)
     batches: list[_Batch] = []
     while not batches or state[OFFSET] < len(data):
-        used = source.kernel.scan(
+        used = kernels("edn.maps", source.work).scan(
             data, source.words, ends, source.json, int(one_line), stack, keys, table, spans, state
         )
         written = [source.text(*span) for span in keys[: state[KNOWN], :2].tolist()]

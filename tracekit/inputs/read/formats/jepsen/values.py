@@ -16,7 +16,8 @@ from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin
 from tracekit.base.threads import parallel_map
 from tracekit.inputs.parse.columns import coded
 from tracekit.inputs.parse.json.columns import Bad, JsonColumn, Part, Source, row_ranges
-from tracekit.kernels.json.edn import NULL
+from tracekit.kernels.edn.values import NULL
+from tracekit.kernels.engine import kernels
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 
 NESTED = tuple(b"([{#")
@@ -102,7 +103,7 @@ def _micro_operations(source: Source, spans: Int64, rows: Bool) -> tuple[Int64, 
         while total < 0:
             room *= 4
             parts = np.empty((3 * room, 2), np.int64)
-            total = source.kernel.micro_operations(
+            total = kernels("edn.operations", source.work).micro_operations(
                 source.data, source.json, own, counts[some], parts, source.stack
             )
         return _members((source, source, source.verbatim), parts[: 3 * total])
@@ -163,7 +164,9 @@ def independent(
         # Each value has three slots in `parts`, for the byte ranges of its elements.
         counts = np.empty(len(batch), np.int64)
         parts = np.empty((3 * len(batch), 2), np.int64)
-        source.kernel.members(source.data, source.json, batch, counts, parts, source.stack)
+        kernels("edn.operations", source.work).members(
+            source.data, source.json, batch, counts, parts, source.stack
+        )
         key_starts = parts[::3, 0]
         second_starts = parts[1::3, 0]
 
@@ -194,7 +197,7 @@ def independent(
 
     key = keys.key()
     open_row = np.full(int(process.max()) + 2, -1)
-    agree = source.kernel.keys_agree(
+    agree = kernels("edn.operations", source.work).keys_agree(
         process, invoke, present, key.array.astype(np.int64, copy=False), open_row
     )
     return Split(key, values, new, has_new) if agree else None

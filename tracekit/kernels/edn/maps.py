@@ -1,0 +1,349 @@
+"""Finds the top-level maps of a text, and the span of each key's value. Start with `scan`.
+
+    {:type :invoke, :f :read}
+    {:type :ok, :f :write}
+
+Nearly all maps of a history have the same keys in the same order. So each key remembers the text
+that last led from its value to the next one, here ``, :f ``. If the same bytes follow in the next
+map, they must split in the same way, and one comparison replaces scanning and looking up the key.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from tracekit.kernels.edn.forms import (
+    UNSIGNED,
+    Array,
+    is_pair,
+    is_plain,
+    skip_atom,
+    skip_blank,
+    skip_flat_vector,
+    skip_form,
+)
+from tracekit.kernels.engine import kernel
+from tracekit.kernels.text.characters import (
+    CLOSE_BRACE,
+    CLOSE_BRACKET,
+    CLOSE_PAREN,
+    COLON,
+    HASH,
+    OPEN_BRACE,
+    OPEN_BRACKET,
+    OPEN_PAREN,
+    QUOTE,
+    UNDERSCORE,
+)
+
+MAX_KEYS = 62
+
+GOOD, UNUSUAL, NO_MAP, UNCLOSED, ODD, TWICE, TOO_MANY = range(7)
+"""The outcome of scanning a top-level form."""
+
+OFFSET, KNOWN, MAPS, USED, OPEN, STATUS, LINE = range(7)
+"""The entries of `state` in `scan`."""
+START, END, OUTCOME, FIRST_LINE, LAST_LINE = range(5)
+"""The rows of `maps_out` in `scan`."""
+NEXT, GAP, GAP_SIZE = range(2, 5)
+"""The last columns of `keys`: the key that last followed, and the text between the values of the
+two."""
+KEY_MASK = 63
+"""Likewise for the number of a key, which is then a valid shift too."""
+FIRST_BYTES = np.frombuffer(b"".join(b"\xff" * n + bytes(8 - n) for n in range(9)), np.int64)
+"""For each n, the mask of the first n bytes of a word."""
+
+
+@kernel
+def same_bytes(text: Array, words: Array, a: int, b: int, length: int) -> bool:
+    """Whether the bytes at two offsets are equal.
+
+    words: int64: the eight bytes from each offset of the text.
+    """
+    if length < 8:
+        while length and text[a & UNSIGNED] == text[b & UNSIGNED]:
+            a += 1
+            b += 1
+            length -= 1
+        return length == 0
+    while length > 8 and words[a] == words[b]:
+        a += 8
+        b += 8
+        length -= 8
+    return length <= 8 and bool(words[a + length - 8] == words[b + length - 8])
+
+
+@kernel
+def same_words(words: Array, a: int, b: int, length: int) -> bool:
+    """Like `same_bytes`, but faster, and False within eight bytes of the end of the text."""
+    if max(a, b) + length >= len(words):
+        return False
+    while length > 8 and words[a & UNSIGNED] == words[b & UNSIGNED]:
+        a += 8
+        b += 8
+        length -= 8
+    difference = words[a & UNSIGNED] ^ words[b & UNSIGNED]
+    return length <= 8 and not difference & FIRST_BYTES[length & UNSIGNED]
+
+
+@kernel
+def key_number(text: Array, words: Array, start: int, end: int, keys: Array, known: int) -> int:
+    """The number of a key among the `known` ones, or else `known`.
+
+    Row k of `keys` starts with the span of key k.
+    """
+    length = end - start
+    for k in range(known):
+        key_start = keys[k, 0]
+        if keys[k, 1] - key_start == length and same_bytes(text, words, key_start, start, length):
+            return k
+    return known
+
+
+@kernel
+def after_expected_key(words: Array, i: int, end: int, previous: Array) -> int:
+    """The offset after the text that last led from the previous key's value to the next, or -1.
+
+    Most maps have their keys in the same order. Equal bytes split in the same way, so they need
+    only be compared.
+
+    previous: that key's row of `keys`.
+    """
+    size = previous[GAP_SIZE]
+    if 0 < size < end - i and same_words(words, previous[GAP], i, size):
+        return int(i + size)
+    return -1
+
+
+@kernel
+def follow_keys(
+    text: Array,
+    words: Array,
+    i: int,
+    limit: int,
+    json: int,
+    stack: Array,
+    keys: Array,
+    key: int,
+    seen_keys: int,
+    out: Array,
+) -> tuple[int, int, int]:
+    """Records values for as long as the text before each is what last followed the previous key.
+
+    Anything unusual is left to `scan_map`. Returns the new `i`, `key` and `seen_keys`.
+    """
+    while True:
+        previous = keys[key & UNSIGNED]
+        value = after_expected_key(words, i, limit, previous)
+        following = previous[NEXT] & KEY_MASK
+        if value < 0 or seen_keys >> following & 1:
+            break
+        c = text[value & UNSIGNED]
+        if is_plain(c) and not (json and c == COLON):
+            stop = skip_atom(text, value, limit, json)
+        elif c in (OPEN_BRACKET, OPEN_BRACE, QUOTE):
+            stop = skip_flat_vector(text, value, limit)
+            if stop < 0:
+                stop = skip_form(text, value, limit, json, stack)
+        else:
+            break
+        if stop < 0:
+            break
+        i = stop
+        key = following
+        seen_keys |= 1 << key
+        out[key, 0] = value
+        out[key, 1] = stop
+    return i, key, seen_keys
+
+
+@kernel
+def scan_map(
+    text: Array,
+    words: Array,
+    i: int,
+    limit: int,
+    json: int,
+    stack: Array,
+    keys: Array,
+    out: Array,
+    state: Array,
+) -> int:
+    """Records the values of the map at `i`.
+
+    Returns the offset after it or of an error. See `scan`.
+    """
+    known = int(state[KNOWN])
+    row = int(state[MAPS])
+    spans = out[:, row]
+    status = GOOD
+    key = MAX_KEYS
+    seen_keys = 0
+    i += 1
+    while True:
+        if status == GOOD:
+            i, key, seen_keys = follow_keys(
+                text, words, i, limit, json, stack, keys, key, seen_keys, spans
+            )
+
+        # Find the key.
+        gap = i
+        previous = key
+        key_start = skip_blank(text, i, limit, json)
+        if key_start >= limit:
+            i = limit
+            status = UNCLOSED
+            break
+        if text[key_start] == CLOSE_BRACE:
+            i = key_start + 1
+            break
+        key_end = skip_form(text, key_start, limit, json, stack)
+        if key_end < 0:
+            i = ~key_end
+            status = UNCLOSED
+            break
+        if text[key_start] != QUOTE and (json or text[key_start] != COLON):
+            status = UNUSUAL
+
+        # Skip the value.
+        value = skip_blank(text, key_end, limit, json)
+        if value >= limit or text[value] == CLOSE_BRACE:
+            i = value
+            status = ODD if value < limit else UNCLOSED
+            break
+        i = skip_form(text, value, limit, json, stack)
+        if i < 0:
+            i = ~i
+            status = UNCLOSED
+            break
+        if status == UNUSUAL or is_pair(text, value, limit, HASH, UNDERSCORE):
+            status = UNUSUAL
+            continue
+
+        # Number the key, and remember what led to it.
+        key = key_number(text, words, key_start, key_end, keys, known)
+        if key == MAX_KEYS:
+            status = TOO_MANY
+            break
+        if key == known:
+            keys[key, 0] = key_start
+            keys[key, 1] = key_end
+            known += 1
+            out[key, :row] = -1
+        # Without a blank after it, the key could be the start of a longer one.
+        if key_end < value:
+            keys[previous, NEXT] = key
+            keys[previous, GAP] = gap
+            keys[previous, GAP_SIZE] = value - gap
+
+        if seen_keys >> key & 1:
+            status = TWICE
+            break
+        seen_keys |= 1 << key
+        spans[key, 0] = value
+        spans[key, 1] = i
+
+    state[KNOWN] = known
+    state[USED] = seen_keys if status == GOOD else 0
+    state[STATUS] = status
+    return i
+
+
+@kernel
+def scan(
+    text: Array,
+    words: Array,
+    ends: Array,
+    json: int,
+    one_line: int,
+    stack: Array,
+    keys: Array,
+    maps_out: Array,
+    spans_out: Array,
+    state: Array,
+) -> int:
+    """Finds the top-level maps and their values, ignoring brackets around them.
+
+    Returns the keys used, as bits.
+
+    It stops when the outputs are full, and resumes when called again.
+
+    Parameters
+    ----------
+    text, words: see `same_bytes`.
+    ends: int64: the offset of each line feed, and then the length of the text.
+    one_line: whether a map that does not end on its first line is UNCLOSED.
+    stack: int64, shape (MAX_DEPTH,): scratch space.
+    keys: int64, shape (MAX_KEYS + 1, 5), zero at first. The last row is for the start of a map.
+    maps_out: int64, shape (5, m): start, end, outcome, and first and last line, from 0.
+    spans_out: int64, shape (MAX_KEYS, m, 2): for each known key, the start and end of its value in
+        each map, or -1.
+    state: int64, shape (7,), zero at first: the offset, keys known, maps found by this call,
+        scratch, open top-level brackets, scratch, and the line.
+    """
+    i = int(state[OFFSET])
+    line = int(state[LINE])
+    end = len(text)
+    row = 0
+    used = 0
+    while True:
+        i = skip_blank(text, i, end, json)
+        if i >= end or row == maps_out.shape[1]:
+            break
+        c = text[i]
+        if c in (OPEN_BRACKET, OPEN_PAREN):
+            state[OPEN] += 1
+            i += 1
+        elif c in (CLOSE_BRACKET, CLOSE_PAREN):
+            state[OPEN] -= 1
+            i += 1
+        elif not json and is_pair(text, i, end, HASH, UNDERSCORE):
+            i = skip_form(text, i + 2, end, json, stack)
+            if i < 0:
+                line = line_at(ends, line, ~i)
+                i = ends[line]
+        elif c == HASH and not json:
+            i = skip_atom(text, i, end, json)
+        else:
+            line = line_at(ends, line, i)
+            maps_out[START, row] = i
+            maps_out[FIRST_LINE, row] = line
+            state[MAPS] = row
+            state[USED] = 0
+            state[STATUS] = NO_MAP
+            if c == OPEN_BRACE:
+                limit = ends[line] if one_line else end
+                i = scan_map(text, words, i, limit, json, stack, keys, spans_out, state)
+            if state[STATUS] > UNUSUAL:  # After an error, resume on the next line.
+                i = ends[line_at(ends, line, i)]
+            maps_out[END, row] = i
+            maps_out[OUTCOME, row] = state[STATUS]
+            maps_out[LAST_LINE, row] = line_at(ends, line, i - 1)
+
+            missing_keys = ((1 << state[KNOWN]) - 1) ^ state[USED]
+            if missing_keys:
+                mark_missing(missing_keys, spans_out[: state[KNOWN], row])
+            row += 1
+            used |= state[USED]
+
+    state[OFFSET] = i
+    state[MAPS] = row
+    state[LINE] = line
+    return used
+
+
+@kernel
+def mark_missing(missing_keys: int, spans_out: Array) -> None:
+    """Sets the spans of some keys, which are given as bits, to -1."""
+    for key in range(len(spans_out)):
+        if missing_keys >> key & 1:
+            spans_out[key, 0] = -1
+            spans_out[key, 1] = -1
+
+
+@kernel
+def line_at(ends: Array, line: int, i: int) -> int:
+    """The line that has the offset `i`, which is not before `line`."""
+    while ends[line & UNSIGNED] < i:
+        line += 1
+    return line
