@@ -116,6 +116,16 @@ def test_the_children_of_a_package_import_each_other_without_cycles() -> None:
         assert cycle is None, f"a cycle in {package or 'the top level'}"
 
 
+def test_no_files_import_each_other_even_for_types() -> None:
+    graph = nx.DiGraph(
+        (module, name)
+        for module, path in MODULES.items()
+        for _, name in imports_of(path, for_types=True)
+        if name != module
+    )
+    assert next(nx.simple_cycles(graph), None) is None
+
+
 def test_tracekit_never_imports_the_reference_implementations() -> None:
     assert "tracekit" not in sibling_imports()[""]
 
@@ -185,11 +195,46 @@ def test_only_binary_formats_and_containers_get_around_the_decoder() -> None:
     }
 
 
-def test_each_folder_of_inputs_is_small_and_says_what_it_is_for() -> None:
-    for init in (ROOT / "tracekit/inputs").rglob("__init__.py"):
-        assert ast.get_docstring(syntax_of(init)), init
+@pytest.mark.parametrize("package", ["inputs", "kernels", "order", "trace"])
+def test_each_folder_is_small(package: str) -> None:
+    for init in (ROOT / "tracekit" / package).rglob("__init__.py"):
         is_list = init.parent.name == "formats"
         assert is_list or len(list(init.parent.glob("[a-z]*"))) <= 16, init.parent
+
+
+def test_each_package_says_what_it_holds_and_names_only_files_that_exist() -> None:
+    for init in (path for path in MODULES.values() if path.name == "__init__.py"):
+        text = ast.get_docstring(syntax_of(init))
+        assert text, init
+        folders = (init.parent, init.parent.parent, ROOT / "tracekit", ROOT)
+        for name in re.findall(r"(?:    |(?<!`)`)([\w/]+\.py)\b", text):
+            assert any((folder / name).is_file() for folder in folders), f"{init}: {name}"
+
+
+@pytest.mark.slow
+def test_no_constructor_gets_more_than_six_positional_arguments() -> None:
+    """Most fields are arrays of one type, so nothing else would notice two that are swapped."""
+    offenders = [
+        f"{module}:{node.lineno}"
+        for module, path in MODULES.items()
+        for node in ast.walk(syntax_of(path))
+        if isinstance(node, ast.Call)
+        and len(node.args) > 6
+        and re.search(r"\b(cls|_?[A-Z]\w+)$", ast.unparse(node.func))
+    ]
+    assert not offenders
+
+
+def test_one_module_splits_places_and_the_names_of_events() -> None:
+    splits = re.compile(r'\.r(partition|split)\(":"')
+    users = {name for name, path in MODULES.items() if splits.search(path.read_text("utf-8"))}
+    assert users == {
+        "tracekit.base.locations",
+        "tracekit.base.usercode",  # These three split ``file.py:Model``.
+        "tracekit.checks.consistency.history",
+        "tracekit.history.models.user",
+        "tracekit.record.systems.redis",  # It splits ``host:port``.
+    }
 
 
 def test_the_page_names_only_files_that_exist() -> None:

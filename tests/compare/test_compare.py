@@ -47,7 +47,7 @@ def test_a_version_does_not_differ_from_itself(analyses, tmp_path, capsys):
 
 def test_a_lost_violation_is_listed(analyses, tmp_path, capsys):
     bug = "is_negated_error = lambda text: False"
-    broken = edited_copy(tmp_path / "new", "base/outcomes.py", bug)
+    broken = edited_copy(tmp_path / "new", "english/outcomes.py", bug)
     assert compare(ROOT, broken, analyses, tmp_path) == 1
     output = capsys.readouterr().out
     assert "logs: stale\n    exit code: 1 -> 0\n" in output

@@ -18,9 +18,9 @@ import pyarrow.compute as pc
 
 from tracekit.base import exact_json
 from tracekit.base.arrays import Int64, order_by
-from tracekit.base.outcomes import Meaning
 from tracekit.base.statements import facts_of
 from tracekit.base.words import count, listed
+from tracekit.english.outcomes import Meaning
 from tracekit.errors import TracekitError
 from tracekit.exports.export import Export
 from tracekit.exports.text import as_json, batches, concatenate, write_lines

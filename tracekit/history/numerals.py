@@ -26,16 +26,15 @@ from tracekit.base import exact_json
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, unique
 from tracekit.base.exact_json import NUMBER
 from tracekit.base.statements import Assumed
+from tracekit.english.calls import ARITHMETIC, READS, WRITES
 from tracekit.history.canonical import canonical, has_unusual_numbers, json_text
-from tracekit.history.value_uses import READS, WRITES, Uses, uses_by_column
+from tracekit.history.value_uses import Uses, uses_by_column
 from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import Column, ListColumn, matching, numbers_of
 from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.trace.trace import VALUE_SPELLING, Trace
 from tracekit.trace.values.whole_numbers import restore_spelling, with_texts, without_zero_fractions
 
-ARITHMETIC = r"inc\w*|dec\w*|transfer|poll"
-"""Matches the calls that add up or rank their values, which must then stay numbers."""
 NOT_TEXT = rf'^\s*(?:[\[{{]|(?:{NUMBER}|true|false|null|nil|"")?\s*$)'
 MEMBER = rf'(?:^|\[|(?P<name>"[^"]*")\s*:)\s*(?P<numeral>{NUMBER})[\s\]}}]*$'
 """Finds the number at the end of a piece of JSON, and its name if it is a member of an object."""

@@ -9,6 +9,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
+from tracekit.english.calls import READS
 from tracekit.history.canonical import canonical
 from tracekit.history.operations import pair_calls
 from tracekit.order.program import ProgramOrder
@@ -16,9 +17,6 @@ from tracekit.trace.building.steps import recorded_steps
 from tracekit.trace.columns import Column, ListColumn, matching
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
-
-WRITES = "w|write|put|update|set|setnx|getset|replace|cas|append|add|broadcast|enq|enqueue|send|publish|push|insert"
-READS = "r|read|get"
 
 
 class Uses(NamedTuple):

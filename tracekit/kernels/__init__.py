@@ -1,10 +1,12 @@
 """The loops over events, as plain functions on arrays.
 
-They run interpreted on small traces, and compiled on large ones.
+They run interpreted on small traces, and compiled on large ones. Start with `engine.py`, which
+chooses. `compiled/` is the compiler. `text/`, `json/`, `edn/` and `binary/` scan input, and each
+other folder serves the subject that it is named after.
 
-A kernel file imports numpy, array type aliases, a decorator from `tracekit.kernels.engine` and,
-by a relative import, other kernels. Kernels take integers and few arrays, write results into arrays
-named ``*_out``, and return integers and truth values. They are written in this part of Python:
+A kernel file imports numpy, array type aliases, a decorator from `tracekit.kernels.engine`, and
+other kernels. Kernels take integers and few arrays, write results into arrays named ``*_out``, and
+return integers and truth values. They are written in this part of Python:
 
 - Values are 64-bit integers, floats, tuples, arrays (not of uint64), and the constants of the file.
   A variable keeps the type of its first value. An item of a narrower array is widened when it is

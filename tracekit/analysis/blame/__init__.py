@@ -1,0 +1,1 @@
+"""Tells the first violation from its consequences. Start with `ranking.py`."""

@@ -20,14 +20,13 @@ import pyarrow.compute as pc
 from tracekit.analysis.causes.calls import Call, Miss
 from tracekit.analysis.causes.sightings import Sighting
 from tracekit.base.arrays import Int64, isin
+from tracekit.english.labels import KEY_LABELS, MESSAGE_LABELS
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles, as_quoted
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.lines.times import read_times
 from tracekit.inputs.read.authors import name_of_file
-from tracekit.inputs.recognize import server_line
 from tracekit.inputs.recognize.mentions import (
-    KEY_LABELS,
     MAX_SIGHTINGS,
     containing,
     is_searchable,
@@ -89,7 +88,7 @@ class LineEvidence:
             if one.stage is Stage.SENT
         ]
         ids = "|".join(sorted({re.escape(one.message) for one in sent if one.message}))
-        self._search([rf"(?i:{server_line.MESSAGE_LABELS})\W+(?:{ids})(?:\W|$)"] if ids else [])
+        self._search([rf"(?i:{MESSAGE_LABELS})\W+(?:{ids})(?:\W|$)"] if ids else [])
 
     def _search(self, patterns: Sequence[str]) -> None:
         for path in self.paths if patterns else ():

@@ -22,17 +22,17 @@ from tracekit.analysis.causes.wordings import NETWORK, Effect, read_effect, read
 from tracekit.analysis.causes.written import Written
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
 from tracekit.base.spelling import split_words
+from tracekit.english.labels import MESSAGE_LABELS
+from tracekit.english.lists import word_list
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import MAX_FOUND, LogFiles
 from tracekit.inputs.lines.times import read_times
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.parse.words import word_list
 from tracekit.inputs.read.accounts.leftovers import mask
 from tracekit.inputs.read.authors import name_of_file
 from tracekit.inputs.recognize.mentions import BETWEEN, NO_KEY, extract
 from tracekit.inputs.recognize.server_line import (
     ID,
-    MESSAGE_LABELS,
     PEER,
     Stage,
     same_server,

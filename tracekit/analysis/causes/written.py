@@ -7,6 +7,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64, isin
+from tracekit.english.calls import REGISTER_WRITES
 from tracekit.history.operations import Operations
 from tracekit.inputs.recognize.mentions import (
     VALUE,
@@ -21,7 +22,6 @@ from tracekit.trace.columns import matching
 
 MAX_KEYS = 1_000
 """Only the values of this many keys are followed."""
-_WRITES = "write|put|set|cas"
 
 
 class Written:
@@ -48,9 +48,12 @@ class Written:
         )
         self.keys: list[str] = list(filter(is_searchable, pc.unique(key)[:MAX_KEYS].to_pylist()))
         code = find_in(key, pa.array(self.keys, pa.string()))
-        is_register = ~isin(code, code[~matching(f, f"^(?:{_WRITES}|read|get|delete)$")])
+        is_register = ~isin(code, code[~matching(f, f"^(?:{REGISTER_WRITES}|read|get|delete)$")])
         is_write = (
-            (code >= 0) & is_register & matching(f, f"^(?:{_WRITES})$") & matching(value, ".")
+            (code >= 0)
+            & is_register
+            & matching(f, f"^(?:{REGISTER_WRITES})$")
+            & matching(value, ".")
         )
         value = pc.if_else(
             pc.equal(f, "cas"), extract(value, r"^\[[^,]*, ?", r"[^,]*", r"\]$"), value

@@ -12,6 +12,8 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from tracekit.english.grammar import PREPOSITION
+from tracekit.english.labels import LABELLED_OUTCOME, WRITER_TAGS
 from tracekit.inputs.parse.json.messages import MESSAGE_KEYS
 from tracekit.inputs.parse.values import Values
 
@@ -20,16 +22,10 @@ MAX_VARIANTS = 12
 """If more words than this follow the same words, they are values, such as customers' names."""
 
 _LEVEL = "TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|CRITICAL|FATAL"
-_PREPOSITION = "as|at|by|for|from|in|into|of|on|to|via|with|after"
 _MESSAGES = [
     rf'(?i)(?:^|[\s"]){key}(?:": ?|=)(?P<text>"(?:[^"\\]|\\.)*"|\w+)'
     for key in (*MESSAGE_KEYS, "@mt", "body", "step", "action")
 ]
-_OUTCOME = r'\b(?:status|state|result|outcome)(?:": ?|=)"?(?P<text>[\pL_]+)\b'
-_TAGS = (
-    r'\b(?:pid|process|thread|name|logger)(?:": ?|=)(?P<text>[^\s,}]+)',
-    r"^\W*(?P<text>(?:\d+ +)?[\w./-]+(?:\[\d+\])?(?::|\]| +[|-] ))",
-)
 _WITHOUT_HEADER = {
     rf"^.{{0,120}}?\b(?:{_LEVEL})\b(?::[\w.]+:|[^\s\[,;]*)": "",
     r"^[^:]{0,40}\d:\d\d:\d\d[^\s,;]*": "",
@@ -44,8 +40,8 @@ _TO_PLAIN_WORDS = {
     r"# (?:[KMG]i?B|ms|seconds?|bytes)\b": "#",
     r"^(?:[^\pL]|\S+: )*(\pL)": r"\1",
     r"[^\pL_#']+": " ",
-    rf"#(?: (?:{_PREPOSITION}) \S+)+": "",
-    rf" (?:{_PREPOSITION}) #|\b(?:None|null|nil)\b": "",
+    rf"#(?: (?:{PREPOSITION}) \S+)+": "",
+    rf" (?:{PREPOSITION}) #|\b(?:None|null|nil)\b": "",
     r"[# ]+": " ",
 }
 """Each value becomes ``#``. Then the logger's name goes, and details such as ``# for alice``."""
@@ -63,10 +59,10 @@ def label_shapes(lines: pa.Array, shapes: Values) -> Values:
     words = _rewrite(messages, _TO_PLAIN_WORDS)
     words = pc.if_else(pc.equal(words, ""), _rewrite(messages, _TO_ANY_WORDS), words)
     words = _rewrite(
-        _cut_off_values(words), {rf"(?: (?:{_PREPOSITION}|the|a))+$": "", "^$": "a line"}
+        _cut_off_values(words), {rf"(?: (?:{PREPOSITION}|the|a))+$": "", "^$": "a line"}
     )
     labels = pc.binary_join_element_wise(
-        words, _extract(examples, _OUTCOME), " ", null_handling="skip"
+        words, _extract(examples, LABELLED_OUTCOME), " ", null_handling="skip"
     )
     return Values.of_texts(labels).take(shapes.codes)
 
@@ -74,7 +70,7 @@ def label_shapes(lines: pa.Array, shapes: Values) -> Values:
 def find_tags(lines: pa.Array) -> pa.Array:
     """Returns the first thing in each line that may name its process, thread or logger."""
     bare = _rewrite(lines, {rf"[\d/T-]* ?\d+:\d\d:\d\d[\d.,:Z+-]*|\b(?:{_LEVEL})\b": ""})
-    return pc.coalesce(*(_extract(bare, tag) for tag in _TAGS)).fill_null("")
+    return pc.coalesce(*(_extract(bare, tag) for tag in WRITER_TAGS)).fill_null("")
 
 
 def _cut_off_values(phrases: pa.Array) -> pa.Array:

@@ -10,6 +10,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, isin
 from tracekit.base.immutable import immutable_value
+from tracekit.english.absence import NO_ID
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.regex.captures import extract_groups
 from tracekit.inputs.read.descriptions import templates
@@ -21,7 +22,6 @@ _VALUE_OF_KEY = (
     r"""\\?"[^"]*"|'[^']*'|\[[^\]\[{]*\]|[^\s,;&=()\[\]{}<>"'|\\]*[^\s,;&=()\[\]{}<>"'|\\.:!?]"""
 )
 _INTO_OBJECT = r"""["']: ?\{(?:(?:[^{}]|\{[^{}]*\})*?, ?)??["']"""
-_NO_ID = r"(?i)^(?:[\pP\pS]*|null|none|nil|undefined|unknown|n/a)$"
 
 
 @immutable_value
@@ -56,7 +56,7 @@ class Per:
                 break
 
         rows, values = _split_lists(np.concatenate(all_rows), pa.concat_arrays(all_values))
-        is_id = ~matching(values, _NO_ID)
+        is_id = ~matching(values, NO_ID)
         if not self.is_key:
             is_id &= ~_is_prose(values)
         return rows[is_id], values.filter(is_id)

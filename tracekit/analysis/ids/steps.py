@@ -14,12 +14,10 @@ from tracekit.analysis.ids.stories import Stories
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.base.spelling import is_near_miss
 from tracekit.base.words import count
+from tracekit.english.grammar import DONE_BEFORE, IS_FALSE, NEGATION
 from tracekit.trace.columns import matching
 
 SHOWN_WORDINGS = 3
-_NEGATION = r"(?i:\bnot|\bnever|\bcannot|n't|\bwill be|\bto be|\bto get)(?: (?:be|been|yet))* "
-_DONE_BEFORE = r"(?i:\balready)(?: been)? "
-_IS_FALSE = r"""(?:["']: ?|=)(?:(?i:false|null|none|nil)\b|0(?:$|[\s,;}])|""|<nil>)"""
 _FRAME = r"""\\n(?: +File (?:[^\\"]|\\[^n]|\\n {4})*|(?: +|\\t)at [^\\"]*)"""
 """Matches the program's code in a stack trace that is a JSON string."""
 
@@ -42,7 +40,7 @@ class StepLines:
         self.name = spell_step(step)
         self.unmatched: list[str] = []
         journal = stories.journal
-        denial = f"(?:{_NEGATION}|{_DONE_BEFORE})" if is_counted else _NEGATION
+        denial = f"(?:{NEGATION}|{DONE_BEFORE})" if is_counted else NEGATION
 
         has_phrase = np.zeros(len(journal), np.bool_)
         is_step = has_phrase.copy()
@@ -108,7 +106,7 @@ def _boundary(character: str, anchor: str) -> str:
 
 def _affirms(lines: pa.Array, phrase: str, denial: str) -> Bool:
     """Returns which of the lines that have a phrase also have it outside of a denial."""
-    denied = f"{denial}{_as_expression(phrase)}|{_as_expression(phrase)}{_IS_FALSE}|{_FRAME}"
+    denied = f"{denial}{_as_expression(phrase)}|{_as_expression(phrase)}{IS_FALSE}|{_FRAME}"
     affirms = ~matching(lines, denied)
     rest = pc.replace_substring_regex(lines.filter(~affirms), denied, " ")
     affirms[~affirms] = matching(rest, _as_whole_words(phrase))

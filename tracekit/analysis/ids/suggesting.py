@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 
 import pyarrow as pa
 
+from tracekit.english.labels import BEFORE_ID
 from tracekit.inputs.lines.shapes import find_shapes
 from tracekit.inputs.lines.times import without_time
 
@@ -20,7 +21,6 @@ MIN_IDS = 8
 _WORD = re.compile(r"(?<![\w.-])(?=[\w-]*\d)\w+(?:-\w+)*(?![\w-]|[.:]\d)")
 _KEY = re.compile(r"""([A-Za-z_][\w.-]*)(?:["']: ?|=)["']?$""")
 _LABEL = re.compile(r"(?<![\w-])[A-Za-z][A-Za-z_.]+[^\w{}\\.]{1,3}$")
-_NAMES_NUMBER = re.compile(r"(?i:(?:\b|_)(?:id|order|job|task))\b|[a-z]I[dD]\b")
 _CLOSING = {"[": "]", "(": ")", "<": ">"}
 _MEASURE = re.compile(r"\d+[A-Za-zµ]{1,3}|0x\w+|\d{4}-\d\d-\d\d.*")
 
@@ -53,7 +53,7 @@ def _find_candidates(line: str) -> Iterator[tuple[str, str]]:
         value = word[0]
         before = line[max(word.start() - 40, 0) : word.start()]
         is_number = value.isdecimal()
-        if is_number and not _NAMES_NUMBER.search(before[-10:]):
+        if is_number and not BEFORE_ID.search(before[-10:]):
             continue
         if not is_number and (len(value) < 4 or _MEASURE.fullmatch(value)):
             continue
@@ -64,5 +64,5 @@ def _find_candidates(line: str) -> Iterator[tuple[str, str]]:
             per = f"{label[0]}{{id}}{_CLOSING.get(label[0][-1], '')}"
         if not is_number:
             yield per, value
-        elif _NAMES_NUMBER.search(per.partition("{id}")[0]):
+        elif BEFORE_ID.search(per.partition("{id}")[0]):
             yield per, f"{per} {value}"

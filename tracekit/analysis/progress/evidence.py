@@ -25,12 +25,11 @@ from tracekit.analysis.stall import Quote
 from tracekit.base.arrays import Int64, isin
 from tracekit.checks.rules.pieces import name_processes
 from tracekit.checks.rules.work import NO_EVENT
+from tracekit.english.labels import BEFORE_PEER_NUMBER
 
 MAX_SUSPECTS = 9
 MAX_SILENT = 2
 MAX_FAILED = 2
-PEER_LABEL = r"(?i:(?:\b(?:to|from|peer|server|node|follower|s|n)|->|<-)\W{0,3})"
-"""Matches what tells a peer's number from the other numbers in a line."""
 
 
 def is_silent(name: str, overdue: Overdue, logs: Logs) -> bool:
@@ -125,7 +124,7 @@ def _find_repeated(
     is_wanted = ~stretch.subjects.among(bystanders)
     is_wanted &= ~isin(stretch.rows, np.append(root.work.opened, wait.failures))
     for name in spared:
-        before = PEER_LABEL if name.isdigit() else r"(?:^|\W)"
+        before = BEFORE_PEER_NUMBER if name.isdigit() else r"(?:^|\W)"
         is_wanted &= ~stretch.search(rf"{before}{re.escape(name)}(?:\W|$)")
     if wait.is_local:
         is_wanted &= (

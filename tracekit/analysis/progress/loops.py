@@ -11,13 +11,14 @@ import numpy as np
 from tracekit.analysis.progress.faults import Faults
 from tracekit.analysis.progress.lines.logs import Logs, RunLog
 from tracekit.analysis.progress.lines.stretch import Stretch
-from tracekit.analysis.summary import words
+from tracekit.analysis.summary.complaints import find_complaints
 from tracekit.base.arrays import Int64, unique
+from tracekit.english import trouble
+from tracekit.english.trouble import SOUNDS_BAD
 from tracekit.trace.columns import matching
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import server
 
-SOUNDS_BAD = rf"{words.FAILURE}|\b(?:erro|severe|critical|reject|abort)"
 ADDRESS = r"[\w.-]*[A-Za-z.][\w.-]*:\d{4,5}\b"
 MIN_LINES = 6
 LASTING_NS = 10 * 10**9
@@ -98,7 +99,7 @@ def _find_lone_loops(logs: Logs) -> set[str]:
 
 def _is_about_minority(loop: Loop, trace: Trace) -> bool:
     """Whether errors only say that fewer than half of the servers do not answer."""
-    if not all(re.search(words.NO_CONTACT, line) for line in loop.examples):
+    if not all(re.search(trouble.NO_CONTACT, line) for line in loop.examples):
         return False
     peers = _find_peers(loop, trace)
     if not is_of_real_servers(trace) and (not peers or peers == set(trace.processes)):
@@ -131,13 +132,13 @@ def _find_loops(
     stretch, start = log.since(since)
     assert stretch.table is not None, "the log has text"
     heads = start + np.flatnonzero(stretch.table.is_head[start:])
-    signals = heads[stretch.search(f"{words.SIGNAL}|{words.CTRL_C}")[heads]]
+    signals = heads[stretch.search(f"{trouble.SIGNAL}|{trouble.CTRL_C}")[heads]]
     heads = heads[heads < _find_shutdown(stretch, signals)]
     if len(signals):
         least_ns = server.SHUTDOWN_NS
 
     codes = stretch.shapes.codes
-    errors = heads[words.find_complaints(stretch.table.texts.take(heads), SOUNDS_BAD)]
+    errors = heads[find_complaints(stretch.table.texts.take(heads), SOUNDS_BAD)]
     errors = errors[stretch.rows[errors] < 0]
     errors = errors[~stretch.subjects.among(excused)[errors]]
     for code in np.flatnonzero(np.bincount(codes[errors]) >= MIN_LINES):

@@ -18,14 +18,11 @@ from tracekit.analysis.stall import Note, Stall, State
 from tracekit.base.arrays import Bool, isin
 from tracekit.base.words import count, duration, with_subjects
 from tracekit.checks.rules.work import NO_EVENT, OPEN
+from tracekit.english.activity import CAMPAIGNS, IN_VAIN, RECEIVES, TIMER
 from tracekit.trace.provenance.accounts import DRAFTED, NEAR_MISS, Account
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
-RECEIVES = r"(?i)rec[ie]+v|recv|accept|reject|refuse|match|conflict|handl|reply|\b(?:got|from)\b|<-"
-IN_VAIN = r"(?i)time[d ]*out|connect|\bnot? (?:\w+ )?(?:receiv|heartbeat|reply)"
-CAMPAIGNS = r"(?i)candidate|request.?vote|(?:start|begin|kick)\w* .{0,12}election"
-TIMER = r"(?i)\btick|timer"
 IF_STOPPED = "If the test stopped {name}, describe that line (=> crash or => disconnect)."
 
 

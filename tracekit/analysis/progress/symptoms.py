@@ -13,10 +13,11 @@ from tracekit.analysis.progress.story import as_notes, rough_duration
 from tracekit.analysis.stall import Note, Quote, Stall, State
 from tracekit.analysis.summary.panics import MAX_DUMP, find_blocked
 from tracekit.analysis.summary.testers import find_failures
-from tracekit.analysis.summary.words import TEST_FAILED, TEST_PASSED
 from tracekit.base.words import count, with_subjects
 from tracekit.checks import WORK_FOR
 from tracekit.checks.rules.work import MIN_RETRIES, chronology_of
+from tracekit.english.activity import TESTER_FAULT
+from tracekit.english.trouble import TEST_FAILED, TEST_PASSED
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.order.faults.fault_periods import CONDITIONS
@@ -28,7 +29,6 @@ MIN_OWN_LINES = 6
 """Fewer lines do not show how often a server usually logs."""
 LINES_AFTER_PASS = 6
 """Servers may log this many more lines after their test has passed."""
-TESTER_FAULT = r"(?i)\b(?:(?:dis|re)connect|crash|kill|partition|restart)"
 
 
 def find_death(logs: Logs, with_events: bool) -> Stall | None:

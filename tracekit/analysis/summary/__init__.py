@@ -4,7 +4,7 @@ It quotes lines, with counts and times, and interprets nothing. English words on
 the lines, so a summary never decides a verdict.
 
     model.py       what a summary holds
-    words.py       how errors, panics and a tester's verdicts are spelled
+    complaints.py  finds the lines that report a failure
     tally.py       counts the entries of one log by shape, in one pass
     testers.py     finds a tester's verdict, and its reason
     panics.py      finds a panic's message and frames, and the blocked goroutines of a dump

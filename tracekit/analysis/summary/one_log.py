@@ -8,7 +8,6 @@ from functools import cached_property
 import numpy as np
 import pyarrow.compute as pc
 
-from tracekit.analysis.summary import words
 from tracekit.analysis.summary.model import Citation
 from tracekit.analysis.summary.panics import (
     MAX_DUMP,
@@ -20,6 +19,7 @@ from tracekit.analysis.summary.panics import (
 from tracekit.analysis.summary.tally import Gravity, Tally, column
 from tracekit.analysis.summary.testers import MAX_FAILURES, ends_with_pass, find_failures
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
+from tracekit.english import trouble
 from tracekit.inputs.lines.levels import Level
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.lines.texts import Text
@@ -91,7 +91,7 @@ class CountedLog:
         """The position in the ending at which a final shutdown begins, or else its length."""
         ending = self.tally.ending
         *_, moments = self.find_moments()
-        is_signal = ending.search(f"{words.SIGNAL}|{words.CTRL_C}")
+        is_signal = ending.search(f"{trouble.SIGNAL}|{trouble.CTRL_C}")
         is_late = moments[-1] - moments < (SHUTDOWN_NS if self.is_timed else RECENT)
         return int(np.flatnonzero(is_signal & is_late).min(initial=len(ending)))
 
@@ -189,7 +189,7 @@ class CountedLog:
     def cite_panic(self, row: int) -> tuple[Citation, list[Citation]]:
         """Quotes a panic with its frames, or with the goroutines that its dump shows blocked."""
         number = int(self.last_lines.numbers[row])
-        is_dump = self.last_lines.take(slice(row, row + 1)).search(words.DUMP)[0]
+        is_dump = self.last_lines.take(slice(row, row + 1)).search(trouble.DUMP)[0]
         stop = number + (MAX_DUMP if is_dump else MAX_STACK)
         stack = self.text.between(number, stop).whole()
         if is_dump or not stack:

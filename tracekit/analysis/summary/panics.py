@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from tracekit.analysis.summary.model import Citation
-from tracekit.analysis.summary.words import DUMP
 from tracekit.base.arrays import Bool
+from tracekit.english.trouble import DUMP
 
 if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable

@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from tracekit.analysis.summary.model import LogSummary, Part
-from tracekit.analysis.summary.words import CRASH
+from tracekit.english.trouble import CRASH
 from tracekit.inputs.lines.files import find_node_logs, open_logs
 from tracekit.inputs.parse.lines import all_lines
 from tracekit.trace.columns import matching

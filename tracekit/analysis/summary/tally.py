@@ -13,10 +13,11 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from tracekit.analysis.summary import words
+from tracekit.analysis.summary.complaints import find_complaints
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.threads import parallel_stream
+from tracekit.english import trouble
 from tracekit.inputs.lines.levels import Level
 from tracekit.inputs.lines.stacks import find_causes
 from tracekit.inputs.lines.table import LineTable
@@ -95,9 +96,9 @@ def _count_piece(table: LineTable, harmless: Int64) -> Tally:
     cause_shapes = table.shapes.distinct.take(pa.array(codes).take(cause))
     head_shapes = table.shapes.distinct.take(codes[heads[last]])
     shapes = pc.binary_join_element_wise(head_shapes, cause_shapes.fill_null(""), "\n")
-    complains = words.find_complaints(_without_levels(examples))
+    complains = find_complaints(_without_levels(examples))
     gravity = _rate(examples, complains, has_cause)
-    gravity[matching(cause_shapes.fill_null(""), words.STOPPED_BY_USER)] = Gravity.ROUTINE
+    gravity[matching(cause_shapes.fill_null(""), trouble.STOPPED_BY_USER)] = Gravity.ROUTINE
     gravity[isin(examples.numbers, harmless) & (gravity < Gravity.FATAL)] = Gravity.ROUTINE
     groups = pa.table(
         {
@@ -119,7 +120,7 @@ def _count_piece(table: LineTable, harmless: Int64) -> Tally:
         groups=groups.take(order_by(last)),
         ending=table.take(heads[-ENDING:]),
         ending_shapes=shapes.take(group_of[-ENDING:]),
-        failed_tests=testers.numbers[testers.search(words.TEST_FAILED)],
+        failed_tests=testers.numbers[testers.search(trouble.TEST_FAILED)],
     )
 
 
@@ -143,8 +144,8 @@ def _without_levels(heads: LineTable) -> pa.Array:
 def _rate(heads: LineTable, complains: Bool, has_cause: Bool) -> Int64:
     levels = heads.levels
     conditions = {  # The first one that holds counts.
-        Gravity.TESTER: heads.search(f"{words.TESTER}|{words.TEST_BEGINS}"),
-        Gravity.PANIC: heads.search(words.CRASH),
+        Gravity.TESTER: heads.search(f"{trouble.TESTER}|{trouble.TEST_BEGINS}"),
+        Gravity.PANIC: heads.search(trouble.CRASH),
         Gravity.FATAL: levels == Level.FATAL,
         Gravity.WARNING: levels == Level.WARN,
         Gravity.ERROR: (levels == Level.ERROR) | has_cause,

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tracekit.analysis.summary import words
+from tracekit.english import trouble
 
 if TYPE_CHECKING:
     from tracekit.inputs.lines.table import LineTable
@@ -19,8 +19,8 @@ MAX_MESSAGE = 4
 
 def find_failures(table: LineTable) -> list[list[int]]:
     """Returns the positions of each failed test's verdict and reason, for the last such tests."""
-    verdicts = np.flatnonzero(table.search(words.TEST_FAILED))[-MAX_FAILURES:].tolist()
-    is_of_package = table.search(words.PACKAGE_FAILED)
+    verdicts = np.flatnonzero(table.search(trouble.TEST_FAILED))[-MAX_FAILURES:].tolist()
+    is_of_package = table.search(trouble.PACKAGE_FAILED)
     failures: list[list[int]] = []
     for at in verdicts:
         reason = _find_last_words(table, at) if is_of_package[at] else _find_reason(table, at)
@@ -31,12 +31,12 @@ def find_failures(table: LineTable) -> list[list[int]]:
 
 def _find_reason(table: LineTable, verdict: int) -> list[int]:
     """Go prints a test's messages below its verdict, or with ``-v`` while it runs."""
-    is_reason = np.append(table.search(words.TEST_REASON), False)
+    is_reason = np.append(table.search(trouble.TEST_REASON), False)
     if below := int(np.argmin(is_reason[verdict + 1 :])):
         return [verdict + below]
-    is_boundary = table.search(f"{words.TEST_BEGINS}|{words.TEST_PASSED}|{words.TEST_FAILED}")
+    is_boundary = table.search(f"{trouble.TEST_BEGINS}|{trouble.TEST_PASSED}|{trouble.TEST_FAILED}")
     start = int(np.flatnonzero(is_boundary[:verdict]).max(initial=-1))
-    if start >= 0 and not table.search(words.TEST_BEGINS)[start]:
+    if start >= 0 and not table.search(trouble.TEST_BEGINS)[start]:
         return []  # Those messages are the previous test's.
     return [start + 1 + int(at) for at in np.flatnonzero(is_reason[start + 1 : verdict])[-1:]]
 
@@ -46,7 +46,7 @@ def _find_last_words(table: LineTable, verdict: int) -> list[int]:
     at = verdict - 1
     if at >= 0 and table.message(at).startswith("exit status"):
         at -= 1
-    is_logged = at >= 0 and table.is_head[at] and not table.search(words.TESTER)[at]
+    is_logged = at >= 0 and table.is_head[at] and not table.search(trouble.TESTER)[at]
     if not is_logged:
         return []
     # A message of several lines begins with one that ends in a colon.
@@ -58,9 +58,9 @@ def _find_last_words(table: LineTable, verdict: int) -> list[int]:
 def ends_with_pass(ending: LineTable) -> bool:
     """Whether the last lines of a log say that its tests are over, and that the last one passed."""
     last = ending.take(slice(-STRAGGLERS, None))
-    own = np.flatnonzero(last.search(f"{words.TESTER}|{words.TEST_BEGINS}|{words.CRASH}"))
+    own = np.flatnonzero(last.search(f"{trouble.TESTER}|{trouble.TEST_BEGINS}|{trouble.CRASH}"))
     if not len(own):
         return False
     # After a single test's verdict, other lines may be those of the next test.
-    verdict = words.TEST_PASSED if own[-1] == len(last) - 1 else words.ALL_PASSED
-    return bool(last.search(f"{verdict}|{words.ALL_PASSED}")[own[-1]])
+    verdict = trouble.TEST_PASSED if own[-1] == len(last) - 1 else trouble.ALL_PASSED
+    return bool(last.search(f"{verdict}|{trouble.ALL_PASSED}")[own[-1]])

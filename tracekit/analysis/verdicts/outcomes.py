@@ -23,9 +23,15 @@ import pyarrow.compute as pc
 
 from tracekit.base import shell
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, unique
-from tracekit.base.outcomes import MISSING_KEY, TIMEOUT, Meaning, sounds_like_failure, split_label
 from tracekit.base.statements import Assumed
 from tracekit.base.words import clean, listed
+from tracekit.english.outcomes import (
+    MISSING_KEY,
+    TIMEOUT,
+    Meaning,
+    sounds_like_failure,
+    split_label,
+)
 from tracekit.execution import Execution
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.values import Values

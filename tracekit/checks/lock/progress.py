@@ -21,13 +21,13 @@ from tracekit.checks.rules.work import (
     is_described,
     lacks_line,
 )
+from tracekit.english.activity import GIVES_UP
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
 
 REQUEST, REFUSE, STOP = range(END + 1, END + 4)
 STEPS = {**DECIDED, **HELD, "lock.request": REQUEST, "lock.refuse": REFUSE}
 TIME_LIMITS = ("lock.lease_ns", "lock.expires_ns", "lock.wait_ns")
-GIVES_UP = r"(?i)\b(?:g[ai]ves? up|giving up|time[ds] out|try.?lock)"
 RELEASES = ("release", "lock.release", "lock.leave")
 MAX_TOLD = 4
 """A story has at most this many of the waits that lead to its root."""

@@ -11,7 +11,6 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.nobody import NIL_WORDS
 from tracekit.base.statements import Assumed, Statement, Why
 from tracekit.base.words import count, listed
 from tracekit.checks.paxos.ballots import Ballots
@@ -20,6 +19,7 @@ from tracekit.checks.rules.fields import missing_fields
 from tracekit.checks.rules.past import Past
 from tracekit.checks.rules.picture_table import PictureTable
 from tracekit.checks.rules.timeline import Timeline
+from tracekit.english.absence import NIL_WORDS
 from tracekit.execution import Execution
 from tracekit.trace.schema import Kind
 

@@ -17,8 +17,8 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.nobody import find_nobodies
 from tracekit.checks.raft.state import MESSAGES, ROLE_EVENTS
+from tracekit.english.absence import find_nobodies
 from tracekit.order.precedence.real_time import axis_clock, readings_in_order
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind

@@ -23,10 +23,9 @@ from tracekit.checks.rules.work import (
     is_described,
     lacks_line,
 )
+from tracekit.english.activity import INSTALLS, MENTIONS_APPLYING
 from tracekit.execution import Execution
 
-INSTALLS = r"(?i)(?:(?:install|appl|restor|load)\w*\W?snap|snap\w*\W?(?:install|appl|restor))"
-"""Matches a line in which a server may catch up by a snapshot."""
 PROPOSE = ("propose", "raft.propose")
 ADVANCES = ("commit", "apply", "install", "compact")
 FOLLOWER_APPLIES = "a follower applies an entry (=> apply)"
@@ -345,7 +344,7 @@ class _GroupPositions:
             notes,
             [raft.name(other) for other in behind] if is_everyone else [name],
             [] if has_entries else [leader],
-            own_step="(?i)appl" if has_entries and steps is self.applies else "",
+            own_step=MENTIONS_APPLYING if has_entries and steps is self.applies else "",
             is_local=not (knows or is_everyone),
             is_cut_off=self._has_lost_touch(end, is_stale_leader),
             done_if="" if knows else rf"{INSTALLS}.*[^\w-]{raft.shown(self.committed)}\b",

@@ -15,12 +15,12 @@ import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, isin, union, unique
 from tracekit.base.immutable import immutable
-from tracekit.base.nobody import find_nobodies
 from tracekit.base.packed import packed_property
 from tracekit.base.statements import Statement, Why
 from tracekit.checks.rules.answers import Answers, unless
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.rules.timeline import Timeline
+from tracekit.english.absence import find_nobodies
 from tracekit.execution import Execution
 from tracekit.trace.columns import Column, ListColumn
 from tracekit.trace.schema import Kind

@@ -9,18 +9,17 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by, unique
-from tracekit.base.outcomes import NOT_SERVED
 from tracekit.base.words import count, shorten
 from tracekit.checks.rules.pieces import are_followed, read_keys
 from tracekit.checks.rules.work import NO_EVENT, Wait, Work, chronology_of
+from tracekit.english.calls import MAY_REFUSE
+from tracekit.english.outcomes import NOT_SERVED
 from tracekit.execution import Execution
 from tracekit.history.operations import Outcome
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 ERROR = "error"
-MAY_REFUSE = re.compile(r"(?i)cas$|compare|setnx|acquire|lock|^(?:deq|pop|poll|peek|drain|consume)")
-"""Finds the names of calls that a healthy service may refuse for as long as its data stays as is."""
 MAX_ERRORS = 2
 RESPONSES = ("ok", "fail", "info")
 

@@ -20,13 +20,13 @@ from tracekit.base.arrays import Bool, Int64
 from tracekit.base.immutable import immutable
 from tracekit.checks.rules.facts import Facts
 from tracekit.checks.smr.machines import Machines
+from tracekit.english.grammar import UP_TO
 from tracekit.execution import Execution
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import Trace
 
 GIVE_RANGE = "give its range, as in `apply index={first}..{last}` or `index={previous}+1..{last}`"
 
-_UP_TO = re.compile(r"(?i)(?:through|up ?to|until|\{\} ?(?:to|\.\.|- ))(?: \w+)?\W*\{index\}")
 _NO_COMMAND = re.compile(r"""=>.*\bcommand=(?:\{index\}|[^\s{"']+|["'][^{"']*["'])(?:[\s;]|$)""")
 _NESTED = r'"[^"]*"|[\[({][^\[\](){}]*[\])}]'
 MAX_DEPTH = 3
@@ -112,7 +112,7 @@ def _tells_only_progress(trace: Trace) -> bool:
     uses = (use for account in trace.whole.accounts for use in account.templates)
     lines = [use.line for use in uses if "apply" in use.verbs]
     names_no_command = bool(lines) and all(map(_NO_COMMAND.search, lines))
-    return names_no_command or any(map(_UP_TO.search, lines))
+    return names_no_command or any(map(UP_TO.search, lines))
 
 
 def _match_lists(machines: Machines, lacks_range: Bool) -> tuple[Int64, Int64] | None:

@@ -14,14 +14,12 @@ from tracekit.checks.snapshot.reading import RECORD, Snapshots
 from tracekit.checks.snapshot.recorded import Recorded
 from tracekit.checks.snapshot.traffic import UNRECORDED, Notes
 from tracekit.checks.snapshot.violations import describe_violation
+from tracekit.english.labels import LIKE_A_MARKER
 from tracekit.results import Violation
 from tracekit.trace.building.vectors import own_components
 from tracekit.trace.columns import Column, matching
 from tracekit.trace.schema import Kind
 
-LIKE_A_MARKER = "(?i)marker|snapshot|checkpoint"
-"""The names of messages that probably belong to the algorithm, although they do not begin with
-``snapshot.``."""
 MIN_HABIT = 3
 """Fewer states than this that are ahead of others do not suggest that clocks count markers."""
 MAY_BE_TRIGGER = Statement(

@@ -7,9 +7,9 @@ from enum import Enum, auto
 from functools import cache
 
 from tracekit.base.immutable import immutable_value
-from tracekit.base.outcomes import TIMEOUT
 from tracekit.base.words import duration
 from tracekit.checks.consistency.history import History
+from tracekit.english.outcomes import TIMEOUT
 from tracekit.history.operations import BEGINNING, NEVER, Outcome
 from tracekit.order.precedence.real_time import PHYSICAL_CLOCKS
 from tracekit.results import Violation, WitnessEvent

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from tracekit.base.statements import Assumed
 from tracekit.base.words import count
+from tracekit.english.labels import RUN_NAME, SERVER_NAME
 from tracekit.inputs.assemble.aligning import time_range
 from tracekit.inputs.assemble.series import follow_each_other
 from tracekit.inputs.find.process_names import DATE, stems_of
@@ -23,10 +24,6 @@ from tracekit.trace.run import TEST, UNLINKED
 from tracekit.trace.trace import Trace
 
 Origins = dict[Trace, tuple[str, ...]]
-RUN_NAME = re.compile(r"(?i)run|test|seed|trial")
-SERVER_NAME = re.compile(
-    r"(?i)[a-z]|(?:[a-z]|node|server|replica|peer|host|proc|process)[-_]?(?:\d+|(?<=..)[a-z])"
-)
 
 
 def group_described(

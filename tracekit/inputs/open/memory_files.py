@@ -10,7 +10,7 @@ from __future__ import annotations
 import io
 import os
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -151,7 +151,8 @@ def with_origin(trace: Trace, file: Path) -> Trace:
     origin = file.origin if isinstance(file, MemoryPath) else None
     if origin is None or not len(origin.lines):
         return trace
-    relocate = partial(in_every_reading, partial(_relocate, name=file.name, origin=origin))
+    change = partial(_relocate, name=file.name, origin=origin)
+    relocate: Callable[[Trace], Trace] = partial(in_every_reading, change)
     if trace.fragment:
         inner = trace.fragment.relocate or (lambda rebuilt: rebuilt)
         trace = replace(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from tracekit.base.arrays import Bool
-from tracekit.base.outcomes import MISSING_KEY, Meaning, split_label
+from tracekit.english.outcomes import MISSING_KEY, Meaning, split_label
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.values import Values
 

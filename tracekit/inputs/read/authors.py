@@ -20,6 +20,8 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed
+from tracekit.english.grammar import PROSE
+from tracekit.english.labels import CAPTION, COMMON_NAME
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
@@ -31,28 +33,14 @@ NEW_YEAR = 300 * DAY
 CLEAR_PAUSE = 10
 """A pause separates two logs beyond doubt if it is this many times as long as all the others around
 it together."""
-CAPTION = (
-    r"(?i)^(?:==> (?P<file>.+) <==|[\s#=*/\[`-]*(?:logs? (?:of|from|on|for) |on )?"
-    r"(?P<name>(?:node|server|host|pod|member|instance|replica|master|sentinel)[ _-]?[a-z]"
-    r"|[a-z][\w.-]{0,60} ?\d[\w.-]{0,30}|[\w.-]+\.log)(?: logs?)?(?: \([\w ]+\))?[\s#=*:\]`-]*)\s*$"
-)
-"""Matches a line that introduces a log: ``==> n1.log <==``, ``node 2:``, ``--- db-1 ---``."""
 COMMAND = (
     r"^(?:.{0,80}[$#%>❯] )?`?(?:sudo )?(?:kubectl|k|oc|docker(?:[ -]compose)?|podman)(?: -\S+(?: [\w.-]+)?)* logs"
     r"(?: (?:-n|-c|--namespace|--container|--tail|--since) \S+| -\S+)* (?:pods?/)?(?P<name>\w[\w.-]*)"
 )
 """Matches the command that printed a log: ``$ kubectl logs -n db pg-0``."""
-PROSE = r"(?i)\b(?:we|you|our|my|it|then|here|see|which|why|that|but|after|when)\b"
-"""Finds a word of a report's own sentences. It counts only in a line without a time, among lines
-that have one."""
 BREAK = rf"^\s*```|^[\w *#-]{{3,40}}:\W*$|(?:{PROSE}).*:\W*$"
 """Matches a line of a report after which another log may begin: a fence, a heading, or a sentence
 that leads to it."""
-COMMON_NAME = re.compile(
-    r"(?i)logs?|\d|out(put)?|std(out|err)|messages|syslog|server|controller|current|mongo(db?)?|patroni|consul|nomad"
-    r"|vault|(redis-)?sentinel|kafka|zookeeper|kube-[a-z-]+|manager"
-)
-"""Matches the names that a log has on every server."""
 SPLIT = "put each server's log in a separate file"
 NEAREST, ABOVE, BELOW, NOBODY, APART = range(5)
 """Who gets the lines whose server is in doubt. With `APART`, each start in a log without names is

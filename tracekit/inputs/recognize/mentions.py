@@ -13,14 +13,13 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64
+from tracekit.english.labels import KEY_LABELS, PLAIN_VALUE_LABELS, VALUE_LABELS
 from tracekit.trace.columns import Column, matching, numbers_of
 
 MAX_SIGHTINGS = 1000
 """Only this many records of one call are looked at."""
 MAX_LENGTH = 200
 """Longer keys and values are not searched for, since logs cut them off."""
-KEY_LABELS = "key|k|object|register|path"
-VALUE_LABELS = "value|val|v|new|new_?value|payload|data|element|item"
 BETWEEN = r"""\\?["']?\s*[=: ]\s*\\?["']?"""
 """Matches what separates a label from its value in logfmt, JSON and prose."""
 _START = r"(?:(?<![\w.:-])|(?<=key:))"
@@ -32,7 +31,7 @@ VALUE = "\x02"
 """These replace a key and its value, so that lines about different writes are read only once."""
 NO_KEY = -1
 SEVERAL_KEYS = -2
-VALUE_LABEL = rf"(?:^|[^\w.-])(?i:value|val|new_?value){BETWEEN}"
+VALUE_LABEL = rf"(?:^|[^\w.-])(?i:{PLAIN_VALUE_LABELS}){BETWEEN}"
 _TEXT = r"""[^\s,;"'\\(){}\[\]=]*[^\s,;"'\\(){}\[\]=.:]"""
 _VALUE_END = r"""[.:]?(?:[\s,;"'\\)}\]]|$)"""
 _PLACES = (

@@ -16,18 +16,12 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64
-from tracekit.inputs.parse.words import WORDS
+from tracekit.english.activity import REPLICATING
+from tracekit.english.labels import CLIENT, KEY_LABELS
+from tracekit.english.lists import WORDS
 from tracekit.inputs.read.drafts.echoes import LABEL, ignore_pattern
-from tracekit.inputs.read.mappings.events.from_rows import CLIENT
-from tracekit.inputs.recognize.mentions import (
-    KEY_LABELS,
-    NO_KEY,
-    as_texts,
-    extract,
-    find_values,
-    is_searchable,
-)
-from tracekit.inputs.recognize.server_line import REPLICATING, servers_of
+from tracekit.inputs.recognize.mentions import NO_KEY, as_texts, extract, find_values, is_searchable
+from tracekit.inputs.recognize.server_line import servers_of
 from tracekit.trace.columns import matching, numbers_of
 from tracekit.trace.trace import Trace
 

@@ -12,23 +12,27 @@ from functools import cache
 
 from tracekit.base.arrays import unique
 from tracekit.base.spelling import split_words
-from tracekit.inputs.parse.words import WORDS, word_list
-from tracekit.inputs.recognize.mentions import VALUE_LABELS, labelled
+from tracekit.english.activity import HAS_APPLIED
+from tracekit.english.labels import (
+    MESSAGE_LABELS,
+    PEER_LABELS,
+    REQUEST_LABELS,
+    SPEAKER_LABELS,
+    VALUE_LABELS,
+)
+from tracekit.english.lists import WORDS, word_list
+from tracekit.inputs.recognize.mentions import labelled
 from tracekit.trace.trace import Trace
 
 SKIPPED = (
     "this server log has no events to check, but it is still searched for the causes of violations"
 )
-REPLICATING = r"replicat\w+|appl(?:y|ies|ied|ying)"
 MAX_SERVERS = 1000
-MESSAGE_LABELS = "msg|msg_?id|message|message_?id|mid|rpc_?id"
 ID = r"[\w.:/#@-]*\d[\w-]*"
 MESSAGE = labelled(MESSAGE_LABELS, ID)
-REQUEST = labelled(
-    "req|request|req_?id|request[_-]?id|rid|trace_?id|correlation_?id|op_?id", r"[\w.:-]*\w"
-)
-PEER = labelled("to|dst|dest|destination|target|peer|follower")
-SPEAKER = labelled("node|node_?id|server|replica|host|hostname|instance|pod|logger|name|service")
+REQUEST = labelled(REQUEST_LABELS, r"[\w.:-]*\w")
+PEER = labelled(PEER_LABELS)
+SPEAKER = labelled(SPEAKER_LABELS)
 VALUE = labelled(VALUE_LABELS, r"[^\s,;]*\w")
 _STAMP = r"\d[\d:.,/TZ+-]*[:/-][\d:.,/TZ+-]*|\d{10,}[.\d]*"
 _HEADER = re.compile(
@@ -87,9 +91,7 @@ def _stage_of_words(words: list[str], has_peer: bool) -> Stage:
     stages = [stage for stage, pattern in _verbs().items() if any(map(pattern.fullmatch, words))]
     if Stage.SENT in stages and not has_peer:  # "replicated x" can be said at either end
         stages.remove(Stage.SENT)
-    if Stage.RECEIVED in stages and any(
-        re.fullmatch(r"appl(ied|ies)|stored", word) for word in words
-    ):
+    if Stage.RECEIVED in stages and any(re.fullmatch(HAS_APPLIED, word) for word in words):
         stages.remove(Stage.RECEIVED)
     return stages[0] if stages else Stage.MENTIONED
 

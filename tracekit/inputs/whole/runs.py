@@ -331,7 +331,8 @@ def _server_logs(
     failed: Mapping[str, TracekitError], skipped: Mapping[str, str], files: Files, logs: Origins
 ) -> dict[str, str]:
     """The unreadable files that are the logs of a history's servers, with the reason to skip."""
-    from tracekit.inputs.recognize.server_line import REPLICATING, SKIPPED
+    from tracekit.english.activity import REPLICATING
+    from tracekit.inputs.recognize.server_line import SKIPPED
 
     histories = {log: files.paths[own[0]] for log, own in logs.items() if own and "f" in log}
     misfits = {}

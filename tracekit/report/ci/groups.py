@@ -23,11 +23,11 @@ from typing import NamedTuple
 from tracekit.analysis.result import RunResult
 from tracekit.analysis.stall import Stall, State
 from tracekit.analysis.summary.model import Part
-from tracekit.analysis.summary.words import HANG
 from tracekit.analysis.whole import NOT_CHECKED
 from tracekit.base.immutable import immutable_value
 from tracekit.base.statements import code_of
 from tracekit.base.words import clean, count, listed, shorten
+from tracekit.english.trouble import HANG
 from tracekit.report.ci.outcome import CheckedRun, Status
 from tracekit.report.terminal import failed_checks, is_fruitless_draft, narrow_to_decided
 from tracekit.results import CheckResult

@@ -18,8 +18,8 @@ from dataclasses import replace
 
 import numpy as np
 
-from tracekit.analysis.summary import words
 from tracekit.base.words import clean
+from tracekit.english import trouble
 from tracekit.inputs.lines.files import LogFiles, as_quoted, with_node_logs
 from tracekit.inputs.lines.table import LineTable
 from tracekit.inputs.parse.go_tests import LINES
@@ -31,9 +31,9 @@ MIN_FAILING = 2
 MIN_HEALTHY = 5
 FEW_SHAPES = 20
 """For up to this many shapes, searching for their words is faster than shaping every line."""
-OF_TESTER = f"{words.TESTER}|{words.TEST_BEGINS}|{words.PYTEST_MARK}"
+OF_TESTER = f"{trouble.TESTER}|{trouble.TEST_BEGINS}|{trouble.PYTEST_MARK}"
 """That only failed tests say FAIL is no news."""
-MESSAGE = f"{words.TEST_REASON}|{words.PYTEST_REASON}"
+MESSAGE = f"{trouble.TEST_REASON}|{trouble.PYTEST_REASON}"
 MAX_SAMPLED = 20
 """This many healthy runs show which of a test's messages are routine."""
 
@@ -143,7 +143,7 @@ def _find_shapes(trace: Trace | None, wanted: Set[str] = frozenset()) -> set[str
         elif wanted:
             is_kept = np.ones(len(table), np.bool_)
         else:
-            is_in_report = np.logical_or.accumulate(table.search(words.FAILURE_REPORT))
+            is_in_report = np.logical_or.accumulate(table.search(trouble.FAILURE_REPORT))
             is_kept = ~table.search(OF_TESTER) & ~is_in_report
         kept = table.take(np.flatnonzero(is_kept))
         pieces.append(kept.shapes.labels if kept else [])

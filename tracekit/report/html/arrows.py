@@ -12,6 +12,7 @@ from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.locations import parse_event
 from tracekit.base.statements import Link, code_of
 from tracekit.checks.rules.timeline import Timeline
+from tracekit.english.labels import LIKE_A_HEARTBEAT, RESPONSE
 from tracekit.execution import Execution
 from tracekit.report.html.article import Article
 from tracekit.report.html.columns import Columns
@@ -26,11 +27,7 @@ MAX_NAMED_TYPES = 10
 """Rarer types are drawn as `OTHER`. ``static/arrows.js`` has a style for each of the rest."""
 MAX_NAMES = 1_000
 """Only the most common names are looked at, since a log may give each message its own."""
-RESPONSE = re.compile(
-    r"(?:[_ -](?i:response|resp|reply|ack)|(?<=[a-z])(?:Response|Resp|Reply|Ack))$"
-)
 REQUEST = re.compile(r"(?:[_ -](?i:request)|(?<=[a-z])Request)$")
-LIKE_A_HEARTBEAT = re.compile(r"(?i)(?:heart[_ -]?beat|keep[_ -]?alive)$")
 APPEND = "raft.append_entries"
 ETCD = "etcd raft library"
 MESSAGE_RULES = ("broadcast", "channel", "clock", "snapshot", "timing")

@@ -1,0 +1,1 @@
+"""Turns raw columns into a valid trace. Start with `assemble.py`."""

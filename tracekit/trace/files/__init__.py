@@ -1,0 +1,1 @@
+"""Reaches files on disk and in object storage. Start with `storage.py`."""

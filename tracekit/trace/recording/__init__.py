@@ -1,0 +1,1 @@
+"""The parts of `tracekit.Recorder`. Start with `context.py`: the clocks that a message carries."""

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.inputs.read.descriptions.support import HOLDS, UNKNOWN, VIOLATED, analyze, verdict, write
-from tracekit.base.outcomes import read_outcome
+from tracekit.english.outcomes import read_outcome
 
 NEGATED_ERRORS = [
     "NO_ERROR", "NoError", "NOERROR", "noErr", "kNoError", "no-errors", "without error", "not failed",

@@ -13,8 +13,8 @@ from re import _parser
 import pytest
 
 from tracekit.analysis.causes import wordings
+from tracekit.english.lists import WORDS
 from tracekit.errors import TracekitError
-from tracekit.inputs.parse.words import WORDS
 from tracekit.inputs.read.drafts.infer import _choose_layout
 from tracekit.inputs.read.drafts.prose import messages as message_readers
 from tracekit.inputs.read.drafts.prose import protocols as readers

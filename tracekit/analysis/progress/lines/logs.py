@@ -8,10 +8,10 @@ from functools import cached_property
 import numpy as np
 
 from tracekit.analysis.progress.lines.stretch import Stretch
-from tracekit.analysis.summary.words import SIGNAL
 from tracekit.base.arrays import Int64, isin, order_by
 from tracekit.base.locations import parse_place
 from tracekit.checks.rules.work import chronology_of
+from tracekit.english.trouble import SIGNAL
 from tracekit.execution import Execution
 from tracekit.inputs.lines.files import LogFiles
 from tracekit.inputs.lines.texts import REACH, Text

@@ -15,25 +15,22 @@ from tracekit.analysis.progress.lines.quotes import MIN_REPEATS, quote
 from tracekit.analysis.progress.lines.stretch import STAMP, Stretch
 from tracekit.analysis.stall import Quote
 from tracekit.analysis.summary.panics import MAX_STACK, read_stack
-from tracekit.analysis.summary.words import (
+from tracekit.base.arrays import Bool, Int64, isin
+from tracekit.base.immutable import immutable
+from tracekit.english.activity import READY, STARTS, STOPS
+from tracekit.english.trouble import (
     ABORT,
+    FATAL,
     HANG,
     SIGNAL,
     STOPPED_BY_USER,
     TRACEBACK,
     UNCAUGHT,
 )
-from tracekit.base.arrays import Bool, Int64, isin
-from tracekit.base.immutable import immutable
 from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary.server import SHUTDOWN_NS, STARTED, STOPPING
 
-FATAL = (
-    r"ERROR\b.{0,80}[^-]\b[Ff]atal (?:error|fault|exception)"
-    r"|(?:^|[\s\[])(?:FATAL|PANIC)[\s\]:]|level(?:=|\": ?\")(?:fatal|panic)"
-    r"|^F\d{4,6} \d\d:|\d C \| "
-)
 EXCEPTION = f"{TRACEBACK}|{UNCAUGHT}|{FATAL}"
 """Matches a failure that a program may survive."""
 ANY_PANIC = f"{ABORT}|{EXCEPTION}"
@@ -45,14 +42,6 @@ STRAGGLERS = 2
 """Even an event may follow it within this many lines."""
 HOOK_NS = 5 * 10**9
 """A shutdown that begins later than this after a panic has another cause."""
-STOPS = (
-    r"(?i)\b(?:shut(?:ting|s)?[ -]?down|exiting|terminating|halting|stopp(?:ing|ed)|(?:good)?bye)"
-)
-STARTS = (
-    r"(?i)\b(?:(?:re)?start(?:ing|ed|s)|booting)"
-    r"(?:\s*$|[^\w\s]| \(| v\d| (?:up|pid|with|(?:\S+ )?(?:server|node|version))\b)"
-)
-READY = r"(?i)\b(?:ready|serving|accepting|recovered|joined)\b"
 
 
 @immutable

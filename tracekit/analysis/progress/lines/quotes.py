@@ -14,10 +14,16 @@ import numpy as np
 
 from tracekit.analysis.progress.lines.stretch import Stretch
 from tracekit.analysis.stall import Quote
-from tracekit.analysis.summary.words import TEST_REASON
 from tracekit.base.arrays import Bool, Int64, order_by
 from tracekit.base.immutable import immutable
 from tracekit.base.locations import parse_place
+from tracekit.english.trouble import (
+    ERROR_SHAPE,
+    FAILURE_SHAPE,
+    NEGATIVE_SHAPE,
+    TEST_REASON,
+    TESTER_SHAPE,
+)
 
 MIN_REPEATS = 3
 MORE_FREQUENT = 2
@@ -31,21 +37,14 @@ MAX_REPEATED = 3
 
 ROUTINE, NEGATIVE, FAILURE, ERROR = range(4)
 WORDS = {
-    ERROR: r"\b(?:ERR|ERRO|ERROR|FATAL|PANIC|SEVERE|CRITICAL)\b|level (?:error|fatal|panic)"
-    r"|^E |\w(?:Exception|Error)\b",
-    FAILURE: r"(?i)\b(?:fail(?!over)|abort|error(?! nil| null)|reject|refus|den[yi]"
-    r"|cannot|can t\b|could ?n|unable"
-    r"|mismatch|conflict(?!\w*(?:index|term))|invalid|unreach|unavail|corrupt|inconsisten|exceed)",
-    NEGATIVE: r"(?i)\b(?:not|no|(?:success|ok|result|\w*granted) false"
-    r"|still|stale|timed? out|retry\w*|lost|ignor\w+|drop\w*)\b"
-    r"|(?-i:n t\b)|\bwarn",
+    ERROR: ERROR_SHAPE,
+    FAILURE: FAILURE_SHAPE,
+    NEGATIVE: NEGATIVE_SHAPE,
 }
 """By how bad they sound, the words of a shape. They only rank lines, and decide nothing."""
 STACK_FRAME = r"^\s+at |^\t/"
 STATE_LINE = "tracekit-raft/"
 """Such a line is shown in words, as a last state."""
-TESTER = re.compile(r"(?:TEST )?(?:FAIL|PASS)\b|exit status|$")
-"""Matches the shape of a tester's verdict, which is no evidence, and one without words."""
 
 
 @immutable
@@ -124,7 +123,7 @@ class Tally:
         for group in groups[:MAX_COMPARED].tolist():
             example = self._find_typical(group)
             shape = stretch.shapes.labels[stretch.shapes.codes[example]]
-            if not TESTER.match(shape):
+            if not TESTER_SHAPE.match(shape):
                 quoted = replace(
                     quote(stretch, role, example),
                     last_source=stretch.place(int(self.last[group])),

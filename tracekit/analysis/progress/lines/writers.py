@@ -10,12 +10,12 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Int64
+from tracekit.english.labels import BEFORE_OWN_NUMBER
 from tracekit.inputs.parse.values import Values
 from tracekit.trace.columns import numbers_of
 
 MIN_AGREEMENT = 0.8
 MAX_NAMES = 200
-SPEAKERS = "node|serve|server|peer|replica|raft|process|id|me"
 
 
 def find_writers(
@@ -31,7 +31,7 @@ def find_writers(
     any_name = "|".join(
         sorted({_generalize(name) for name in names[:MAX_NAMES]}, key=_longest_first)
     )
-    for label in ("", rf"(?i:{SPEAKERS})\W{{0,3}}", r"[A-Za-z]"):
+    for label in ("", rf"(?i:{BEFORE_OWN_NUMBER})\W{{0,3}}", r"[A-Za-z]"):
         pattern = rf"^(?P<lead>|.*?[^\w.])(?:{label})(?P<name>{any_name})(?:$|[^\w.]|\.\D|\.$)"
         parts = pc.extract_regex(messages, pattern)
         named = pc.struct_field(parts, "name")

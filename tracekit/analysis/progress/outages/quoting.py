@@ -26,16 +26,14 @@ from tracekit.analysis.progress.lines.quotes import (
     quote,
     rate_words,
 )
-from tracekit.analysis.progress.loops import SOUNDS_BAD
 from tracekit.analysis.stall import Quote
-from tracekit.analysis.summary.words import NO_CONTACT
 from tracekit.base.arrays import Int64, isin, order_by
+from tracekit.english.trouble import GIVES_REASON, NO_CONTACT, SOUNDS_BAD
 from tracekit.vocabulary import server
 
 MAX_LOGS = 7
 WORD = r"[^\W\d]{2,}"
 ALIKE = 0.75
-REASON = r"(?i)\berr(?:or)?[=:]|exception|caused by"
 LEAD_IN_NS = 30 * 10**9
 """A cause may show this long before the outage, so the healthy time ends there."""
 
@@ -98,6 +96,6 @@ def _find_leads(log: RunLog, row: int, marks: Int64, from_ns: int, to_ns: int) -
         is_new = not is_usual[code]
         lasts = bool(3 * (times[own[-1]] - times[own[0]]) >= to_ns - from_ns)
         says_more = not re.search(NO_CONTACT, first.text)
-        gives_reason = bool(re.search(REASON, first.text))
+        gives_reason = bool(re.search(GIVES_REASON, first.text))
         merit = (is_new, gravity, lasts, gives_reason, says_more, len(own))
         yield Lead(quoted, shape, gravity, is_new, bool(has_mark[code]), merit)

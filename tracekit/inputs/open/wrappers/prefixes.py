@@ -112,7 +112,7 @@ def _are_actions(names: set[str]) -> bool:
 
     Examples are ``put`` and ``recv``.
     """
-    from tracekit.inputs.parse.words import WORDS
+    from tracekit.english.lists import WORDS
 
     words = {
         word

@@ -22,10 +22,10 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool
 from tracekit.base.immutable import immutable_value
 from tracekit.base.spelling import split_words
+from tracekit.english.lists import WORDS, word_list
 from tracekit.inputs.open.encodings import GARBAGE
 from tracekit.inputs.parse.regex.runs import group_alike, with_zeros
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.parse.words import WORDS, word_list
 from tracekit.inputs.read.accounts.damage import Damage
 from tracekit.inputs.read.accounts.rejects import Clues
 from tracekit.trace.columns import matching, numbers_of

@@ -10,7 +10,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
-from tracekit.inputs.parse.words import WORDS, word_list
+from tracekit.english.labels import CLOCK_SUFFIX, NAMED_LOCK
+from tracekit.english.lists import WORDS, word_list
 from tracekit.trace.columns import matching, numbers_of
 
 MAX_STARTS = 1000
@@ -43,7 +44,7 @@ def labels_of(role: str, shortest: int = 0) -> str:
     return rf"(?i)(?:^|[^\w.-])(?:{'|'.join(names)})"
 
 
-_LAMPORT_VALUE = rf"(?:[ _]?(?:clock|time|timestamp))?{_LINK}\d+(?:[,;)\]}}]|\s*$| [^mnµus]|\.\s)"
+_LAMPORT_VALUE = rf"{CLOCK_SUFFIX}{_LINK}\d+(?:[,;)\]}}]|\s*$| [^mnµus]|\.\s)"
 CLOCKS = {
     "lamport": labels_of("lamport") + _LAMPORT_VALUE,
     "vclock": rf"""{labels_of("vclock")}{_LINK}[\[({{<] ?(?:["']?[\w.-]+["']? ?[:=] ?)?\d+[,; |]""",
@@ -59,7 +60,7 @@ def names_some_lock(text: str) -> bool:
 
     A verb or a small word is not a name.
     """
-    following = re.findall(r"\b(?:lock|lease|mutex) ([a-z][\w-]*)", text.lower())
+    following = re.findall(NAMED_LOCK, text.lower())
     return any(not _NO_NAME.fullmatch(word) for word in following)
 
 

@@ -13,8 +13,8 @@ import pyarrow.compute as pc
 from numpy.typing import NDArray
 
 from tracekit.base.arrays import Bool, Int64, isin
-from tracekit.base.outcomes import TROUBLE_WORDS
 from tracekit.base.words import shorten
+from tracekit.english.outcomes import TROUBLE_WORDS
 from tracekit.inputs.parse.regex.prefilter import have_words
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.damage import hold_any

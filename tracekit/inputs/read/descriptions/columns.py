@@ -32,9 +32,6 @@ COLUMN_NAME = re.compile(r"(?:[A-Za-z_@#][A-Za-z_@.()/-]*(?: [A-Za-z_()/-]+){0,3
 OBJECT = r'(?P<object>\{\s*".*\})'
 MAX_KEYS = 64
 NULL = "null"
-NIL = r"^[<(]?(?:nil|null|NULL|None|undefined)[>)]?$"
-"""Matches how programming languages print that there is no value. A word such as ``none`` may be a
-value."""
 
 
 class Columns:

@@ -14,14 +14,15 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, inverse_permutation, order_by
-from tracekit.base.outcomes import Meaning
 from tracekit.base.words import shorten
+from tracekit.english.absence import PRINTED_NIL
+from tracekit.english.outcomes import Meaning
 from tracekit.inputs.parse.numbers import add_exactly, parse_integer, parse_number
 from tracekit.inputs.parse.outcomes import has_meaning, with_meaning
 from tracekit.inputs.parse.times.columns import Times, parse_times
 from tracekit.inputs.parse.values import Values, with_strings
 from tracekit.inputs.read.accounts.rejects import Rejects
-from tracekit.inputs.read.descriptions.columns import NIL, NULL
+from tracekit.inputs.read.descriptions.columns import NULL
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.linking.names import NAMES
 from tracekit.inputs.read.descriptions.linking.vectors import AS_WRITTEN, are_vectors
@@ -323,7 +324,7 @@ def _as_values(numbers: Int64) -> Values:
 def _convert(column: str, values: Values, verb: str) -> tuple[Values, str]:
     """Returns a column in its type, and what it expects. Values that do not fit become absent."""
     if column in DATA:
-        is_nil = matching(values.distinct, NIL)
+        is_nil = matching(values.distinct, PRINTED_NIL)
         if is_nil.any():
             values = with_strings(values, pc.if_else(is_nil, NULL, values.distinct))
         return values, "a value"

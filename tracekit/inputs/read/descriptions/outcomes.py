@@ -12,13 +12,14 @@ import numpy as np
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
-from tracekit.base.outcomes import FALSE, NOT_SERVED, Meaning, find_meaning, sounds_like_failure
 from tracekit.base.spelling import split_words
+from tracekit.english.absence import PRINTED_NIL
+from tracekit.english.labels import ERROR_NAMES, RESULT_NAMES
+from tracekit.english.outcomes import FALSE, NOT_SERVED, Meaning, find_meaning, sounds_like_failure
 from tracekit.inputs.parse.outcomes import has_meaning
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.descriptions.columns import NIL
 from tracekit.inputs.read.descriptions.fields import Batch
-from tracekit.inputs.read.language.description import ERROR_NAMES, RESULT_NAMES, Description
+from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import REFERENCE
 from tracekit.trace.columns import matching, numbers_of
 
@@ -43,7 +44,7 @@ def label_outcomes(batch: Batch, description: Description, batches: Sequence[Bat
     batches: all of the log's, which show what its values are.
     """
     stated = {**description.stated_outcomes, **batch.clause.outcomes}
-    states_nil = re.match(NIL, batch.clause.settings.get("value", "")) is not None
+    states_nil = re.match(PRINTED_NIL, batch.clause.settings.get("value", "")) is not None
     settings = {**description.defaults, **batch.clause.settings}
     labels = Values.absent(len(batch.rows))
     for name in description.outcome_names(batch.line, batch.clause):
@@ -110,7 +111,7 @@ def _find_data(results: Values, batch: Batch, batches: Sequence[Batch]) -> Bool:
             is_data |= numbers_of(pc.is_in(distinct, value_set=echoed))
     is_data &= ~matching(distinct, "(?i)^(?:true|false)$")
     is_data[is_number] = not _are_codes(distinct.filter(is_number)[: MAX_CODES + 1].to_pylist())
-    is_data |= matching(distinct, NIL)
+    is_data |= matching(distinct, PRINTED_NIL)
     rows: Bool = np.append(is_data, False)[results.codes]
 
     if batch.clause.verb.constants.get("f") not in (None, *ONLY_ACKNOWLEDGED):

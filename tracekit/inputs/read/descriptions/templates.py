@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping
 
 from tracekit.base.immutable import immutable_value
-from tracekit.base.outcomes import PHRASES
+from tracekit.english.outcomes import PHRASES
 from tracekit.inputs.parse.regex.expressions import Expression
 from tracekit.inputs.parse.times.finding import TIMESTAMP
 from tracekit.inputs.read.language.description import TIME_FIELD, Description, stands_for_outcome

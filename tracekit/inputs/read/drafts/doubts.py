@@ -24,10 +24,11 @@ import numpy as np
 from tracekit.base.arrays import isin
 from tracekit.base.spelling import split_words
 from tracekit.base.words import clean
+from tracekit.english.labels import CLIENT
+from tracekit.english.lists import WORDS
 from tracekit.history.models.objects import COUNTING
 from tracekit.inputs.parse.times.dates import UNITS
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.parse.words import WORDS
 from tracekit.inputs.read.drafts.guesses import (
     CALLS,
     TIMELESS,
@@ -49,7 +50,6 @@ from tracekit.inputs.read.drafts.log_columns import (
 from tracekit.inputs.read.drafts.other_readings import other_readings
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.language.message_templates import MEANING
-from tracekit.inputs.read.mappings.events.from_rows import CLIENT
 from tracekit.inputs.read.mappings.events.statements import BOUNDS
 from tracekit.inputs.read.mappings.reader import mapped_columns
 

@@ -12,10 +12,10 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool
+from tracekit.english.labels import CLIENT
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.drafts.guesses import has_word
 from tracekit.inputs.read.drafts.log_columns import LogColumns
-from tracekit.inputs.read.mappings.events.from_rows import CLIENT
 from tracekit.trace.columns import matching
 
 LABEL = r"""(?i:\b(?:req|request|(?:req|request|trace|correlation|op)[_-]?id|rid))\\?["']?\s*[=:#]\s*\\?["']?"""

@@ -1,6 +1,6 @@
 """Guesses what a log's columns and values mean from their names.
 
-The words are in ``parse/words.toml``.
+The words are in ``english/words.toml``.
 """
 
 from __future__ import annotations
@@ -13,8 +13,9 @@ from typing import Any
 
 import pyarrow as pa
 
-from tracekit.base.outcomes import SUCCEEDED, is_negated_error
 from tracekit.base.spelling import split_words
+from tracekit.english.lists import WORDS
+from tracekit.english.outcomes import SUCCEEDED, is_negated_error
 from tracekit.inputs.parse.numbers import (
     EITHER_MARK,
     FORMULA_ERROR,
@@ -25,7 +26,6 @@ from tracekit.inputs.parse.numbers import (
 )
 from tracekit.inputs.parse.times.dates import NO_TIME, without_exponent
 from tracekit.inputs.parse.times.spellings import TIMES, unit_of_times
-from tracekit.inputs.parse.words import WORDS
 from tracekit.trace.columns import matching
 
 

@@ -11,8 +11,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
+from tracekit.english.lists import word_list
 from tracekit.inputs.parse.times.spellings import TIMES
-from tracekit.inputs.parse.words import word_list
 from tracekit.inputs.read.descriptions.templates import BRACKETED, QUOTED
 from tracekit.inputs.read.language.line import MAX_PLACEHOLDERS, PART
 

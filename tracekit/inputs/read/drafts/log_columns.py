@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, combine_codes, isin, unique
 from tracekit.base.immutable import immutable_value
 from tracekit.base.words import clean, shorten
+from tracekit.english.labels import CLIENT
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.accounts.naming import CLOCKS, CLOCKS_BESIDE_RAFT
 from tracekit.inputs.read.drafts.guesses import (
@@ -32,7 +33,6 @@ from tracekit.inputs.read.drafts.guesses import (
 )
 from tracekit.inputs.read.drafts.layout import PROCESS
 from tracekit.inputs.read.language.message_templates import MEANING, Template
-from tracekit.inputs.read.mappings.events.from_rows import CLIENT
 from tracekit.inputs.read.mappings.reader import count_values
 from tracekit.inputs.read.mappings.rows.table import FILE
 from tracekit.inputs.read.tables.table import LogTable

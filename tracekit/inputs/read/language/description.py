@@ -10,8 +10,9 @@ from collections.abc import Collection, Iterable, Iterator
 from functools import cached_property
 
 from tracekit.base.immutable import immutable
-from tracekit.base.outcomes import Meaning
 from tracekit.base.spelling import near_miss, split_words
+from tracekit.english.labels import ERROR_NAMES, RESULT_NAMES
+from tracekit.english.outcomes import Meaning
 from tracekit.errors import nearest
 from tracekit.history.intervals import READS
 from tracekit.inputs.read.language.arithmetic import RANGE_VERBS, is_range, is_sum
@@ -47,8 +48,6 @@ thing."""
 OWN_STATE = ("term", "raft.term", "token", "lamport", "vclock")
 """The fields that a header about one process sets for no other."""
 RESPONSES = ("ok", "fail", "info")
-RESULT_NAMES = {"result", "res", "ret", "reply", "response", "resp"}
-ERROR_NAMES = {"error", "err", "errno", "exception"}
 OUTCOME_NAMES = {*RESULT_NAMES, *ERROR_NAMES, "outcome", "status", "code", "rc", "success", "ok"}
 """The last words of the names that stand for `outcome`, as in ``{http_status}``."""
 

@@ -10,8 +10,8 @@ from functools import cached_property
 from tracekit.base import shell
 from tracekit.base.immutable import immutable_value
 from tracekit.base.line_options import OPTION
-from tracekit.base.outcomes import Meaning
 from tracekit.base.words import clean, shorten
+from tracekit.english.outcomes import Meaning
 from tracekit.errors import TracekitError, nearest
 from tracekit.inputs.open.escape_codes import SEQUENCE
 from tracekit.inputs.read.language.verbs import (

@@ -64,7 +64,7 @@ def require_events(path: Path, mapping: MappingFile, table: LogTable, data: byte
         return
 
     from tracekit.base.spelling import split_words
-    from tracekit.inputs.parse.words import WORDS
+    from tracekit.english.lists import WORDS
 
     if calls:
         verbs = {word for words in WORDS["calls"].values() for word in words.split()}

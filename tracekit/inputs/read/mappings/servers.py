@@ -16,6 +16,7 @@ import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, Int64, factorize, isin, order_by, unique
 from tracekit.base.statements import Assumed
+from tracekit.english.grammar import PROSE
 from tracekit.errors import ErrorKind, TracekitError
 from tracekit.inputs.parse.times.rollovers import DAY
 from tracekit.inputs.parse.times.stamps import find_stamps
@@ -490,10 +491,7 @@ def _is_prose(table: LogTable) -> Bool:
 
     One that quotes a term still counts.
     """
-    prose = (
-        numbers_of(pc.match_substring_regex(table.texts, authors.PROSE))
-        & ~table.column("term").present
-    )
+    prose = numbers_of(pc.match_substring_regex(table.texts, PROSE)) & ~table.column("term").present
     rows = np.flatnonzero(prose)
     if len(rows):
         prose[rows] = ~find_stamps(table.texts.take(rows)).present

@@ -27,9 +27,9 @@ import pyarrow.compute as pc
 from tracekit.base.arrays import Bool, Int64
 from tracekit.base.statements import Assumed
 from tracekit.base.words import clean, shorten
+from tracekit.english.absence import PRINTED_NIL
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.read.descriptions.columns import NIL
 from tracekit.inputs.read.descriptions.fields import Batch
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.descriptions.matching import Matches
@@ -111,7 +111,7 @@ class Tails:
                 short = some.values[slot.placeholder].texts()
                 tails = self._read(some, slot, np.arange(len(some.rows)))
                 taken = pc.extract_regex(tails, EXTENTS[longer.reading]).flatten()[0]
-                taken = pc.if_else(pc.match_substring_regex(short, NIL), "", taken)
+                taken = pc.if_else(pc.match_substring_regex(short, PRINTED_NIL), "", taken)
                 values[slot.placeholder] = Values.joined([short, taken])
         return replace(some, values=values)
 
@@ -259,7 +259,7 @@ def _take(tails: Sequence[Tail], reading: str, *, repeats: bool) -> set[_Text]:
     return {
         _Text(value, extent.findall(tail)[0])
         for _, is_repeat, value, tail in tails
-        if is_repeat == repeats and not re.match(NIL, value)
+        if is_repeat == repeats and not re.match(PRINTED_NIL, value)
     }
 
 

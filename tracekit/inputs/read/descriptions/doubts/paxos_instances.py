@@ -11,8 +11,9 @@ import numpy as np
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import combine_codes
-from tracekit.base.nobody import NIL_WORDS
 from tracekit.base.statements import Assumed
+from tracekit.english.absence import NIL_WORDS
+from tracekit.english.labels import NUMBERED_SLOT
 from tracekit.inputs.read.descriptions.log import DescribedLog
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.mappings.events.from_rows import Events
@@ -20,9 +21,6 @@ from tracekit.trace.provenance.guesses import VIOLATION, Alternative, Guess
 from tracekit.vocabulary.paxos import VERBS
 
 INSTANCE = "paxos.instance"
-NUMBERED_SLOT = (
-    r"(?i)(?P<word>slot|instance|decree|index)(?:_?(?:id|no|num))?\W{0,3}(?P<number>\d+)"
-)
 
 
 def doubt_instances(events: Events, description: Description, log: DescribedLog) -> Iterator[Guess]:

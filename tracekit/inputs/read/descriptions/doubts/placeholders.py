@@ -9,6 +9,7 @@ from functools import partial
 
 from tracekit.base.statements import Assumed
 from tracekit.base.words import listed
+from tracekit.english.labels import FIELD_SUFFIX, LONG_FIELD_NAMES
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.language.description import Description
 from tracekit.inputs.read.language.line import Clause, Line
@@ -17,12 +18,6 @@ from tracekit.trace.provenance.accounts import NO_CHECK_READS
 from tracekit.trace.provenance.guesses import PASS, VIOLATION, Alternative, Guess
 from tracekit.trace.trace import Trace
 
-SPELLINGS = {
-    "lamport": r"lamport\w*|logical(?:_?time\w*|_?clock)?|local_?clock",
-    "vclock": r"vclock|vector(?:_?time\w*|_?clock)?|local_?clock",
-    "txn": "txn?|transaction",
-}
-"""By field, an expression for the words that spell it out, if the field's name is a short form."""
 ONLY_ADD_RULES = ("lamport", "stamp", "token")
 """Without these fields fewer rules are checked, but none is checked wrongly."""
 
@@ -72,8 +67,8 @@ def _find_unread(description: Description) -> Iterator[tuple[Line, Clause, str]]
 def spells_out(name: str, field: str) -> bool:
     """Whether a name is a longer one for a field, as ``lock_id`` is and ``lock_wait`` is not."""
     words = re.sub(r"(?<=[a-z])(?=[A-Z])|-", "_", name).lower()
-    ending = "(?:_?(?:id|name|no|num|number|value))?$"
-    return re.search(f"(?:^|_)(?:{SPELLINGS.get(field, field)}){ending}", words) is not None
+    ending = FIELD_SUFFIX
+    return re.search(f"(?:^|_)(?:{LONG_FIELD_NAMES.get(field, field)}){ending}", words) is not None
 
 
 def _with_field(

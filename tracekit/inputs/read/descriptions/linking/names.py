@@ -6,7 +6,7 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Collection
 
-from tracekit.base.nobody import find_nobodies
+from tracekit.english.absence import find_nobodies
 
 NAMES = (
     "peer",

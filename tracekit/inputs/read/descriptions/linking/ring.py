@@ -14,8 +14,8 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import Int64, combine_codes, inverse_permutation, order_by, unique
-from tracekit.base.nobody import find_nobodies
 from tracekit.base.statements import Assumed
+from tracekit.english.absence import find_nobodies
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.columns import as_strings
 from tracekit.inputs.read.descriptions.linking.names import number_of, resolve_names

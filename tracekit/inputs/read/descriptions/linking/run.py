@@ -8,9 +8,9 @@ from dataclasses import replace
 import numpy as np
 
 from tracekit.base.arrays import unique
-from tracekit.base.nobody import find_nobodies
 from tracekit.base.statements import Assumed, Statement, facts_of
 from tracekit.base.words import clean, listed, shorten
+from tracekit.english.absence import find_nobodies
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.values import Values
 from tracekit.inputs.read.descriptions.doubts.cut_values import settle_cut_values

@@ -12,7 +12,7 @@ import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Bool, Int64, combine_codes
-from tracekit.base.outcomes import MISSING_KEY, Meaning, sounds_like_failure, split_label
+from tracekit.english.outcomes import MISSING_KEY, Meaning, sounds_like_failure, split_label
 from tracekit.history.intervals import READS
 from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls, with_meaning
 from tracekit.inputs.parse.values import Values

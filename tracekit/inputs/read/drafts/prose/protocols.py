@@ -12,7 +12,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 
-from tracekit.base.outcomes import is_negated_error
+from tracekit.english.outcomes import is_negated_error
 from tracekit.inputs.read.drafts.guesses import (
     CALLS,
     LOCK_MODES,

@@ -18,10 +18,10 @@ import pyarrow.compute as pc
 
 from tracekit.base.immutable import immutable_value
 from tracekit.base.spelling import split_words
+from tracekit.english.lists import WORDS
 from tracekit.errors import TracekitError
 from tracekit.inputs.parse.regex.runs import group_alike
 from tracekit.inputs.parse.values import Values
-from tracekit.inputs.parse.words import WORDS
 from tracekit.inputs.read.drafts.guesses import CLOCK, any_of, is_plural, listed, printed_structures
 from tracekit.inputs.read.drafts.layout import PROCESS
 from tracekit.inputs.read.language.message_templates import (

@@ -12,8 +12,8 @@ from typing import Any
 import numpy as np
 
 from tracekit.base.arrays import Bool, order_by
-from tracekit.base.outcomes import is_negated_error
 from tracekit.base.spelling import split_words
+from tracekit.english.outcomes import is_negated_error
 from tracekit.history.models import MODELS
 from tracekit.history.models.objects import COUNTING
 from tracekit.inputs.parse.times.dates import nanoseconds

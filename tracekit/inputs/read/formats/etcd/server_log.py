@@ -16,13 +16,14 @@ import numpy as np
 
 from tracekit.base.arrays import Int64, order_by
 from tracekit.base.immutable import immutable
+from tracekit.english.grammar import PROSE
 from tracekit.errors import TracekitError
 from tracekit.inputs.open.text import first_line, read_text
 from tracekit.inputs.parse.lines import offsets_of
 from tracekit.inputs.parse.times.dates import iso_time, scale
 from tracekit.inputs.read.accounts.ledger import Ledger
 from tracekit.inputs.read.accounts.rejects import Clues
-from tracekit.inputs.read.authors import PROSE, SECOND, goes_back, in_time_order, name_of_file
+from tracekit.inputs.read.authors import SECOND, goes_back, in_time_order, name_of_file
 from tracekit.inputs.read.formats.etcd import marks
 from tracekit.inputs.read.marks import find_marks
 from tracekit.trace.provenance.accounts import Account

@@ -14,8 +14,10 @@ from typing import NamedTuple
 import numpy as np
 
 from tracekit.base.arrays import Bool
-from tracekit.base.outcomes import NOT_FOUND, Meaning, find_meaning, read_outcome
 from tracekit.base.words import listed
+from tracekit.english.absence import EMPTY_SLOT, NIL
+from tracekit.english.calls import DELETES
+from tracekit.english.outcomes import NOT_FOUND, Meaning, find_meaning, read_outcome
 from tracekit.history.sessions import READS
 from tracekit.inputs.parse.outcomes import as_kinds, finds_nil, fit_to_calls
 from tracekit.inputs.parse.values import Values
@@ -42,9 +44,6 @@ SYNONYMS = {
 them."""
 WRITES = ("write", "put", "append", "add", "cas", "enqueue", "push")
 RETURNS = (*READS, "dequeue", "pop", "generate")
-NIL = r"nil|null|none|undefined"
-DELETES = r"del|delet\w*|remov\w*|rm|unset|evict\w*|invalidat\w*|clear\w*|expir\w*|unlink"
-EMPTY_SLOT = r"""(?:=|[-=]>|:|returned|got)\s*$|=[\s,;]|""|''|\[\]|(?:found|exists|hit)\W+false"""
 
 
 class Presence(NamedTuple):

@@ -16,6 +16,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from tracekit.base.arrays import Bool, combine_codes, factorize, isin
+from tracekit.english.absence import EMPTY_CHANNEL
 from tracekit.inputs.parse.values import Values, label, parse
 from tracekit.inputs.read.language.mapping import MappingFile
 from tracekit.inputs.read.mappings.events.from_rows import Events
@@ -30,7 +31,6 @@ SENDER = "snapshot.channel_from"
 OWNER = "snapshot.process"
 EVERYONE = "*"
 """The peer of a send to all other processes."""
-_EMPTY = re.compile(r"(?i)\W*(?:empty|none|nothing|nil|null|set)?\W*")
 
 
 def complete_channels(events: Events, mapping: MappingFile) -> Events:
@@ -74,7 +74,7 @@ def channel_contents(value: Any) -> list[str] | dict[str, Any]:
         return list(map(label, value))
     return (
         []
-        if _EMPTY.fullmatch(label(value))
+        if EMPTY_CHANNEL.fullmatch(label(value))
         else re.findall(r"""[^\s,;|$\[\](){}<>"']+""", label(value))
     )
 

@@ -14,6 +14,7 @@ from tracekit.base.arrays import Bool, Int64, isin, order_by, unique
 from tracekit.base.immutable import immutable
 from tracekit.base.statements import Assumed, Statement
 from tracekit.base.words import duration
+from tracekit.english.labels import CLIENT
 from tracekit.history.sessions import READS
 from tracekit.inputs.parse.values import Codes, Values
 from tracekit.inputs.read.accounts.rejects import Rejects
@@ -25,8 +26,6 @@ from tracekit.inputs.read.tables.table import LogTable
 from tracekit.trace.columns import numbers_of
 from tracekit.trace.schema import KINDS
 
-CLIENT = re.compile(r"(?i)client|thread|worker|session|user|conn|proc|\b[cptw]\d")
-"""Matches the names of processes, and of their columns, that make one call at a time."""
 THREAD = re.compile(r"(?i)\[ *(?:main|[\w-]{0,40}thread[\w-]{0,40}) *\]")
 INVOKED = ("process", "f", "key")
 ANSWERED = ("argument", "answer", "outcome", "start", "end", "duration")

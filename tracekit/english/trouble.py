@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import pyarrow as pa
-
-from tracekit.base.arrays import Bool
-from tracekit.trace.columns import matching
+import re
 
 FAILURE = (
     r"(?i)(?:^|[^\w./-])(?:fail(?:s|ed|ing|ure)?|errors?|err|fatal|exception|refused|denied|cannot"
@@ -63,12 +60,30 @@ FAILURE_REPORT = r"^=+ (?:FAILURES|ERRORS) =+$|^(?:FAIL|ERROR): test\w* \("
 TESTER = rf"{TEST_FAILED}|{TEST_PASSED}|{ALL_PASSED}|^FAIL$|^exit status \d+$"
 """Matches any part of a verdict."""
 
+# Lines around a stall
 
-def find_complaints(lines: pa.Array, failure: str = FAILURE) -> Bool:
-    """Returns which lines have a word of failure that they do not deny."""
-    import pyarrow.compute as pc
-
-    complains = matching(lines, failure).copy()
-    without_denials = pc.replace_substring_regex(lines.filter(complains), NO_FAILURE, "")
-    complains[complains] = matching(without_denials, failure)
-    return complains
+FATAL = (
+    r"ERROR\b.{0,80}[^-]\b[Ff]atal (?:error|fault|exception)"
+    r"|(?:^|[\s\[])(?:FATAL|PANIC)[\s\]:]|level(?:=|\": ?\")(?:fatal|panic)"
+    r"|^F\d{4,6} \d\d:|\d C \| "
+)
+SOUNDS_BAD = rf"{FAILURE}|\b(?:erro|severe|critical|reject|abort)"
+"""Matches the lines whose endless repetition can show that a run is stuck."""
+GIVES_REASON = r"(?i)\berr(?:or)?[=:]|exception|caused by"
+TESTER_SHAPE = re.compile(r"(?:TEST )?(?:FAIL|PASS)\b|exit status|$")
+"""Matches the shape of a tester's verdict, which is no evidence, and one without words."""
+ERROR_SHAPE = (
+    r"\b(?:ERR|ERRO|ERROR|FATAL|PANIC|SEVERE|CRITICAL)\b|level (?:error|fatal|panic)"
+    r"|^E |\w(?:Exception|Error)\b"
+)
+FAILURE_SHAPE = (
+    r"(?i)\b(?:fail(?!over)|abort|error(?! nil| null)|reject|refus|den[yi]"
+    r"|cannot|can t\b|could ?n|unable"
+    r"|mismatch|conflict(?!\w*(?:index|term))|invalid|unreach|unavail|corrupt|inconsisten|exceed)"
+)
+NEGATIVE_SHAPE = (
+    r"(?i)\b(?:not|no|(?:success|ok|result|\w*granted) false"
+    r"|still|stale|timed? out|retry\w*|lost|ignor\w+|drop\w*)\b"
+    r"|(?-i:n t\b)|\bwarn"
+)
+"""These three match shapes, which have only a line's words, from the worst to the mildest."""

@@ -1,4 +1,4 @@
-"""What programs print in place of a process's name if there is none, as in ``votedFor=-1``."""
+"""What programs print in place of a name or a value if there is none, as in ``votedFor=-1``."""
 
 from __future__ import annotations
 
@@ -9,6 +9,15 @@ NIL_WORDS = frozenset(
     {"", "-", "nil", "null", "nullptr", "none", "nobody", "nothing", "undefined", "unknown", "n/a"}
 )
 UNSIGNED_MINUS_ONE = (str(2**32 - 1), str(2**64 - 1))
+
+NIL = r"nil|null|none|undefined"
+PRINTED_NIL = r"^[<(]?(?:nil|null|NULL|None|undefined)[>)]?$"
+"""Matches how programming languages print that there is no value. A word such as ``none`` may be a
+value."""
+NO_ID = r"(?i)^(?:[\pP\pS]*|null|none|nil|undefined|unknown|n/a)$"
+EMPTY_SLOT = r"""(?:=|[-=]>|:|returned|got)\s*$|=[\s,;]|""|''|\[\]|(?:found|exists|hit)\W+false"""
+"""Finds the sign that a read has returned nothing, such as ``value=`` or ``found=false``."""
+EMPTY_CHANNEL = re.compile(r"(?i)\W*(?:empty|none|nothing|nil|null|set)?\W*")
 
 
 def find_nobodies(names: Collection[str], processes: Collection[str]) -> set[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import tomllib
 from pathlib import Path
 
-from tracekit.base.outcomes import IN_DRAFTS
+from tracekit.english.outcomes import IN_DRAFTS
 
 WORDS = tomllib.loads(Path(__file__).with_name("words.toml").read_text("utf-8"))
 WORDS["outcomes"] = IN_DRAFTS
