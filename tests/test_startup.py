@@ -13,9 +13,9 @@ from tracekit.inputs.recognize.signatures import SIGNATURES
 from tracekit.inputs.whole.one_file import read_trace
 from tracekit.trace.parquet import write_parquet
 
-MAX_MODULES = 300
-"""How many of tracekit's modules a small history may import. Each takes about half a
-millisecond."""
+MAX_MODULES = 325
+"""How many of tracekit's modules and packages a small history may import. A module takes about
+half a millisecond."""
 SLOW_TO_IMPORT = {
     "pandas",
     "llvmlite.binding",

@@ -6,7 +6,7 @@ write of it began::
     the value is ...                                        the reading
     never written, and the same for all keys                It is inferred as the initial value.
     written by the run, and other keys begin empty          The keys began empty, so the read is a violation.
-    anything else                                           Both are plausible. `analysis.weighing` compares them.
+    anything else                                           Both are plausible. `weighing` compares them.
 
 `tracekit.checks.isolation.initial` applies the same rules to transactions.
 """

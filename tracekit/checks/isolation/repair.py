@@ -1,6 +1,6 @@
 """Makes the choices that nothing forces by small changes to an order.
 
-`kernels.polygraph` describes the search.
+`kernels.isolation.polygraph` describes the search.
 """
 
 from __future__ import annotations
