@@ -1,10 +1,31 @@
-"""Accounts for every line or record of an input.
+"""Accounts for every line of an input, so that a parser cannot drop one unnoticed.
 
-All readers fill `Trace.accounts` through this module.
+A check that passes on half of a log proves little, because the violation may be in the other half.
+But real logs are also full of banners and stack traces, which should not prevent a pass. So each
+*reader* (the parser of a format) tells a `Ledger` what it did with the lines, and the ledger works
+out whether the rest could matter::
 
-The total is counted here, apart from the reader. A line is used only if an event comes from it or
-the reader says so, and ignored only if it is blank or the reader says so. Every other line is not
-understood, so a reader cannot lose one.
+    1  c1 put x=1 ok        used: an event comes from it
+    2                       ignored: it is blank
+    3  cache warm in 12 s   not understood, but harmless
+    4  c2 put x=            not understood, and it looks like a damaged event
+
+The ledger counts the lines itself, and each starts as `UNEXPLAINED`. A line becomes used only if an
+event comes from it or the reader says so. It becomes ignored only if it is blank, if the reader or
+the user says so, or if it is a notice of lost lines, which is reported separately. So a line that a
+reader forgets counts as not understood, and the three counts add up to the total.
+
+Lines that were not understood are grouped by *shape*, which is their text with the numbers masked:
+``cache warm in # s``. For each shape, `leftovers.Judge` estimates which fields it could have
+recorded, from its words and its likeness to the used lines. That step is a heuristic. No check that
+reads one of those fields can pass, so line 4 turns HOLDS into UNKNOWN and line 3 does not. The user
+can *dismiss* a shape as harmless in the *mapping*, the file that says how to read a log.
+
+There are two results: an `Account`, with the counts and shapes, and `SetAsides`, the skipped lines
+and fields with the reason for each. Read `Ledger.settle` first.
+
+Readers pass line numbers, which start at `Ledger.offset`. An *index* counts from 0. If the input is
+not one record per line, the ledger counts records or table rows in the same way.
 """
 
 from __future__ import annotations
@@ -41,9 +62,11 @@ if TYPE_CHECKING:
 Numbers = Int64 | Sequence[int]
 
 UNEXPLAINED, USED, PASSED_OVER, UNREADABLE, TORN = range(5)
-"""What is known about a line."""
+"""The status of a line. `PASSED_OVER` counts as ignored. An `UNREADABLE` line may be any event.
+A `TORN` one is a last line that its writer did not finish, and is harmless."""
 AS_SKIPPED, DISMISSED, HARMLESS, LISTED_APART = range(4)
-"""What its shape changes about a line that was skipped."""
+"""How to report a line that the reader skipped: with the reader's reason, as ignored by the user,
+as not being an event, or not at all because another list has it."""
 NO_CLUES = Clues()
 SAMPLE = 4000
 """How many used lines the others are compared with."""
@@ -71,6 +94,8 @@ class Messages:
 
 
 class _Skipped(NamedTuple):
+    """Lines that the reader skipped for one reason. With a `field`, it skipped only that field."""
+
     lines: Numbers
     reason: str
     text: Callable[[int], str] | str
@@ -78,6 +103,8 @@ class _Skipped(NamedTuple):
 
 
 class _Group(NamedTuple):
+    """The indexes of the lines of one shape, and the fields that they could have recorded."""
+
     shape: str
     fields: tuple[str, ...]
     lines: Int64
@@ -92,8 +119,8 @@ class Ledger(Rejects):
     reader: the name of the format or mapping.
     data: the decompressed text, or the part of it that starts at line `first`. For a `Text`, only
         `add`, `add_many` and `doubt` may be called until its last piece has been read.
-    scope: only its new lines are counted. The shapes of the others are still judged, and may have
-        a count of 0.
+    scope: if a log is read in overlapping chunks, which lines are new in this one. Only those are
+        counted. The shapes of the others are still judged, and may have a count of 0.
     """
 
     def __init__(
@@ -110,6 +137,7 @@ class Ledger(Rejects):
         self._text = data
         self.unit = "line"
         self.offset = first
+        # The line of each record, or the number of each row. It is None while lines are counted.
         self.places: Int64 | None = None
         self.skipped: list[_Skipped] = []
         self.doubtful: list[Numbers] = []
@@ -145,16 +173,16 @@ class Ledger(Rejects):
             return self._text
         return None
 
-    def take(self, places: Int64) -> pa.Array:
-        """Returns the texts of some lines or records, counting from 0."""
+    def take(self, indexes: Int64) -> pa.Array:
+        """Returns the texts of the lines or records at these indexes."""
         if self._spell_rows:
-            return self._spell_rows(places)
-        return (self._lazy_text or self.texts).take(places)
+            return self._spell_rows(indexes)
+        return (self._lazy_text or self.texts).take(indexes)
 
     def in_rows(self, numbers: Int64, spell: Callable[[Int64], pa.Array]) -> None:
-        """Counts the rows of a table that has no text.
+        """Switches to counting the rows of a table that has no text.
 
-        spell: writes some of them, counting from 0.
+        spell: returns the rows at some indexes as text.
         """
         self.unit = "row"
         self.places = numbers
@@ -174,18 +202,19 @@ class Ledger(Rejects):
         return np.arange(1, len(lines) + 1)
 
     def in_ranges(self, ranges: Int64, between: str) -> Int64:
-        """Accounts for records, given their byte ranges in order, shape (n, 2).
+        """Marks records as used, given their byte ranges in order, shape (n, 2).
 
-        Returns a number for each.
-
-        These are their first lines, unless records share a line. Other text must match `between`,
-        or is not understood.
+        Returns a number for each record, which is its first line unless records share a line. Text
+        outside the records must match the expression `between`, or it is not understood.
         """
         feeds = offsets_of(b"\n", self.data)
         firsts = np.searchsorted(feeds, ranges[:, 0]) + 1
         lasts = np.searchsorted(feeds, ranges[:, 1] - 1) + 1
         if (firsts[1:] > lasts[:-1]).all():
             return self.in_lines(firsts, lasts, between)
+
+        # Records share lines, so count pieces of text instead. The odd pieces are the records. The
+        # even ones lie between them, and count only if they hold something unexpected.
         starts = np.append(0, ranges.reshape(-1))
         pieces = slices(self.data, starts)
         counted = np.ones(len(starts), np.bool_)
@@ -240,6 +269,7 @@ class Ledger(Rejects):
     def use_between(self, firsts: Int64, lasts: Int64) -> None:
         """Records as used all the lines of records, given the first and the last line of each."""
         size = len(self.status) + 1
+        # Add 1 where a record starts and -1 after its end. The running sum is positive inside it.
         opened = np.bincount(firsts - self.offset, minlength=size)
         opened -= np.bincount(lasts - self.offset + 1, minlength=size)
         self.status[np.cumsum(opened)[:-1] > 0] = USED
@@ -249,7 +279,7 @@ class Ledger(Rejects):
         self._mark(lines, PASSED_OVER)
 
     def reclaim(self, lines: Int64) -> None:
-        """Takes back that some lines were skipped as ignored, since they give events after all."""
+        """Removes lines from those skipped as ignored, because they give events after all."""
         for number, skipped in enumerate(self.skipped):
             if skipped.reason == IGNORED:
                 ignored = np.asarray(skipped.lines, np.int64)
@@ -262,14 +292,14 @@ class Ledger(Rejects):
 
         Only lines that are so far neither used nor ignored count.
         """
-        places = np.flatnonzero(self.status == UNEXPLAINED)
-        if not len(places):
-            return places
-        texts = self.take(places)
+        indexes = np.flatnonzero(self.status == UNEXPLAINED)
+        if not len(indexes):
+            return indexes
+        texts = self.take(indexes)
         matches = numbers_of(match_regex(texts, expression))
         if unless:
             matches = matches & ~numbers_of(match_regex(texts, unless))
-        lines: Int64 = places[matches] + self.offset
+        lines: Int64 = indexes[matches] + self.offset
         return lines
 
     def doubt(self, lines: Numbers) -> None:
@@ -296,10 +326,10 @@ class Ledger(Rejects):
             self.status[start : start + len(numbers)] = status
             return
 
-        rows = numbers - self.offset
-        if rows.min(initial=0) < 0 or rows.max(initial=0) >= len(self.status):
-            rows = rows[(rows >= 0) & (rows < len(self.status))]
-        self.status[rows] = status
+        indexes = numbers - self.offset
+        if indexes.min(initial=0) < 0 or indexes.max(initial=0) >= len(self.status):
+            indexes = indexes[(indexes >= 0) & (indexes < len(self.status))]
+        self.status[indexes] = status
 
     # The account
 
@@ -313,6 +343,7 @@ class Ledger(Rejects):
         if rows is None and (line := trace.get("line")) is not None:
             self.use(line.array)
         elif rows is not None and len(rows):
+            # A line stays unreadable if all its rows were dropped when the trace was assembled.
             self._mark(() if trace.kept is None else rows, UNREADABLE)
             self.use(rows if trace.kept is None else np.asarray(rows)[trace.kept])
         account, set_aside = self.settle(clues, trace)
@@ -322,7 +353,7 @@ class Ledger(Rejects):
         )
 
     def _with_torn_line(self, trace: Trace, rows: Numbers | None) -> Trace:
-        """Marks the events of a last line that lacks its line feed.
+        """Marks the events of a last line that lacks its line feed, as a value may be cut short.
 
         rows: as for `close`.
         """
@@ -338,9 +369,9 @@ class Ledger(Rejects):
             lines = line.array
         else:
             return trace
-        places = np.arange(max(len(self.status) - RECENT_LINES, 0), len(self.status))
+        indexes = np.arange(max(len(self.status) - RECENT_LINES, 0), len(self.status))
         recent = dict(
-            zip((places + self.offset).tolist(), self.take(places).to_pylist(), strict=True)
+            zip((indexes + self.offset).tolist(), self.take(indexes).to_pylist(), strict=True)
         )
         return with_torn_line(trace, lines, recent)
 
@@ -355,29 +386,21 @@ class Ledger(Rejects):
         if may_end_torn and self.status[-1] == UNEXPLAINED:
             self.status[-1] = TORN
 
+        # Notices of lost lines and undecodable bytes matter even if the reader ignored them.
         notices, lost = self._find_losses()
         self.status[notices] = PASSED_OVER
         self.status[self.undecoded] = UNREADABLE
         groups = list(self._groups(clues, trace))
+
+        # Now that the shapes are judged, decide how each skipped line is reported.
         relabelled = np.zeros(len(self.status) + 1, np.int8)
         relabelled[notices] = LISTED_APART
         if clues.dismissed:
-            from tracekit.inputs.read.accounts.leftovers import is_dismissed
-
-            for group in groups:
-                if is_dismissed(group.shape, clues.dismissed):
-                    self.status[group.lines] = PASSED_OVER
-                    relabelled[group.lines] = DISMISSED
-            groups = [group for group in groups if not relabelled[group.lines[0]]]
+            groups = self._drop_dismissed(groups, clues.dismissed, relabelled)
         undecoded = self.undecoded[relabelled[self.undecoded] != DISMISSED]
         relabelled[undecoded] = LISTED_APART
-
         if trace is not None:
-            for group in groups:
-                may_matter = any(field == ANY_FIELD or field in trace for field in group.fields)
-                if not may_matter:
-                    is_unexplained = self.status[group.lines] == UNEXPLAINED
-                    relabelled[group.lines[is_unexplained]] = HARMLESS
+            self._label_harmless(groups, trace, relabelled)
 
         if self.scope.is_whole:
             status = self.status
@@ -395,16 +418,38 @@ class Ledger(Rejects):
         )
         return account, lost + self._list_undecoded(undecoded) + self._set_aside(relabelled)
 
+    def _drop_dismissed(
+        self, groups: list[_Group], dismissed: Sequence[str], relabelled: NDArray[np.int8]
+    ) -> list[_Group]:
+        """Marks the groups that the user has dismissed as ignored, and returns the others."""
+        from tracekit.inputs.read.accounts.leftovers import is_dismissed
+
+        for group in groups:
+            if is_dismissed(group.shape, dismissed):
+                self.status[group.lines] = PASSED_OVER
+                relabelled[group.lines] = DISMISSED
+        return [group for group in groups if not relabelled[group.lines[0]]]
+
+    def _label_harmless(
+        self, groups: list[_Group], trace: Trace, relabelled: NDArray[np.int8]
+    ) -> None:
+        """Labels the unexplained lines that could not have recorded any field of the trace."""
+        for group in groups:
+            may_matter = any(field == ANY_FIELD or field in trace for field in group.fields)
+            if not may_matter:
+                is_unexplained = self.status[group.lines] == UNEXPLAINED
+                relabelled[group.lines[is_unexplained]] = HARMLESS
+
     @cached_property
     def undecoded(self) -> Int64:
-        """The lines that are not text and would go unnoticed, counting from 0.
+        """The indexes of the unexplained or ignored lines that could not be decoded as text.
 
         They may hold any event. A reader that knows which words it looks for may set them itself.
         """
-        places = np.flatnonzero((self.status == UNEXPLAINED) | (self.status == PASSED_OVER))
-        if not len(places) or not (self._lazy_text or may_be_undecoded(self.data)):
-            return places[:0]
-        undecoded: Int64 = places[numbers_of(match_regex(self.take(places), UNDECODED))]
+        indexes = np.flatnonzero((self.status == UNEXPLAINED) | (self.status == PASSED_OVER))
+        if not len(indexes) or not (self._lazy_text or may_be_undecoded(self.data)):
+            return indexes[:0]
+        undecoded: Int64 = indexes[numbers_of(match_regex(self.take(indexes), UNDECODED))]
         return undecoded
 
     def refuse_undecoded(self, path: Path) -> None:
@@ -418,36 +463,38 @@ class Ledger(Rejects):
                 kind=ErrorKind.NOT_DECODED,
             )
 
-    def _list_undecoded(self, places: Int64) -> SetAsides:
-        new = places[self._are_new(places)]
+    def _list_undecoded(self, indexes: Int64) -> SetAsides:
+        new = indexes[self._are_new(indexes)]
         lines = self.line_of(new + self.offset).tolist()
         rejects = Rejects(self.source)
         rejects.add_many(lines, NOT_DECODED, lambda k: self.take(new[k : k + 1])[0].as_py().strip())
         return rejects.result()
 
     def _find_losses(self) -> tuple[Int64, SetAsides]:
-        """Returns the lines that report losses, counting from 0, and the losses.
+        """Finds the notices in which a logging system says that it dropped lines.
 
-        No mapping can ignore them.
+        Returns their indexes, and the losses that they report. No mapping can ignore them.
         """
-        places = np.flatnonzero(self.status != USED)
-        if not len(places) or not (self._lazy_text or may_report_loss(self.data)):
-            return places[:0], SetAsides()
-        texts = self.take(places)
+        indexes = np.flatnonzero(self.status != USED)
+        if not len(indexes) or not (self._lazy_text or may_report_loss(self.data)):
+            return indexes[:0], SetAsides()
+        texts = self.take(indexes)
         is_notice = numbers_of(match_regex(texts, LOSS))
-        new = np.flatnonzero(is_notice & self._are_new(places)).tolist()
-        lines = self.line_of(places + self.offset)
+        new = np.flatnonzero(is_notice & self._are_new(indexes)).tolist()
+        lines = self.line_of(indexes + self.offset)
         losses = [parse_loss(int(lines[k]), texts[k].as_py()) for k in new]
-        return places[is_notice], list_losses(self.source, losses)
+        return indexes[is_notice], list_losses(self.source, losses)
 
     def result(self) -> SetAsides:
         """Returns what was skipped, before any shape is judged."""
         return self._set_aside(np.zeros(len(self.status) + 1, np.int8))
 
-    def _are_new(self, places: Int64) -> Bool:
-        return self.scope.owns(self.line_of(places + self.offset))
+    def _are_new(self, indexes: Int64) -> Bool:
+        """Returns which lines belong to this chunk of the log, so that each is counted once."""
+        return self.scope.owns(self.line_of(indexes + self.offset))
 
     def _mark_skipped(self) -> None:
+        """Gives each line that the reader skipped as a whole the status that its reason implies."""
         statuses = {
             SkipKind.IGNORED: PASSED_OVER,
             SkipKind.OTHER_OUTPUT: UNEXPLAINED,
@@ -464,37 +511,48 @@ class Ledger(Rejects):
             self._mark(doubtful, UNEXPLAINED)
 
     def _groups(self, clues: Clues, trace: Trace | None) -> Iterator[_Group]:
-        """Yields the lines that were not understood, by shape. Lines count from 0 here."""
+        """Yields the lines that were not understood, by shape, with what they could record."""
         if not self.messages and ((self.status == USED) | (self.status == PASSED_OVER)).all():
             return
         from tracekit.inputs.read.accounts.leftovers import Judge
 
+        # Where the reader could separate a line's message from its prefix, judge only the message.
         rest = self.status == UNEXPLAINED
-        for some in self.messages:
-            places = some.lines - self.offset
+        for messages in self.messages:
+            indexes = messages.lines - self.offset
             judged = np.flatnonzero(
-                self.status[places] == (UNEXPLAINED if some.lacking is None else USED)
+                self.status[indexes] == (UNEXPLAINED if messages.lacking is None else USED)
             )
-            judge = Judge(replace(clues, suspect=""), some.models, trace)
-            for group in _by_shape(places[judged], some.texts.take(judged), judge):
-                fields = tuple(f for f in group.fields if some.lacking is None or f in some.lacking)
-                if fields or some.lacking is None:
+            judge = Judge(replace(clues, suspect=""), messages.models, trace)
+            for group in _by_shape(indexes[judged], messages.texts.take(judged), judge):
+                fields = tuple(
+                    f for f in group.fields if messages.lacking is None or f in messages.lacking
+                )
+                if fields or messages.lacking is None:
                     self.status[group.lines] = UNEXPLAINED
                     rest[group.lines] = False
                     yield group._replace(fields=fields)
 
-        places = np.flatnonzero(rest)
-        if len(places):
+        # Judge the other unexplained lines whole, against a sample of the used ones.
+        indexes = np.flatnonzero(rest)
+        if len(indexes):
             judge = Judge(clues, self.take(sample(np.flatnonzero(self.status == USED))), trace)
-            yield from _by_shape(places, self.take(places), judge)
+            yield from _by_shape(indexes, self.take(indexes), judge)
+
+        # For these lines, the status already says whether they matter.
         for status, fields in ((UNREADABLE, (ANY_FIELD,)), (TORN, ())):
-            places = np.flatnonzero(self.status == status)
+            indexes = np.flatnonzero(self.status == status)
             yield from (
                 group._replace(fields=fields)
-                for group in _by_shape(places, self.take(places), None)
+                for group in _by_shape(indexes, self.take(indexes), None)
             )
 
     def _shapes(self, groups: list[_Group], clues: Clues, trace: Trace | None) -> tuple[Shape, ...]:
+        """Returns the account's entries for the groups, rare ones first.
+
+        Up to `MAX_SHAPES` groups get an entry of their own, and those that may matter have
+        priority. The rest are merged by their fields, so the limit hides no reason for doubt.
+        """
         if not groups:
             return ()
         from tracekit.inputs.read.accounts.leftovers import dismissal
@@ -521,13 +579,14 @@ class Ledger(Rejects):
         return tuple(sorted(shapes.values(), key=lambda shape: shape.count))
 
     def _may_be_dismissed(self, group: _Group, trace: Trace | None) -> bool:
-        """Whether it is safe to suggest that some lines are harmless.
+        """Whether the output may suggest that the user dismiss these lines.
 
-        People paste what the output suggests.
+        People paste what the output suggests, so a wrong suggestion would hide real events. It is
+        never made for a line that looks damaged, or like a call, a log entry, a vote or a role.
 
-        It is not for a damaged line, a call, an entry, a vote or a role. A line with the words of a
-        lock is about another thing only if the run's locks have names, and it gives another name.
-        "lease expired" gives none.
+        Apart from harmless lines, that leaves those with the words of a lock. They are about
+        something else only if the run's locks have names and the lines give a different name.
+        "lease expired" gives none, so it could be about one of the run's locks.
         """
         if not group.fields:
             return True
@@ -546,18 +605,17 @@ class Ledger(Rejects):
         return bool(have_names) and not naming(self.take(group.lines), names, "lock.name").any()
 
     def _set_aside(self, relabelled: NDArray[np.int8]) -> SetAsides:
-        """Returns the skipped input.
+        """Returns the skipped lines and fields, each with its final reason.
 
-        Lines that were dismissed or are harmless no longer count as unreadable.
+        relabelled: for each line, `AS_SKIPPED` or one of the labels that override it. Lines that
+            were dismissed or are harmless no longer count as unreadable.
         """
         rejects = Rejects(self.source)
         any_relabelled = relabelled.any()
         for lines, reason, text, field in self.skipped:
-            if (
-                isinstance(text, str)
-                and self.places is None
-                and (not any_relabelled or _is_harmless(reason))
-            ):
+            # A single line whose reason stands needs none of the array work below.
+            reason_stands = not any_relabelled or _is_harmless(reason)
+            if isinstance(text, str) and self.places is None and reason_stands:
                 if self.scope.is_whole or int(lines[0]) in self.scope.own:
                     rejects.add(lines[0], reason, text, field)
                 continue
@@ -599,6 +657,8 @@ def _by_shape(lines: Int64, texts: pa.Array, judge: Judge | None) -> Iterator[_G
     from tracekit.inputs.read.accounts.leftovers import mask
 
     shapes = mask(texts)
+    # A line may hold the remains of an event that its shape does not show. Such lines get a group
+    # of their own, so that a harmless first line cannot speak for them.
     hiding = judge.hide_events(texts) if judge else np.zeros(len(lines), np.bool_)
     groups = 2 * shapes.codes.astype(np.int64) + hiding
     order = np.argsort(groups, kind="stable")

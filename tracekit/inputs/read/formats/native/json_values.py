@@ -1,7 +1,29 @@
-"""Builds a column of a trace from one field of many JSON objects, batch by batch.
+"""Turns one field of many JSON objects into a typed column.
 
-The column's type comes from the schema or from ``tracekit.columns``, or else is inferred from the
-values. A mix of integers and floats becomes floats. Any other mix becomes canonical JSON.
+A column has one type, but a JSON field may have a different type on every line. And a large file is
+read in batches, so the last batch may not fit the type of the first. The type is either given by
+the schema or the file's ``tracekit.columns`` (see `Want`), or inferred from the values::
+
+    wanted type   batch 1   batch 2   column
+    none          1, 2      2.5       the floats 1.0, 2.0, 2.5
+    none          1, 2      "2"       the JSON texts 1, 2, "2"
+    int64         1, 2      "x"       the integers 1, 2 and an absent value; "x" is reported
+
+There are two steps. First, each batch becomes an Arrow array of a type that fits that batch alone.
+At the end, one type is chosen that fits all batches, and they are converted to it. When inferring,
+a mix of integers and floats becomes floats, and any other mix becomes canonical JSON text, which
+spells equal values alike. That text can hold every type, so no batch has to be read again, and it
+keeps 2 apart from "2".
+
+Every row keeps its place, so the columns of a trace stay aligned. A value that cannot be converted
+becomes absent and is reported to the caller. It is never dropped silently.
+
+The first step has two implementations, which must agree. `Values.add` takes Python objects and
+handles every case. `Values.convert` is the fast path. It takes `Cells`, which locate the values in
+the JSON text, and returns None for anything unusual, so that the caller falls back on `add`.
+
+Read `Values.add` and `Values.column` first. `Objects` does the same for transactions, with one
+`Values` for each member of their micro-operations.
 """
 
 from __future__ import annotations
@@ -71,9 +93,11 @@ NOT_FINITE = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
 
 
 class Batch(NamedTuple):
-    """Consecutive values.
+    """The values of one field in consecutive rows.
 
-    Integers may be narrow, and strings have a dictionary. encoded: whether these are JSON.
+    array: the values. To save memory, integers may have fewer than 64 bits, and strings may be
+        dictionary-encoded.
+    encoded: whether the array holds JSON texts rather than plain values.
     """
 
     array: pa.Array
@@ -98,9 +122,11 @@ class Batch(NamedTuple):
 
 
 class Steps(NamedTuple):
-    """Consecutive lists of micro-operations.
+    """The transactions in consecutive rows, each a list of micro-operations.
 
-    It holds their lengths, which rows have one, and the values of each member.
+    lengths: how many micro-operations each row has.
+    present: which rows have a list at all.
+    members: for each member, such as ``key``, its values in all the micro-operations.
     """
 
     lengths: Int64
@@ -109,12 +135,11 @@ class Steps(NamedTuple):
 
 
 class Values:
-    """Collects the values of one field.
+    """Collects the values of one field, batch by batch.
 
-    `bad` is called with the overall row number of each value of a wrong type.
-
-    is_time: its integers may have been rounded to floats.
-    is_ballot: a list, or a number with a point, is a pair.
+    bad: is called with the overall row number and the value, for each value of a wrong type.
+    is_time: whether the field is a time, whose integers may have been rounded to floats.
+    is_ballot: whether it is a ballot, so that a list or a number with a point stands for a pair.
     """
 
     def __init__(
@@ -139,7 +164,7 @@ class Values:
 
     def add(self, values: list[Any]) -> None:
         """Adds the values of the next rows. None is absent."""
-        self.extend(Batch(*self._array(values, _types_of(values) - {type(None)})))
+        self.extend(self._make_batch(values))
 
     def extend(self, batch: Batch) -> None:
         """Adds what `convert` has returned."""
@@ -147,19 +172,19 @@ class Values:
         self.count += len(batch.array)
 
     def convert(self, cells: Cells) -> Batch | None:
-        """Converts values as `add` would, without changing anything.
+        """Returns the batch that `add` would make of these values, without adding it.
 
-        Returns None for bad values and rare mixes.
+        Returns None for bad values and rare mixes, which only `add` can handle.
         """
         want = self.want
         kinds = cells.kinds
         if isinstance(want, str) and want in ARROW:
-            array = _in_bulk(cells, want)
+            array = _convert_cells(cells, want)
             return None if array is None else Batch(array)
         if want == Type.NUMBER:
-            array = _in_bulk(cells, "int64")
+            array = _convert_cells(cells, "int64")
             if array is None and kinds <= {INTEGER, FLOAT}:
-                array = _in_bulk(cells, "float64")
+                array = _convert_cells(cells, "float64")
             return None if array is None else Batch(array)
         if kinds <= {INTEGER}:
             is_typed = kinds or want == Type.TEXT_OR_INT
@@ -171,92 +196,107 @@ class Values:
         if kinds == {STRING} and want != JSON:
             return Batch(cells.strings())
         if want is None and kinds == {FLOAT, STRING}:
-            return None
+            return None  # The strings may stand for floats, as "NaN" does.
 
-        inferred = _in_bulk(cells, None) if want is None else None
+        inferred = _convert_cells(cells, None) if want is None else None
         if inferred is None:
             return Batch(cells.canonical(exact=want == JSON), encoded=True)
         return Batch(inferred)
 
-    def _array(self, values: list[Any], kinds: set[type]) -> tuple[pa.Array, bool]:
+    def _make_batch(self, values: list[Any]) -> Batch:
+        """Converts Python values to the wanted type, or else to the simplest one that fits."""
         want = self.want
+        kinds = _types_of(values) - {type(None)}
         if isinstance(want, str) and want in ARROW:
-            if kinds <= _NATIVE_TYPES.get(want, set()):
-                try:
-                    return pa.array(values, ARROW[want]), False
-                except (pa.ArrowException, OverflowError):
-                    pass  # an integer does not fit in 64 bits
-            if kinds == {str} and want in ("int64", "float64"):
-                values = without_separators(pa.array(values, pa.string())).to_pylist()
-            return pa.array(
-                self._convert_each(values, lambda v: _convert(v, want, self.is_time)), ARROW[want]
-            ), False
+            return Batch(self._to_fixed_type(values, kinds, want))
         if want == Type.NUMBER:
             if kinds == {str}:
                 values = without_separators(pa.array(values, pa.string())).to_pylist()
-            return number_array(self._convert_each(values, parse_number)), False
+            return Batch(number_array(self._convert_each(values, parse_number)))
         if want == Type.TEXT_OR_INT:
-            if not kinds <= {int, str}:
-                values = self._convert_each(
-                    values, lambda v: v if type(v) in (int, str) else self.parse_other(v)
-                )
-                kinds = _types_of(values) - {type(None)}
-            if kinds <= {int} and _in_range(values):
-                return pa.array(values, pa.int64()), False
-            return pa.array([None if v is None else str(v) for v in values], pa.string()), False
-        if kinds <= {int} and _in_range(values):
-            return pa.array(values, pa.int64() if kinds else None), False
-        if kinds <= {str} and want != JSON:
-            return pa.array(values, pa.string()), False
+            return Batch(self._to_integers_or_strings(values, kinds))
 
+        # `JSON`, `KEY` and None accept values of any type.
+        if kinds <= {int} and _fit_int64(values):
+            return Batch(pa.array(values, pa.int64() if kinds else None))
+        if kinds <= {str} and want != JSON:
+            return Batch(pa.array(values, pa.string()))
         inferred = _infer_array(values, kinds) if want is None else None
         if inferred is not None:
-            return inferred, False
+            return Batch(inferred)
         write = exact_json.dumps if want == JSON else json_text
-        return pa.array(
-            self._convert_each(values, partial(_unless_too_deep, write)), pa.string()
-        ), True
+        texts = self._convert_each(values, partial(_unless_too_deep, write))
+        return Batch(pa.array(texts, pa.string()), encoded=True)
 
-    def _convert_each(self, values: list[Any], fit: Callable[[Any], Any]) -> list[Any]:
-        fitted = [None if v is None else fit(v) for v in values]
-        for place, (value, now) in enumerate(zip(values, fitted, strict=True)):
-            if now is None and value is not None:
-                self.bad(self.count + place, value)
-        return fitted
+    def _to_fixed_type(self, values: list[Any], kinds: set[type], want: str) -> pa.Array:
+        """Converts values, whose Python types are `kinds`, to one of the types in `ARROW`."""
+        if kinds <= _NATIVE_TYPES.get(want, set()):
+            try:
+                return pa.array(values, ARROW[want])
+            except (pa.ArrowException, OverflowError):
+                pass  # an integer does not fit in 64 bits
+        if kinds == {str} and want in ("int64", "float64"):
+            values = without_separators(pa.array(values, pa.string())).to_pylist()
+        converted = self._convert_each(values, lambda v: _convert(v, want, self.is_time))
+        return pa.array(converted, ARROW[want])
+
+    def _to_integers_or_strings(self, values: list[Any], kinds: set[type]) -> pa.Array:
+        """Returns integers if all values are 64-bit integers, and strings otherwise."""
+        if not kinds <= {int, str}:
+            values = self._convert_each(
+                values, lambda v: v if type(v) in (int, str) else self.parse_other(v)
+            )
+            kinds = _types_of(values) - {type(None)}
+        if kinds <= {int} and _fit_int64(values):
+            return pa.array(values, pa.int64())
+        return pa.array([None if v is None else str(v) for v in values], pa.string())
+
+    def _convert_each(self, values: list[Any], convert: Callable[[Any], Any]) -> list[Any]:
+        """Converts values one by one, and reports those for which `convert` returns None."""
+        results = [None if v is None else convert(v) for v in values]
+        for row, (value, result) in enumerate(zip(values, results, strict=True)):
+            if result is None and value is not None:
+                self.bad(self.count + row, value)
+        return results
 
     def column(self) -> AnyColumn:
         """Returns all values as a column."""
+        target = self._common_type()
+        if target is None:
+            return self._as_json()
+        return self._concatenate(target, (b.as_type(target) for b in self.batches))
+
+    def _common_type(self) -> pa.DataType | None:
+        """Returns the type to cast all batches to, or None if they must be written as JSON."""
         want = self.want
         kinds = {b.type for b in self.batches} - {pa.null(), EMPTY}
         if isinstance(want, str) and want in ARROW:
-            target = ARROW[want]
-        elif want == Type.NUMBER:
-            target = pa.float64() if pa.float64() in kinds else pa.int64()
-        elif want == Type.TEXT_OR_INT or want == JSON:
-            target = pa.int64() if kinds == {pa.int64()} else pa.string()
-        elif kinds == {pa.int64(), pa.float64()} and want is None:
-            target = pa.float64()
-        elif kinds == {ARROW["list<int64>"], ARROW["list<float64>"]} and want is None:
-            target = ARROW["list<float64>"]
-        elif len(kinds) == 1 and not any(b.encoded for b in self.batches):
-            target = next(iter(kinds))
-            if not pa.types.is_list(target) and any(b.type == EMPTY for b in self.batches):
-                return self._as_json()
-        elif not kinds:
-            if any(b.type == EMPTY for b in self.batches):
-                target = ARROW["list<int64>"]
-            else:
-                target = pa.string()
-        else:
-            return self._as_json()
-        return self._joined(target, (b.as_type(target) for b in self.batches))
+            return ARROW[want]
+        if want == Type.NUMBER:
+            return pa.float64() if pa.float64() in kinds else pa.int64()
+        if want == Type.TEXT_OR_INT or want == JSON:
+            # A cast is enough, because an integer's digits are also its JSON text.
+            return pa.int64() if kinds == {pa.int64()} else pa.string()
+        if want is None and kinds == {pa.int64(), pa.float64()}:
+            return pa.float64()
+        if want is None and kinds == {ARROW["list<int64>"], ARROW["list<float64>"]}:
+            return ARROW["list<float64>"]
+
+        # Absent values fit any type, but empty lists fit only a list type.
+        has_empty_lists = any(b.type == EMPTY for b in self.batches)
+        if not kinds:
+            return ARROW["list<int64>"] if has_empty_lists else pa.string()
+        if len(kinds) > 1 or any(b.encoded for b in self.batches):
+            return None
+        (kind,) = kinds
+        return None if has_empty_lists and not pa.types.is_list(kind) else kind
 
     def _as_json(self) -> AnyColumn:
-        return self._joined(
+        return self._concatenate(
             pa.string(), (b.array if b.encoded else _json_of(b) for b in self.batches)
         )
 
-    def _joined(self, kind: pa.DataType, arrays: Iterable[pa.Array]) -> AnyColumn:
+    def _concatenate(self, kind: pa.DataType, arrays: Iterable[pa.Array]) -> AnyColumn:
         reader = ColumnReader(kind, self.count)
         for array in arrays:
             reader.add(array)
@@ -264,9 +304,11 @@ class Values:
 
 
 class Objects:
-    """Collects a field that holds lists of micro-operations.
+    """Collects a field that holds transactions, which are lists of micro-operations.
 
-    Each is an object, or a list of its members.
+    A micro-operation is an object, ``{"f": "r", "key": "x", "value": 1}``, or a list of the same
+    members in order, ``["r", "x", 1]``. The micro-operations of all rows are stored end to end,
+    with one column per member, and `lengths` says how many belong to each row.
     """
 
     def __init__(self, members: Mapping[str, str], bad: Callable[[int, Any], object]) -> None:
@@ -275,11 +317,12 @@ class Objects:
         self.lengths: list[Int64] = [np.zeros(1, np.int64)]
         self.present: list[Bool] = [np.zeros(0, np.bool_)]
         self.members = {name: Values(want, self._bad_member) for name, want in members.items()}
+        # For the batch being added: how many micro-operations precede it, and where its rows end.
         self._first_step = 0
         self._ends = self.lengths[0]
 
     def _bad_member(self, place: int, value: Any) -> None:
-        """Reports a value in the latest batch."""
+        """Reports a bad value at its row, given the overall number of its micro-operation."""
         row = np.searchsorted(self._ends, place - self._first_step, "right")
         self.bad(self.count - len(self._ends) + int(row), value)
 
@@ -324,9 +367,9 @@ class Objects:
             member.extend(batch.members[name])
 
     def convert(self, cells: Cells) -> Steps | None:
-        """Does what `Values.convert` does.
+        """Returns the batch that `add` would make of these values, or None if only `add` can.
 
-        The micro-operations must be all objects or all lists.
+        This fast path needs the micro-operations to be all objects or all lists.
         """
         if not cells.kinds <= {LIST}:
             return None
@@ -371,21 +414,20 @@ class Objects:
         return ListColumn(offsets, items, None if present.all() else present)  # type: ignore[arg-type]  # as asserted
 
 
-def _in_bulk(cells: Cells, want: str | None) -> pa.Array | None:
-    """Converts values to a type in `ARROW`, or to the first that fits.
+def _convert_cells(cells: Cells, want: str | None) -> pa.Array | None:
+    """Converts values in bulk to a type in `ARROW`, or to the first that fits if `want` is None.
 
-    Returns None unless all are written as such.
+    Returns None if some value is not written in a form that allows this.
     """
     kinds = cells.kinds
     if not kinds and want:
         return pa.nulls(len(cells.present), ARROW[want])
     if kinds == {LIST} and (want is None or want.startswith("list<")):
         lengths, items = cells.elements()
-        inner = (
-            None
-            if LIST in items.kinds or not items.present.all()
-            else _in_bulk(items, want and want[5:-1])
-        )
+        if LIST in items.kinds or not items.present.all():
+            return None
+        item_type = want and want.removeprefix("list<").removesuffix(">")
+        inner = _convert_cells(items, item_type)
         if inner is None:
             return None
         offsets = pa.array(np.append(0, np.cumsum(lengths)).astype(np.int32))
@@ -449,7 +491,7 @@ def quote(value: Any) -> str:
         return "a value that is nested too deeply"
 
 
-def _in_range(values: Iterable[Any]) -> bool:
+def _fit_int64(values: Iterable[Any]) -> bool:
     numbers = [v for v in values if v is not None]
     return not numbers or (min(numbers) >= LOW and max(numbers) <= HIGH)
 
@@ -470,7 +512,7 @@ def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
     member_kinds = _types_of(members)
     if not member_kinds:
         return pa.array(values, EMPTY)
-    if member_kinds == {int} and _in_range(members):
+    if member_kinds == {int} and _fit_int64(members):
         return pa.array(values, ARROW["list<int64>"])
     if member_kinds <= {int, float}:
         float_lists = [None if value is None else list(map(float, value)) for value in values]
