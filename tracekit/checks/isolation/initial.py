@@ -1,4 +1,30 @@
-"""What the store held before the recording, as the user declares it or the first reads show it."""
+"""Infers what a transactional store held before the recording began.
+
+A read of a value that nobody wrote is an anomaly if the store began empty. But many tests load
+their data before they start recording. Assuming an empty store would raise false alarms on those,
+while accepting every first read as the initial value would hide real bugs. So unless the user
+declares the initial value, it is inferred from the reads::
+
+    transactions, one after another   conclusion
+    read x=100; read y=100            Both began as 100, since the run never writes that.
+    read x=5; read y=7                They began as 5 and 7, but that is in doubt.
+    write x=1; read x=100             x began empty. The read is too late to show otherwise.
+    read y=nil; read x=1; write x=1   x began empty like y, so its read saw a future write.
+
+A read is evidence of the initial value if two things hold. It is *early*: it began before any write
+of its key had committed, so the initial value could still be there. And no write explains it: its
+value is either *unwritten* (never written to that key) or *premature* (written only by transactions
+that began after the reader had committed). A premature value is weaker evidence, because it may be
+just the anomaly that we are looking for.
+
+This is a heuristic, so verdicts list the result as an assumption. It is trusted only if all the
+evidence shows one value, the run never writes that value, and no events seem to be missing.
+Otherwise `analysis.verdicts.weighing` runs the checks again with an empty store, and a verdict that
+differs becomes UNKNOWN. With ``initial=any``, the user tells us to trust the first reads.
+
+Read `initial_state` first, and then `_first_reads`. `tracekit.checks.consistency.initial` has the
+same rules for operations outside transactions.
+"""
 
 from __future__ import annotations
 
@@ -34,13 +60,11 @@ class Initial:
 
 
 def initial_state(txns: Transactions, steps: MicroOps, elements: Int64) -> Initial:
-    """Infers the initial values. O(n log n).
+    """Returns the initial value of each key, as declared or inferred. O(n log n).
 
-    It follows the rules of `tracekit.checks.consistency.initial`: only one value for all keys,
-    which the run never writes, is inferred. Other values that were read first are a guess whose
-    alternative is an empty store.
-
-    steps: the steps on registers. elements: the keys among them that represent elements of sets.
+    steps: the transactions' reads and writes of registers.
+    elements: the keys among them that represent elements of sets. Sets begin empty, except with
+        ``initial=any``.
     """
     declared = txns.declared_initial
     values = np.full(len(txns.keys), NIL if declared is None else declared)
@@ -57,7 +81,9 @@ def initial_state(txns: Transactions, steps: MicroOps, elements: Int64) -> Initi
         has_only_lists = (txns.steps.f == F.APPEND).any() and not len(steps)
         return Initial(values, () if has_only_lists else assumed_empty(_choice(txns)))
 
-    # Other keys may start with the same value, unless a scan may have seen that they were absent.
+    # If all the evidence shows one value, the other keys were probably loaded with it too. Each
+    # gets that value or nil, whichever was read from it first. This is not done if there are scans,
+    # which may have seen that such a key was absent.
     if len(first_values) == 1 and not (txns.steps.f == F.SCAN).any():
         reads = reads[isin(reads.value, (NIL, first_values[0])) & ~isin(reads.key, elements)]
         earliest = reads[order_by(txns.end[reads.txn])].first("key")
@@ -65,6 +91,7 @@ def initial_state(txns: Transactions, steps: MicroOps, elements: Int64) -> Initi
     values[first_reads.key] = first_reads.value
 
     assumption = _describe_assumption(txns, first_values, writes)
+    # Only the same value in several keys points to loaded data rather than unrecorded writes.
     in_doubt = len(first_values) > 1 or len(first_reads) == 1
     return Initial(values, (assumption,), in_doubt=in_doubt)
 
@@ -74,11 +101,12 @@ def _describe_assumption(txns: Transactions, first_values: Int64, writes: MicroO
     if txns.any_initial:
         return Statement(Assumed.INITIAL_VALUE, "initial values: those that were read first")
 
-    # An aborted read may be listed before its write, so failed writes count too, unless they write
-    # the usual start, 0.
-    counts = ~txns.failed[writes.txn]
-    counts[~counts] = ~txns.values.matching("^0$", writes.value[~counts])
-    is_written = bool(isin(first_values[first_values != NIL], writes.value[counts]).any())
+    # If the run also writes a supposed initial value, the read may have seen that write instead.
+    # Failed writes count too, since a read of an aborted write may be listed before the write.
+    # Failed writes of 0 do not, because stores so often start with 0.
+    is_relevant = ~txns.failed[writes.txn]
+    is_relevant[~is_relevant] = ~txns.values.matching("^0$", writes.value[~is_relevant])
+    is_written = bool(isin(first_values[first_values != NIL], writes.value[is_relevant]).any())
 
     common_value = txns.values.text(first_values[0]) if len(first_values) == 1 else None
     if common_value is None or is_written or txns.execution.derive(doubts_of).missing:
@@ -93,27 +121,32 @@ def _choice(txns: Transactions) -> Choice:
 
 
 def _first_reads(txns: Transactions, reads: MicroOps, writes: MicroOps) -> MicroOps:
-    """For some keys, a read of the initial value.
-
-    Prefers nil, then unwritten values, then those written later.
-    """
-    written = _first_written(txns, reads, writes)
+    """Returns the read that best shows each key's initial value, for the keys that have one."""
+    written_at = _first_written(txns, reads, writes)
     early = before_changes(txns, reads, writes)
-    unwritten = written == NEVER
-    premature = txns.committed_by[reads.txn] < written
-    shows = early & unwritten
+    unwritten = written_at == NEVER
+    precedes_write = txns.committed_by[reads.txn] < written_at  # Premature or unwritten.
+    unexplained = early & precedes_write
+
+    is_evidence = early & unwritten
+    some_key_began_empty = (reads.value[unexplained] == NIL).any()
     if txns.any_initial:
-        shows = unwritten | (early & premature)
-    elif not (reads.value[early & premature] == NIL).any():
-        # No key began empty. A single read of a later write is more likely an anomaly, unless its
-        # value is 0.
-        some = reads[early & premature]
-        if len(unique(some.key)) > 1 or txns.values.matching("^0$", some.value).any():
-            shows = early & premature
-        if len(unique(reads.value[shows])) > 1:
-            shows |= unwritten
-    reads = reads[shows]
-    return reads[order_by(~unwritten[shows], reads.value != NIL, txns.end[reads.txn])].first("key")
+        is_evidence = unwritten | unexplained
+    elif not some_key_began_empty:
+        # The store may have been loaded, so premature values count too. But on a single key, such
+        # a value is more likely an anomaly, unless it is 0.
+        candidates = reads[unexplained]
+        if len(unique(candidates.key)) > 1 or txns.values.matching("^0$", candidates.value).any():
+            is_evidence = unexplained
+        # With several values, the result is compared with an empty store anyway. So it is safe to
+        # accept unwritten values from later reads too.
+        if len(unique(reads.value[is_evidence])) > 1:
+            is_evidence = is_evidence | unwritten
+
+    # Prefer an unwritten value to a premature one, then nil, then the read that ended first.
+    reads = reads[is_evidence]
+    best_first = order_by(~unwritten[is_evidence], reads.value != NIL, txns.end[reads.txn])
+    return reads[best_first].first("key")
 
 
 def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int64:
@@ -122,14 +155,16 @@ def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int
     A failed transaction counts only if it began before the read had ended.
     """
     began = txns.start
-    # A guess does no harm here, so without invocations the completion times will do.
     if txns.any_initial:
+        # Where a start is not recorded, use the end. That may make a value seem premature, which
+        # does no harm when the user allows any initial value.
         began = np.where(began == BEGINNING, np.minimum(txns.end, NEVER - 1), began)
-        looked = reads.by("at").first("txn", "key")
-        write, read = writes.join(looked, "txn", "key", "value")
-        restored = write[looked.at[read] <= writes.at[write]]
-        # Writing back what was read does not introduce the value.
-        writes = writes[np.delete(np.arange(len(writes)), restored)]
+
+        # A transaction that writes back what it has read is not the source of that value.
+        own_reads = reads.by("at").first("txn", "key")
+        write, read = writes.join(own_reads, "txn", "key", "value")
+        written_back = write[own_reads.at[read] <= writes.at[write]]
+        writes = writes[np.delete(np.arange(len(writes)), written_back)]
 
     writes = writes[order_by(began[writes.txn])]
 
@@ -138,8 +173,12 @@ def _first_written(txns: Transactions, reads: MicroOps, writes: MicroOps) -> Int
 
     if not txns.failed.any():
         return earliest(writes)
-    lasting, failed = (earliest(writes[txns.failed[writes.txn] == side]) for side in (False, True))
-    return np.where(failed <= txns.committed_by[reads.txn], np.minimum(lasting, failed), lasting)
+    has_failed = txns.failed[writes.txn]
+    first_not_failed = earliest(writes[~has_failed])
+    first_failed = earliest(writes[has_failed])
+    may_have_seen_failed = first_failed <= txns.committed_by[reads.txn]
+    first_of_all = np.minimum(first_not_failed, first_failed)
+    return np.where(may_have_seen_failed, first_of_all, first_not_failed)
 
 
 def before_changes(txns: Transactions, reads: MicroOps, changes: MicroOps) -> Bool:
