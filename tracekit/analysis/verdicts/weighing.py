@@ -1,11 +1,30 @@
-"""Weighs each verdict against what was guessed and what was not understood.
+"""Withdraws the verdicts that depend on a guess about the input, or on lines that were not read.
 
-No other code does that.
+Logs rarely say all that a check needs to know, so parsers and checks have to guess. A wrong guess
+could cause a false alarm or a false pass, but giving up at every guess would decide almost nothing.
+So each `Guess` lists the other *readings* (interpretations) that the input points to, and this
+module runs the checks again under each. Say that clients read x=5 and y=7, which nobody wrote::
 
-A verdict becomes UNKNOWN if another plausible reading of the input would reverse it, if the mapping
-has an open question about it, or if it is a pass and a line that was not understood could be an
-event that the check reads. So does a violation whose lines a draft may have misread. An excerpt has
-no verdict but the violation that it was made for.
+    the guess: the store began with those values   HOLDS
+    the other reading: it began empty              VIOLATED
+    reported                                       UNKNOWN, with the option that declares each
+
+Had both readings given the same verdict, it would stand, since it is true whichever is right.
+Guesses are varied one at a time, and not in combination. A reading that cannot be tried is assumed
+to reverse each verdict that it could affect. A verdict also becomes UNKNOWN if:
+
+- it is a pass, and a line that was not understood could be an event that the check reads;
+- the *mapping*, which says what a log's lines mean, has an open question that concerns it;
+- it is a violation whose lines may have been misread by a *draft*, a mapping that tracekit guessed;
+- the input is an *excerpt*, cut from a run to show one violation, and this is any other verdict.
+
+Each `Doubt` can only move a verdict to UNKNOWN, never to HOLDS or VIOLATED. So a needless doubt
+loses an answer, but cannot give a wrong one. A withdrawn violation is kept as a suspect. No other
+code weighs verdicts in this way.
+
+Below, a *required* check is one that counts toward the run's overall verdict. A *described* log is
+one that is read with line templates. A large run is checked in *parts*, and its *sample* is a few
+rows that stand for the whole. Read `weigh` first, then `_try_reading` and `_reversals`.
 """
 
 from __future__ import annotations
@@ -138,12 +157,17 @@ def _try_reading(
     execution: Execution,
     judge: Judge,
 ) -> Iterable[Doubt]:
+    """Returns the doubts that one other reading raises, running the checks under it if possible.
+
+    scope: the checks that rest on the guess, or None for all.
+    """
     if not other.can_be_tried or not other.fields:
         return _possible_reversals(_exposed(results, other, execution.trace), guess, other)
     if guess.facts.get(RIVALS):
         return _disagreements(results, judge(_under(other, execution), None), guess, other)
     if PASS in other.reverses:
         return _reversals(results, judge(_under(other, execution), scope), guess, other)
+    # This reading cannot reverse a pass, so only the other checks need to run again.
     failing = [one for one in results if one.verdict is not Verdict.HOLDS and _is_shown(one)]
     if not failing:
         return ()
@@ -152,7 +176,10 @@ def _try_reading(
 
 
 def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge) -> CheckResult:
-    """Keeps the plain violations of a drafted log. If there is none, the others become suspects."""
+    """Drops the violations that a draft may have caused by misreading lines.
+
+    If no violation is left, the result becomes UNKNOWN and lists them as suspects.
+    """
     trace = execution.trace
     if not result.violations or all(account.reader != DRAFTED for account in trace.accounts):
         return result
@@ -174,11 +201,11 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
         again = (one for one in judge(other, {result.check}) if one.check == result.check)
         return [violation for one in again for violation in one.violations]
 
-    plain, evidence = sift_violations(result, trace, is_read, list_more)
+    certain, evidence = sift_violations(result, trace, is_read, list_more)
     if not evidence:
         return result
-    if plain:
-        return replace(result, violations=plain, violations_total=len(plain))
+    if certain:
+        return replace(result, violations=certain, violations_total=len(certain))
     steps = steps_to_confirm(result.check, execution, is_confirmed) if result.required else ()
     reason = Statement(Why.AMBIGUOUS, f"{MAY_BE_MISREAD}: {evidence}.")
     return _withdraw(result, Doubt(result, reason, steps))
@@ -187,7 +214,10 @@ def _without_misreadings(result: CheckResult, execution: Execution, judge: Judge
 def _without_presumed_outcomes(
     results: Sequence[CheckResult], execution: Execution, judge: Judge
 ) -> Sequence[CheckResult]:
-    """Keeps only the violations that remain if each doubtful outcome is unknown."""
+    """Drops the violations that depend on a guess of whether an operation succeeded.
+
+    The violated checks run again with each doubtful outcome treated as unknown.
+    """
     violated = [result for result in results if result.verdict is Verdict.VIOLATED]
     if not violated or OUTCOME_WORD not in execution.trace.whole:
         return results
@@ -210,7 +240,7 @@ def weigh_against(
 ) -> list[CheckResult]:
     """Weighs results against those under a guess's only alternative.
 
-    None means that it could not be tried.
+    otherwise: the results under that alternative, or None if it could not be tried.
     """
     (other,) = guess.alternatives
     if otherwise is None:
@@ -369,7 +399,10 @@ def _suggest_complete(
 def _allow_for_jumps(
     result: CheckResult, results: Sequence[CheckResult], trace: Trace
 ) -> CheckResult:
-    """Shows how replicas pass that skip or repeat commands for a reason that they do not log."""
+    """Adds advice to a check that is undecided because replicas skip or repeat commands.
+
+    Unlogged restarts or snapshots would explain that, so it suggests the checks that allow them.
+    """
     if not result.required or not any(facts_of(why).get("jumps") for why in result.reasons):
         return result
     others = {one.check for one in results if one.required and not _examined_nothing(one)}
@@ -385,7 +418,7 @@ def _allow_for_jumps(
 
 
 def _suggest_meaning(result: CheckResult, execution: Execution) -> CheckResult:
-    """Shows the way from an undecided draft to ``--line``."""
+    """Adds advice on ``--line`` to a required check that a drafted log leaves undecided."""
     is_drafted = any(account.reader == DRAFTED for account in execution.trace.accounts)
     if not is_drafted or not result.required or result.verdict is not Verdict.UNKNOWN:
         return result
@@ -421,9 +454,9 @@ def guesses_of_run(execution: Execution) -> list[Guess]:
 
 
 def _whole_lines(execution: Execution) -> Guess | None:
-    """In a large run, the part that has a torn line tries its completions.
+    """Returns the guess that a last line without a line feed was not cut short, if there is one.
 
-    The run's sample cannot.
+    In a large run, the part that has the line tries its completions. The run's sample cannot.
     """
     trace = execution.trace
     if _is_sample(trace) or MAY_BE_TORN not in trace:
@@ -438,7 +471,10 @@ def _is_sample(trace: Trace) -> bool:
 
 
 def _misspellings(execution: Execution) -> Guess | None:
-    """A part has the guess of its run among what was inferred."""
+    """Returns the guess that near misses of known names mean nothing, if there are any.
+
+    A part needs none, because it already has its run's guess in `Trace.inferred`.
+    """
     return None if execution.trace.outline else misspellings(execution.trace)
 
 
@@ -481,7 +517,11 @@ def _withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
 
 
 def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:
-    """A question about both verdicts is also the likely reason why a required check has neither."""
+    """Yields a doubt for each open question of the mapping and each result that it concerns.
+
+    Questions in `unsure` put violations in doubt, and those in `unread` put passes in doubt. A
+    question in both is also the likely reason why a required check is undecided.
+    """
     run = trace.run
     steps = ("answer the question in the mapping, and delete any line that asks it",)
     if ONLY_CHANGES in run.other:  # State lines have no mapping.
@@ -504,14 +544,15 @@ def _open_questions(results: Sequence[CheckResult], trace: Trace) -> Iterator[Do
 
 
 def _is_shown(result: CheckResult) -> bool:
-    """Whether the output says much about this result.
-
-    It says little about undecided measurements.
-    """
+    """Whether the output explains this result. It says little about undecided optional checks."""
     return result.required or result.verdict in DECIDED
 
 
 def _lines_not_understood(results: Sequence[CheckResult], trace: Trace) -> Iterator[Doubt]:
+    """Yields a doubt for each pass that a line which was not understood could overturn.
+
+    A required check that is already undecided over skipped input gets one too, to name the lines.
+    """
     suspicious = [shape for account in trace.accounts for shape in account.shapes if shape.fields]
     for result in results:
         shapes = [shape for shape in suspicious if reads(result.check, shape.fields)]
@@ -577,6 +618,7 @@ def _guesses(
 
 
 def _under(reading: Alternative, execution: Execution) -> Execution:
+    """Returns the execution as another reading has it."""
     trace = reading.reread() if reading.reread else execution.trace
     return Execution(trace, replace(execution.options, **reading.options))
 
@@ -587,21 +629,29 @@ def _reversals(
     guess: Guess,
     other: Alternative,
 ) -> Iterator[Doubt]:
-    """Compares the results under two readings."""
-    seconds = {result.check: result for result in otherwise}
+    """Yields a doubt for each check whose verdict changes under the other reading.
+
+    A required check that only the other reading decides stays UNKNOWN, but gets a doubt too, which
+    tells the user what to declare.
+
+    chosen, otherwise: the results under the guess and under the other reading.
+    """
+    unpaired = {result.check: result for result in otherwise}
     examined = [result for result in chosen if result.verdict is not Verdict.NOT_APPLICABLE]
-    for first in examined:
-        second = seconds.pop(first.check, CheckResult(applicable=False))
-        settles = first.verdict is Verdict.UNKNOWN and first.required and second.verdict in DECIDED
-        if settles or (first.verdict in other.reverses and _is_reversed(first, second)):
-            yield _ambiguity(first, guess, other, _outcome(second))
+    for original in examined:
+        rerun = unpaired.pop(original.check, CheckResult(applicable=False))
+        settles = (
+            original.verdict is Verdict.UNKNOWN and original.required and rerun.verdict in DECIDED
+        )
+        if settles or (original.verdict in other.reverses and _is_reversed(original, rerun)):
+            yield _ambiguity(original, guess, other, _outcome(rerun))
         elif (
-            first.verdict is Verdict.UNKNOWN
-            and second.required
-            and second.verdict is Verdict.VIOLATED
+            original.verdict is Verdict.UNKNOWN
+            and rerun.required
+            and rerun.verdict is Verdict.VIOLATED
         ):
             # It was excused for lack of evidence, but the other reading has the evidence.
-            yield _ambiguity(replace(first, required=True), guess, other, _outcome(second))
+            yield _ambiguity(replace(original, required=True), guess, other, _outcome(rerun))
 
     if PASS not in other.reverses:
         return
@@ -612,11 +662,11 @@ def _reversals(
     if not any(result.required for result in examined):
         # There is no pass to lose, but the user learns what would give one.
         at_stake.append(Verdict.HOLDS)
-    news = [
-        second for second in seconds.values() if second.required and not _examined_nothing(second)
+    new_checks = [
+        rerun for rerun in unpaired.values() if rerun.required and not _examined_nothing(rerun)
     ]
     for verdict in at_stake:
-        worst = next((second for second in news if second.verdict is verdict), None)
+        worst = next((rerun for rerun in new_checks if rerun.verdict is verdict), None)
         if worst is not None:
             yield _ambiguity(
                 CheckResult(check=worst.check, required=True), guess, other, _outcome(worst)
@@ -630,9 +680,11 @@ def _disagreements(
     guess: Guess,
     other: Alternative,
 ) -> Iterator[Doubt]:
-    """Compares the run's verdicts as two subjects.
+    """Yields doubts if the run passes under one reading and fails under the other.
 
-    The checks of the run's other logs are the same under both.
+    This is for readings that lead to different checks, whose results cannot be paired by name. So
+    the worst verdict of each is compared. Results that both share, such as those of the run's other
+    logs, are left out.
     """
     firsts = _only_in(chosen, otherwise)
     seconds = _only_in(otherwise, chosen)
@@ -669,7 +721,7 @@ def _worst(results: Sequence[CheckResult]) -> CheckResult | None:
 def _is_reversed(first: CheckResult, second: CheckResult) -> bool:
     """Whether the second result takes away the first one's verdict.
 
-    A reading without events takes away no pass.
+    A pass stands if the other reading leaves the check nothing to examine.
     """
     if second.verdict is first.verdict:
         return False
@@ -707,6 +759,7 @@ def _exposed(results: Sequence[CheckResult], other: Alternative, trace: Trace) -
 def _possible_reversals(
     results: Sequence[CheckResult], guess: Guess, other: Alternative
 ) -> Iterator[Doubt]:
+    """Yields a doubt for each verdict that a reading might change, without trying that reading."""
     for result in results:
         if (
             result.verdict is Verdict.UNKNOWN

@@ -1,26 +1,31 @@
-"""What a recording lacks, and when the absence of an event proves that it did not happen.
+"""Finds what a recording lacks, and decides when an absent event proves that it did not happen.
 
-`Gaps` states the facts: skipped rows, gaps in `seq`, a file that may be cut, logs that start late
-or end early, and absent processes. No check reads `run.coverage`, `run.partial` or `trace.complete`
-itself.
+Many violations rest on an absence. Here, B receives a message that A does not seem to have sent::
 
-A log that was cut usually looks just like one that was not, so a check must choose between two
-policies:
+    A: send m1
+    B: receive m1, receive m2 from A
 
-=============== =================================================
-==================================================
-policy          a log counts as whole                             the price
-=============== =================================================
-==================================================
-`DeclaredWhole` only if the run declares its start and its end,   Without the declaration, a violation that rests on
-                and nothing shows a gap                           an absent event is UNKNOWN.
-`AssumedWhole`  unless the run or the recording shows otherwise   The rule must rule out a cut log by its own
-                                                                  evidence, or it raises false alarms.
-=============== =================================================
-==================================================
+Either the network invented m2, or A's log was cut before the send. The events look the same in both
+cases. The absence is proof only if every way to lose that line is ruled out: A's log has its start
+and its end, nothing is missing in between, and A logs this sort of event at all.
 
-`Timeline.records` uses the first. The second is in `assumed_whole`, and has to be asked for by that
-name.
+`Gaps` collects the facts: skipped rows, jumps in a process's sequence numbers (`seq`), a file that
+may be cut, logs that start late or end early, and absent processes. No check reads `run.coverage`,
+`run.partial` or `trace.complete` itself. But a cut often leaves no sign, so a check must choose
+between two policies:
+
+- `DeclaredWhole` trusts a log only if the run declares that its start and end are recorded, and
+  nothing shows a gap. It errs toward UNKNOWN, which is what the example gets without that
+  declaration. `Timeline.records` uses this policy.
+- `AssumedWhole` trusts a log unless the run or the recording shows a gap. It decides more, but the
+  rule must rule out a cut log by its own evidence, or it raises false alarms. It is in
+  `assumed_whole`, and has to be asked for by that name.
+
+Most functions return a `Statement` that tells the user why events may be missing, or None, so ``a
+or b`` gives the first reason. If the trace is one *part* of a large run, `trace.outline` has the
+facts about the whole, including a *sample* with every sort of event at every process.
+
+Read `DeclaredWhole.why_missing` first.
 """
 
 from __future__ import annotations
@@ -180,9 +185,9 @@ class Gaps:
 
     @cached_property
     def in_transport(self) -> Statement | None:
-        """Describes the lines that the log says it has lost.
+        """Describes the lines that the logging system says it has dropped.
 
-        They are a gap in the `seq` of any process.
+        They could belong to any process, so they count as a gap in all of them.
         """
         sentence = self.trace.set_aside.describe_losses()
         return _missing(sentence) if sentence else None
@@ -266,9 +271,10 @@ class Gaps:
 
     @property
     def _in_order_of_events(self) -> bool:
-        """Whether one file's `index` has no gap, or else its times never go back.
+        """Whether the input is a single file that was written as things happened.
 
-        A lost end then comes last of all.
+        It is if its `index` has no gap or, without an index, if its times never go back. Truncating
+        such a file loses only events that follow all the recorded ones.
         """
         if len(self.trace.accounts) > 1:
             return False
@@ -366,6 +372,7 @@ class Gaps:
         np.minimum.at(first_matched, matched_channel, position[matched])
         np.maximum.at(last_matched, matched_channel, position[matched])
 
+        # A log that starts late or ends early would not explain a send that is missing in between.
         after_first = position[orphans] > first_matched[orphan_channel]
         before_last = position[orphans] < last_matched[orphan_channel]
         lost = orphans[after_first & before_last]
@@ -448,10 +455,12 @@ class DeclaredWhole:
 
     @cached_property
     def _file_gap(self) -> Statement | None:
+        """Why the input as a whole may lack events of any process, or None."""
         skipped = self.gaps.skipped(lambda field: field in MATCHING_FIELDS)
         return skipped or self.gaps.in_transport or self.gaps.unmarked_file
 
     def _log_gap(self, process: int) -> Statement | None:
+        """Why one process's log may lack events even if the file is complete, or None."""
         run = whole_run(self.execution)
         outline = self.trace.outline
         rows = (
@@ -472,6 +481,7 @@ class DeclaredWhole:
         if outline and name in outline.missing:
             return _missing(f"some events of {name} are not recorded (gaps in seq)")
 
+        # A process's own component of its vector clock counts its events, logged or not.
         recorded = outline.events.get(name, np.inf) if outline else np.arange(len(rows)) + 1
         if (self._own_clock[rows] > recorded).any():
             return _missing(f"the vector clock of {name} counts events that are not recorded")
@@ -482,6 +492,7 @@ class DeclaredWhole:
         return own_components(self.trace.whole)
 
     def _unrecorded_sort(self, process: int, kind: Kind, name: int) -> Statement | None:
+        """Why a process may not log events of this kind and name at all; None if it does."""
         trace = self.trace
         names = self.trace.get("name")
         who = self.trace.processes[process]
@@ -499,7 +510,7 @@ class DeclaredWhole:
         return _missing(f"{who} records no {kind.label} of {names.text(name)}")
 
     def _unrecorded_anywhere(self, kind: Kind, name: int) -> Statement | None:
-        """A sort of event that no process records is a gap that the input itself shows."""
+        """Says so if no process records this sort of event, whatever the run declares."""
         names = self.trace.get("name")
         text = "" if names is None or name < 0 else names.text(name)
         for trace in (self.trace, self.trace.whole):

@@ -1,7 +1,33 @@
-"""A trace as a timeline: process by process, in program order, with the state after every event.
+"""Lays out a trace so that a rule can ask for any process's state at any event.
 
-An index into the timeline is a *position*, usually called `at`. It is not a row of the trace. A
-value that an event does not record is unchanged since the previous event of its process.
+Protocol rules are about state, such as "a server's term never decreases". But a trace interleaves
+the events of all processes, and each event records only a few fields. Replaying millions of events
+in Python would be too slow. So `Timeline` sorts the events by process, keeping each process's own
+order, and a state variable becomes an array with one value per event::
+
+    position                  0    1    2    3    4
+    process                   A    A    A    B    B
+    row of the trace          0    2    4    1    3
+    term, as recorded         3   -1    2   -1    5     `numbers`; -1 means absent or unknown
+    term after the event      3    3    2   -1    5     `carry_forward`
+    term before the event    -1    3    3   -1   -1     `before`
+
+Comparing the last two lines shows that A's term fell at position 2. A *position*, usually called
+`at`, is an index into these arrays, and not a row of the trace. Arrays of shape (n,) have a value
+per position, and those of shape (names,) have one per process.
+
+The invariant is that each process's events are adjacent and in order. So its previous event is at
+``at - 1``, except at its `first` event, where every operation starts afresh: B does not inherit A's
+term. Positions say nothing about the order of events in different processes.
+
+Carrying a value forward assumes that it did not change without a record. Before a rule relies on
+the absence of an event, it must therefore ask whether the process would have logged one
+(`records`). A large run may be checked in *parts*, and one part cannot tell that. So each part
+comes with the run's *sample*: a few rows that show every sort of event at every process.
+
+Read `carry_forward` and `before` first. The rest of the class reads columns, numbers the processes,
+and turns positions back into events for a report. Each *family* of checks, such as Raft's, has a
+subclass, which is called its *view* of the trace.
 """
 
 from __future__ import annotations
@@ -43,6 +69,7 @@ def _by_position(execution: Execution) -> tuple[Int64, Int64 | Packed, Bool]:
 
 
 def _names_by_position(execution: Execution) -> NDArray[Any]:
+    """The code of each event's name. The values are meaningless if the trace has no names."""
     column = execution.trace.get("name")
     rows = execution.program_order.rows
     return rows if column is None else column.array[rows]
@@ -80,24 +107,22 @@ class Timeline:
 
     @property
     def of_run(self) -> Self:
-        """This view itself, or the same view of the run's sample.
-
-        The sample has every sort of event at every process.
-        """
+        """The view to ask what the whole run records: this one, or in a part, the sample's."""
         return self if self.trace.outline is None else whole_run(self.execution).derive(type(self))
 
     @property
     def by_column(self) -> bool:
-        """Whether other parts have events of the same period.
+        """Whether this is a part of a run that was split by a column's values, and not by time.
 
-        Their messages may order events that seem concurrent.
+        Other parts then have events of the same period, and their messages may order events that
+        seem concurrent here.
         """
         return self.trace.outline is not None and self.trace.outline.by_column
 
     def in_run(self, processes: Callable[[Self], Bool]) -> Bool:
-        """Shape (names,): the processes that a function of a view chooses.
+        """Shape (names,): the processes that pass a test, either here or in the run's sample.
 
-        It may choose them here or in the run's sample.
+        processes: the test. It takes a view, and returns a mask of that view's processes.
         """
         whole = self.of_run
         if whole is self:
@@ -115,7 +140,11 @@ class Timeline:
         return self.or_declared(self.in_run(lambda view: view.shows(events(view))))
 
     def or_declared(self, recorders: Bool) -> Bool:
-        """Adds the processes that leave out nothing to those that record a sort, if any does."""
+        """Extends a mask of the processes that log some sort of event.
+
+        If any process logs that sort, those that are declared to leave out nothing would have
+        logged it too, so they are added.
+        """
         return recorders | (self.among(self.gaps.declared_all) & recorders.any())
 
     # Columns
@@ -197,7 +226,10 @@ class Timeline:
 
     @cached_property
     def one_recorder(self) -> bool:
-        """Whether the column `index` totally orders all events and keeps each process's order."""
+        """Whether one recorder numbered the events of all processes.
+
+        That is so if the column `index` totally orders all events and keeps each process's order.
+        """
         data = self.trace.get("index")
         if data is None or data.texts is not None or not self._everywhere("index"):
             return False
@@ -221,12 +253,15 @@ class Timeline:
         if data is None or data.texts is not None or not self._everywhere(column):
             return np.empty(0, np.int64)
         keys = [data.array.astype(np.int64, copy=False)]
-        if not self.execution.program_order.in_file_order:  # Then the rows break no ties.
+        if not self.execution.program_order.in_file_order:
+            # The order of the rows means nothing here, so break ties by causal order.
             keys.append(self.execution.happens_before.lamport(np.arange(len(self.trace))))
         rank = inverse_permutation(order_by(*keys))[self.rows]
-        return rank if bool((self.first[1:] | (np.diff(rank) > 0)).all()) else rank[:0]
+        keeps_program_order = (self.first[1:] | (np.diff(rank) > 0)).all()
+        return rank if keeps_program_order else rank[:0]
 
     def _everywhere(self, column: str) -> bool:
+        """Whether every event has a value in this column, here and in the run's sample."""
         if self.sections.any(~self.trace.columns[column].filled):
             return False
         return bool(self.trace.whole.columns[column].filled.all())
@@ -267,7 +302,7 @@ class Timeline:
     def peer(self) -> Int64:
         """The process at the other end of each message; -1 if unknown.
 
-        It is the recorded one, or else the matched one.
+        It comes from the column `peer`, or else from pairing sends with their receives.
         """
         peer = self.texts("peer", lambda name: self.codes.get(name, -1))
         if not (self.kind(Kind.SEND, Kind.RECEIVE) & (peer < 0)).any():
@@ -306,11 +341,11 @@ class Timeline:
         return process[process >= 0], at[process >= 0]
 
     def groups(self, *columns: str) -> tuple[Int64, list[tuple[tuple[int, ...], ...]]]:
-        """Codes the sets of processes in columns of lists of names. O(listed names).
+        """Numbers the distinct sets of processes that events list, such as sets of voters.
 
         Returns a code for each position (-1 where the first column is absent) and, for each code,
         the processes in each column. Sets are compared by the sum of a pseudorandom number per
-        name.
+        name, which ignores their order and takes O(listed names).
         """
         lists = [self.trace.lists(column) for column in columns]
         codes = np.full(len(self.rows), -1)
@@ -338,6 +373,7 @@ class Timeline:
             return np.full(len(values), -1, np.result_type(values, -1))
         if known.all():
             return values.copy()
+        # Repeat each known value up to the next one, or up to the start of the next process.
         at = np.flatnonzero(known | self.first)
         return np.repeat(np.where(known[at], values[at], -1), np.diff(at, append=len(values)))
 
@@ -352,10 +388,10 @@ class Timeline:
         """The largest value so far within each process."""
         if len(self.sections) > 1:  # Many processes with few events each are not worth a loop.
             distinct, rank = factorize(values)
-            floor = self.process * len(distinct)
-            return distinct[np.maximum.accumulate(floor + rank) - floor].astype(
-                values.dtype, copy=False
-            )
+            # Lift each process's ranks above all earlier ones, so that no maximum carries over.
+            lift = self.process * len(distinct)
+            highest_rank = np.maximum.accumulate(lift + rank) - lift
+            return distinct[highest_rank].astype(values.dtype, copy=False)
         maxima = np.empty_like(values)
         for start, end in pairwise(np.append(np.flatnonzero(self.first), len(maxima)).tolist()):
             maxima[start:end] = np.maximum.accumulate(values[start:end])
@@ -376,12 +412,10 @@ class Timeline:
     # happen.
 
     def records(self, events: Bool) -> Bool:
-        """Shape (names,): processes that record every event of this sort.
+        """Shape (names,): the processes that record every event of the sort marked in `events`.
 
-        At these, an absent event did not happen.
-
-        These have at least one of `events`, and their logs are declared whole (see
-        `tracekit.checks.rules.gaps`).
+        Such a process logs this sort of event (see `AssumedWhole.records`), and its log is declared
+        whole and shows no gap (see `tracekit.checks.rules.gaps`).
         """
         recorded = self.assumed_whole.records(events)
         policy = self.execution.derive(DeclaredWhole)
@@ -411,15 +445,17 @@ class Timeline:
         return np.bincount(self.process[events], minlength=len(self.names)) > 0
 
     def merely_counts(self, command: str, index: str) -> tuple[Statement, ...]:
-        """A reason if every command is spelled like its index.
+        """Returns a reason not to pass if the column `command` only repeats the column `index`.
 
-        In that case, no two commands at an index can differ.
+        No two commands at an index could then differ, so comparing them would prove nothing.
         """
         commands = self.trace.get(command)
         indices = self.trace.get(index)
         if commands is None or indices is None or indices.texts is not None:
             return ()
         rows = np.flatnonzero(commands.filled & indices.filled)
+
+        # The first row usually differs, which saves converting both columns to strings.
         firsts = self.sections.lowest(rows, rows)
         begins_alike = [
             row >= 0 and str(commands.at(row)) == str(indices.at(row)) for row in firsts.tolist()
@@ -444,9 +480,9 @@ class Timeline:
         )
 
     def partly_recorded(self, events: Bool, column: str) -> tuple[Statement, ...]:
-        """A reason if some of these events lack a column that others have.
+        """Returns a reason not to pass if some of these events lack a column that others have.
 
-        Such events cannot be grouped.
+        A rule that groups events by that column would overlook them.
         """
         present = self.present(column)
         lacking = np.flatnonzero(events & ~present)
@@ -460,12 +496,10 @@ class Timeline:
         )
 
     def starts_with(self, *names: str) -> Bool:
-        """Shape (names,): processes whose first event of the domain is one of these.
+        """Shape (names,): the processes whose log begins with a start event, like ``raft.init``.
 
-        An example of such an event is ``raft.init``.
-
-        A start event elsewhere in the log proves nothing, because a log that begins late may
-        contain a later restart.
+        Only events with the same prefix, here ``raft.``, are considered. A start event elsewhere in
+        the log proves nothing, because a log that begins late may contain a later restart.
         """
         if self.by_column:
             whole = whole_run(self.execution).derive(Timeline)
@@ -557,7 +591,8 @@ class Timeline:
             [positions[event.event] for event in violation.events], facts
         )
         others = tuple(self.event(at) for at in rivals if at != events[-1][0])
-        may_lack_line = missing and ONLY_CHANGES not in self.trace.run.other  # Those are numbered.
+        # A log of state changes numbers its lines, so a missing one would have been noticed.
+        may_lack_line = missing and ONLY_CHANGES not in self.trace.run.other
         unless = f"One missing line would explain this: {missing}." if may_lack_line else ""
         return replace(violation, moment=picture, rivals=others, unless=unless)
 
