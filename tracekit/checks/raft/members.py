@@ -1,4 +1,33 @@
-"""Who votes: each server's configuration, the configurations in the logs, and what is a quorum."""
+"""Works out which Raft servers are voters at each event, and whether some of them form a quorum.
+
+Elections and commits need a majority of the voters. But the set of voters, the *configuration*,
+changes through entries in the log, so servers may disagree about it. During a change by joint
+consensus, a quorum needs a majority of both the old and the new voters. A recording may also fail
+to show what a server did, so each server counts as YES, NO or MAYBE::
+
+    configuration                    n1    n2      n3   n4   quorum?
+    n1 n2 n3                         YES   YES     NO        YES
+    n1 n2 n3                         YES   MAYBE   NO        MAYBE
+    n2 n3 n4 jointly with n1 n2 n3   YES   YES     NO   NO   NO: only one of n2, n3 and n4
+
+The result is YES if the certain servers are enough, and NO if even the possible ones are too few.
+So neither can be overturned by what the recording lacks. An unknown configuration gives MAYBE.
+
+`Members` keeps two things apart, so that a rule can compare them:
+
+- The configuration that a server says it uses (``raft.voters``). Quorums are counted against this.
+  If it is never recorded, all servers are assumed to vote, unless the run has learners or
+  membership changes, in which case it is unknown.
+- The configuration that it should use, according to its log (``raft.entry_configurations``). That
+  is normally the latest one, committed or not (`in_use`). Some systems switch only when they apply
+  the entry (`in_use_late`).
+
+Arrays hold many cases at once, and -1 means unknown. A *position* (`at`) is the index of an event,
+with each server's events adjacent and in order. A *node* is never a server here. It is a log entry
+in the tree that all logs share (`logs.tree`), whose `ROOT` is the empty log.
+
+Read `Members.quorum` and `_majorities` first.
+"""
 
 from __future__ import annotations
 
@@ -46,7 +75,10 @@ class Configuration(NamedTuple):
         return (len(self.voters) + self.unnamed) // 2 + 1
 
     def quorum(self, did: Answers) -> Answers:
-        """Whether a quorum answers YES. `did` has shape (cases, names)."""
+        """Whether a quorum did something, such as vote for a candidate, in each of several cases.
+
+        did: shape (cases, processes): whether each process did it.
+        """
         return _quorums([self], np.zeros(len(did), np.int64), did)
 
     def needs(self, names: Sequence[str]) -> str:
@@ -71,6 +103,7 @@ def _quorums(configurations: Sequence[Configuration], used: Int64, did: Answers)
     voters, outgoing, _ = zip(*configurations, strict=True)
     answers = _majorities(voters, used, unnamed, did, MAYBE)
     if any(outgoing):
+        # The minimum is a three-valued "and". A case without outgoing voters passes this half.
         answers = np.minimum(answers, _majorities(outgoing, used, unnamed, did, YES))
     return answers
 
@@ -80,8 +113,11 @@ def _majorities(
 ) -> Answers:
     """Whether more than half of each case's set of processes answers YES.
 
-    Its `unnamed` members answer MAYBE.
+    used: for each case, the index of its set in `sets`.
+    unnamed: for each case, how many further members there are. They answer MAYBE.
+    if_empty: the result for an empty set.
     """
+    # Pad the sets with -1 to one width. The padding answers NO and does not count as a member.
     width = max(map(len, sets))
     members = np.array([(*one, *(-1,) * (width - len(one))) for one in sets], np.int64)[used]
     votes = np.where(members >= 0, np.take_along_axis(did, members, axis=1), NO)
@@ -89,7 +125,8 @@ def _majorities(
     needed = (named + unnamed) // 2 + 1
     is_certain = (votes == YES).sum(axis=1) >= needed
     is_possible = (votes != NO).sum(axis=1) + unnamed >= needed
-    return np.where(named > 0, answer(is_certain, is_certain | ~is_possible), if_empty)
+    has_majority = answer(is_certain, known=is_certain | ~is_possible)
+    return np.where(named > 0, has_majority, if_empty)
 
 
 @immutable
@@ -109,6 +146,7 @@ class Members:
 
     Attributes
     ----------
+    known: the distinct configurations. The first has no voters, and stands for an unknown one.
     used: by position, the configuration that the process uses after the event; -1 if unknown.
     reason: why no configuration is known anywhere in the trace, or None.
     assumed: whether the voters are not recorded, so that every process that runs Raft is assumed to
@@ -149,7 +187,7 @@ class Members:
 
         # A process that never records outgoing voters may be in a joint configuration.
         records_outgoing = raft.shows_in_run(lambda view: view.present("raft.voters_outgoing"))
-        may_be_joint = ~records_outgoing[raft.process] & self._joint
+        may_be_joint = ~records_outgoing[raft.process] & self._has_joint_entry
         return np.where((used == 0) | may_be_joint, -1, used).astype(raft.narrow)
 
     def _code(self, configuration: Configuration) -> int:
@@ -162,7 +200,10 @@ class Members:
         return self._codes[configuration]
 
     def _code_all_servers(self) -> list[int]:
-        """For each group, the code of the configuration in which all its servers vote."""
+        """For each Raft group, the code of the configuration in which all its servers vote.
+
+        If the run declares more servers than it shows, the rest are unnamed voters.
+        """
         raft = self.raft
         servers: list[list[int]] = [[] for _ in range(len(raft.sections))]
         for server in raft.members.tolist():
@@ -174,6 +215,7 @@ class Members:
         ]
 
     def _why_unknown(self) -> Statement | None:
+        """Names the missing field without which the voters cannot even be assumed, or None."""
         raft = self.raft
         voters_change = raft.distinct("raft.entry_configurations")
         if not is_recorded(raft.execution, "raft.voters"):
@@ -187,7 +229,7 @@ class Members:
                 return Statement(
                     Why.FIELD_MISSING, "raft.voters is not recorded, and there are learners"
                 )
-        elif self._joint and not is_recorded(raft.execution, "raft.voters_outgoing"):
+        elif self._has_joint_entry and not is_recorded(raft.execution, "raft.voters_outgoing"):
             return Statement(
                 Why.FIELD_MISSING,
                 "raft.voters_outgoing is not recorded, and there is joint consensus "
@@ -196,7 +238,7 @@ class Members:
         return None
 
     @property
-    def _joint(self) -> bool:
+    def _has_joint_entry(self) -> bool:
         """Whether some log has a joint configuration."""
         return any(
             text.partition("/")[2].strip()
@@ -222,16 +264,15 @@ class Members:
         return self.known[self.used[position]] if self.used[position] >= 0 else Configuration(())
 
     def quorum(self, at: Int64, did: Answers) -> Answers:
-        """Whether a quorum answers YES at each event.
+        """Whether the processes in `did` form a quorum for the server at each event.
 
-        An event that changes the configuration may use either.
+        An event that changes the configuration may have acted before or after the change, so a
+        quorum of either configuration is enough.
         """
         after = self.used[at]
         before = self.raft.before(self.used)[at]
-        # The first configuration has no voters, and stands for an unknown one.
-        by_after, by_before = (
-            _quorums(self.known, np.maximum(used, 0), did) for used in (after, before)
-        )
+        by_after = _quorums(self.known, np.maximum(after, 0), did)
+        by_before = _quorums(self.known, np.maximum(before, 0), did)
         return np.maximum(by_after, by_before)
 
     # Configurations in the logs
@@ -249,11 +290,14 @@ class Members:
             for text in (texts.to_pylist() if texts is not None else ())
         ]
         code = np.array([*codes, -1])[logs.configurations]
-        entry = np.flatnonzero(code >= 0)
-        change = np.searchsorted(logs.spans[:, FIRST_ENTRY], entry, side="right") - 1
+
+        # The entries of all log changes are stored end to end. An entry's offset among them gives
+        # the change that wrote it, and from that its index in the log.
+        offset = np.flatnonzero(code >= 0)
+        change = np.searchsorted(logs.spans[:, FIRST_ENTRY], offset, side="right") - 1
         at = logs.changes.at[change]
-        index = logs.spans[change, LOG_FROM] + entry - logs.spans[change, FIRST_ENTRY]
-        return ConfigurationEntries(at, index, logs.entries(at, index), code[entry])
+        index = logs.spans[change, LOG_FROM] + offset - logs.spans[change, FIRST_ENTRY]
+        return ConfigurationEntries(at, index, logs.entries(at, index), code[offset])
 
     def _parse(self, text: str) -> Configuration:
         """Parses ``n1 n2 n3``, or the joint form ``n3 n4 n5 / n1 n2 n3``."""
@@ -298,33 +342,37 @@ class Members:
         )
 
     def of(self, entries: Int64, process: Int64) -> Int64:
-        """The configuration that each node from `latest` means for each process; -1 if unknown."""
-        first = np.where(entries == ROOT, self._first[process], -1)
-        return np.where(entries > 0, self.of_entry[np.maximum(entries, 0)], first)
+        """The code of the configuration in each node from `latest`; -1 if unknown.
+
+        `ROOT` holds no entry, and stands for the configuration with which the process started.
+        """
+        initial = np.where(entries == ROOT, self._initial[process], -1)
+        return np.where(entries > 0, self.of_entry[np.maximum(entries, 0)], initial)
 
     @cached_property
-    def _first(self) -> Int64:
+    def _initial(self) -> Int64:
         """The configuration that each process used while its log had none; -1 if not recorded."""
         raft = self.raft
-        first = np.full(len(self.raft.names), -1)
+        initial = np.full(len(self.raft.names), -1)
         if not self.assumed:
-            none = self.in_log(np.arange(len(raft.rows))) == ROOT
-            bare = np.flatnonzero((self.logs.log >= 0) & (self.used >= 0) & none)
-            process, where = np.unique(raft.process[bare], return_index=True)
-            first[process] = self.used[bare[where]]
-        return first
+            log_has_none = self.in_log(np.arange(len(raft.rows))) == ROOT
+            at = np.flatnonzero((self.logs.log >= 0) & (self.used >= 0) & log_has_none)
+            process, earliest = np.unique(raft.process[at], return_index=True)
+            initial[process] = self.used[at[earliest]]
+        return initial
 
     @cached_property
     def appended(self) -> ConfigurationEntries:
         """The configurations that leaders append in their own terms."""
         raft = self.raft
         listed = self.listed[self.listed.entry >= 0]
-        own = (
+        is_own_term = (
             raft.leads[listed.at]
             & (self.logs.term_of(listed.entry) == raft.term[listed.at])
             & ~raft.first[listed.at]
         )
-        return listed[own & (self.logs.entries(listed.at - 1, listed.index) != listed.entry)]
+        is_new = self.logs.entries(listed.at - 1, listed.index) != listed.entry
+        return listed[is_own_term & is_new]
 
     # Which configuration a server must use
 
@@ -339,24 +387,32 @@ class Members:
         )
 
     def in_use(self, at: Int64) -> Answers:
-        """Whether each decision uses the latest configuration in the process's log.
+        """Whether the server uses the latest configuration in its log at each of these events.
 
-        A decision is made in the state before its event. If the event changes the log, it may also
-        be made after that.
+        A server decides in the state before the event. If the event itself changes the latest
+        configuration, the new one is accepted too. The answer is MAYBE unless the configurations
+        and the log before the event are all known.
         """
         process = self.raft.process[at]
         before = np.maximum(at - 1, 0)
-        latest = [self.of(self.in_log(positions), process) for positions in (before, at)]
-        changed = self.in_log(before) != self.in_log(at)
-        fits = self.used[before] == latest[0]
-        fits |= changed & ((self.used[at] == latest[1]) | (self.used[before] == latest[1]))
-        known = np.minimum.reduce([*latest, self.used[before], self.used[at]]) >= 0
+        entry_before = self.in_log(before)
+        entry_after = self.in_log(at)
+        logged_before = self.of(entry_before, process)
+        logged_after = self.of(entry_after, process)
+        used_before = self.used[before]
+        used_after = self.used[at]
+
+        uses_old = used_before == logged_before
+        uses_new = (used_after == logged_after) | (used_before == logged_after)
+        fits = uses_old | ((entry_before != entry_after) & uses_new)
+        known = np.minimum.reduce([logged_before, logged_after, used_before, used_after]) >= 0
         return answer(fits, known & ~self.raft.first[at] & self.logs.sure[before])
 
     def in_use_late(self, at: Int64) -> Answers:
         """Like `in_use`, for systems in which a configuration takes effect when it is applied.
 
-        Any configuration from the latest applied one to the latest committed one is allowed.
+        Any configuration from the latest applied one to the latest committed one is allowed,
+        because the server may have applied more committed entries than it has recorded.
         """
         raft = self.raft
         before = np.maximum(at - 1, 0)

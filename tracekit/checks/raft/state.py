@@ -1,6 +1,29 @@
-"""Every Raft server's term, role, vote and commit index after every event.
+"""Reconstructs every Raft server's term, role, vote and commit index after every event.
 
-These show who led and who applied what.
+The rules need a server's full state, but a log line usually mentions only what changed, and some
+changes are not logged at all. So each value is carried forward from the last event that recorded
+it, until Raft itself says that it can no longer hold::
+
+    event at n1                     term   role        vote   commit index
+    campaigns in term 2, votes n1   2      candidate   n1     ?
+    becomes leader                  2      leader      n1     ?
+    commits 5                       2      leader      n1     5
+    records term 3                  3      follower    ?      5
+    restarts                        3      follower    ?      ?
+
+No line says that n1 stepped down. But carrying its role and vote into term 3 would invent a second
+leader and a second vote in that term. Likewise, keeping the commit index across the restart would
+make it seem to go backward later. These inferences only fill in what an event leaves out, so a
+server that records a wrong state is still caught. What cannot be inferred is unknown, shown as ?
+above and stored as -1.
+
+Each variable is an array by *position* (`at`), the index of an event with each server's events
+adjacent and in order (see `Timeline`). A run is *described* if it is read with line templates, so
+that whole sorts of lines may be missing. A large run is checked in *parts*, and its *sample* is a
+few rows that show who records what.
+
+Read `ServerStates.term`, `role` and `vote` first. `leaders` and `applied` list who led each term
+and who applied what. The replicated logs are rebuilt in `logs`.
 """
 
 from __future__ import annotations
@@ -97,7 +120,7 @@ class ServerStates(Timeline):
     """Each server's state by position. A value that an event does not record is unchanged.
 
     A crash ends the role, and a restart makes a follower. Both forget the commit index, which
-    Figure 2 lists as volatile. The term, the vote and the log survive.
+    Raft keeps only in memory. The term, the vote and the log survive.
 
     The trace may hold several groups, each in a section of its own. Facts that are compared across
     servers therefore have the column `group`.
@@ -172,7 +195,10 @@ class ServerStates(Timeline):
 
     @cached_property
     def _commit_starts_at_zero(self) -> bool:
-        """Whether a leader had the commit index 0 before it created entry 0, so 0 says nothing."""
+        """In a run that counts entries from 0, whether commit index 0 may mean "nothing yet".
+
+        It does if a leader had that commit index before it created its first entry.
+        """
         start = super().numbers("raft.log_from")
         has_entries = self.running_max(start) >= 0
         early = np.flatnonzero((super().numbers("raft.commit") == 0) & ~has_entries)
@@ -228,14 +254,19 @@ class ServerStates(Timeline):
         recorded = self.numbers("raft.term")
         role = self._recorded_role
         term = self.carry_forward(recorded, recorded >= 0)
-        before = self.before(self.carry_forward(role, role >= 0))
-        goes_on = (before == LEADER) | ((before == CANDIDATE) & (self._received_terms <= term))
-        another = isin(role, (CANDIDATE, LEADER)) & (recorded < 0) & ~goes_on
-        return self.carry_forward(np.where(another, -1, recorded), another | (recorded >= 0))
+        role_before = self.before(self.carry_forward(role, role >= 0))
+        stays_in_term = (role_before == LEADER) | (
+            (role_before == CANDIDATE) & (self._received_terms <= term)
+        )
+        enters_unknown_term = isin(role, (CANDIDATE, LEADER)) & (recorded < 0) & ~stays_in_term
+        return self.carry_forward(
+            np.where(enters_unknown_term, -1, recorded), enters_unknown_term | (recorded >= 0)
+        )
 
     @packed_property
     def _received_terms(self) -> Int64:
         """The highest term that the process has seen in a message so far; -1 if none."""
+        # A pre-vote may name a term that nobody has entered yet.
         announced = self.kind(Kind.RECEIVE) & ~self.named("raft.pre_vote", "raft.pre_vote_response")
         return self.running_max(np.where(announced, self.numbers("raft.message_term"), -1))
 
@@ -338,8 +369,10 @@ class ServerStates(Timeline):
         recorded = np.where(self.restart & (recorded == -1), FOLLOWER, recorded)
         recorded[self._find_concessions(recorded)] = FOLLOWER
         role = self.carry_forward(recorded, recorded != -1)
-        term = self.carry_forward(self.term, recorded != -1)
-        return np.where((role == LEADER) & (term != self.term), FOLLOWER, np.maximum(role, -1))
+        term_of_role = self.carry_forward(self.term, recorded != -1)
+        return np.where(
+            (role == LEADER) & (term_of_role != self.term), FOLLOWER, np.maximum(role, -1)
+        )
 
     def _find_concessions(self, recorded_role: Int64) -> Int64:
         """Where a candidate enters a later term with a vote for another server, or for nobody."""
@@ -408,7 +441,7 @@ class ServerStates(Timeline):
 
     @cached_property
     def leaders(self) -> Leaders:
-        """See `Leaders`."""
+        """The first event at which each server is seen to lead each of its terms."""
         at = np.flatnonzero(self.leads & ~self.still_leads)
         won = (self.before(self.role) != -1) & ~self.restart
         stated = (self._recorded_role == LEADER) & (self.numbers("raft.term") >= 0)
@@ -463,7 +496,9 @@ class ServerStates(Timeline):
         user has not declared the run complete.
         """
         records_starts = self.records_in_run(_signs_of_restarts)
-        starts = (records_starts | self.among(self.gaps.declared_all))[self.process[at]]
+        would_record_restart = (records_starts | self.among(self.gaps.declared_all))[
+            self.process[at]
+        ]
 
         # Find the process's nearest events on each side that apply an entry.
         applied = self.numbers("raft.apply_index")
@@ -471,10 +506,16 @@ class ServerStates(Timeline):
         position = np.searchsorted(applies[:-1], at)
         last = applies[position - 1]
         following = applies[position]
-        same = (last < at) & (at < following) & (self.process[last] == self.process[following])
-        replays = same & (applied[following] >= 0) & (applied[following] <= applied[last])
+        is_between_applies = (
+            (last < at) & (at < following) & (self.process[last] == self.process[following])
+        )
+        replays = (
+            is_between_applies & (applied[following] >= 0) & (applied[following] <= applied[last])
+        )
         # A snapshot is not a replay.
-        restarted: Bool = ~starts | (replays & (self.numbers("raft.snapshot_index")[at] < 0))
+        restarted: Bool = ~would_record_restart | (
+            replays & (self.numbers("raft.snapshot_index")[at] < 0)
+        )
         return restarted
 
     def unreadable(self, *needs: str) -> tuple[Statement, ...]:
@@ -483,6 +524,7 @@ class ServerStates(Timeline):
 
     @cached_property
     def _unreadable(self) -> dict[str, Statement]:
+        """By field, why its values cannot be used."""
         start = self.numbers("raft.log_from")
         if self.trace.run.is_described and not self.shift:
             start[(start == 0) & (first_terms(self.trace)[self.rows] == 0)] = -1  # A placeholder.
@@ -514,5 +556,5 @@ def _signs_of_restarts(raft: ServerStates) -> Bool:
 
 @lru_cache(maxsize=1)
 def _view_of_sample(sample: Trace) -> ServerStates:
-    """All parts of a run share it."""
+    """The states of a run's sample. They are cached because all parts of the run share them."""
     return ServerStates(Execution(sample))

@@ -1,4 +1,27 @@
-"""Who voted for whom, which votes may be missing, and how the candidates' logs ended."""
+"""Collects the evidence about Raft elections: who voted for whom, and which votes may be missing.
+
+A server may vote once per term, a leader needs the votes of a majority, and a voter must refuse a
+candidate whose log is behind its own. To check that, we need the votes. But a vote may show in the
+voter's state, in its response, in both, or nowhere::
+
+    n1: campaigns in term 2, and later leads it   voted for itself, though no line says so
+    n2: records vote=n1, and sends n1 a grant     one vote, shown twice
+    n3: never records any vote                    may have voted for n1
+
+The rules need opposite kinds of caution. To accuse a server of voting twice, both votes must be
+certain. So `recorded_votes` and `unrecorded_own_votes` give a lower bound, and leave out a vote
+whose term is unclear. To accuse a leader of lacking a majority, every possible vote must be
+counted. So `may_have_voted` gives an upper bound, and rules a server out only if its vote would
+have left a record. Either way, a gap in the recording weakens the accusation.
+
+For the third rule, `candidacies` finds how the candidate's log ended. Where several requests could
+be meant, it takes the one most favorable to the voter.
+
+A *position* (`at`) is the index of an event, and -1 means unknown. `Votes` and the other `Facts`
+are tables: ``+`` concatenates them, ``a.among(b, *columns)`` marks the rows of `a` that have a
+match in `b`, and ``first(*columns)`` keeps one row per key. A run is *described* if it is read with
+line templates, so that whole sorts of lines may be missing. Read `recorded_votes` first.
+"""
 
 from __future__ import annotations
 
@@ -96,7 +119,10 @@ def unrecorded_own_votes(raft: ServerStates, votes: Votes) -> tuple[Votes, Int64
 
 
 def _may_be_unsaved(raft: ServerStates, at: Int64) -> Bool:
-    """Whether a server stopped right after each line, and does not come back in that term."""
+    """Whether a candidate may have stopped before it saved the vote for itself.
+
+    That is so if it stops right after the event, and is not seen to restart in that term.
+    """
     following = np.minimum(at + 1, len(raft.rows) - 1)
     stops = (raft.crash | raft.restart)[following] & ~raft.first[following]
     restart = raft.next_event(raft.restart, at)
@@ -116,9 +142,10 @@ def votes_in_responses(raft: ServerStates, kind: Kind) -> Votes:
 
 
 def without_aliases(raft: ServerStates, votes: Votes, received: Votes) -> Votes:
-    """Drops a voter's only vote in a term if it is by position and a candidate records it.
+    """Drops the votes that may be in `received` too, under another name for the candidate.
 
-    They may be one vote, with two names for the candidate.
+    Some voters name a candidate only by its position in a list of peers. If that is a voter's only
+    vote in a term, and a candidate records a vote from it, the two may be the same vote.
     """
     is_position = np.array([BY_POSITION in name for name in raft.names], np.bool_)
     first = votes[is_position[votes.candidate]].first("voter", "term")
@@ -129,6 +156,10 @@ def without_aliases(raft: ServerStates, votes: Votes, received: Votes) -> Votes:
 
 
 def _casts(raft: ServerStates, at: Int64) -> Bool:
+    """Whether a vote that first shows at each event was cast there.
+
+    At a server's first recorded state or at a restart, the vote may be an older one.
+    """
     had_state = (raft.before(raft.term)[at] >= 0) | raft.trace.run.is_described
     casts: Bool = ~raft.first[at] & ~raft.restart[at] & had_state
     return casts
@@ -142,8 +173,10 @@ def _term_of_vote(raft: ServerStates) -> Int64:
     """
     asked = raft.named(REQUEST) & raft.kind(Kind.RECEIVE) & (raft.peer == raft.vote)
     of_request = np.where(asked, raft.numbers("raft.message_term"), -1)
-    carried = (raft.numbers("raft.term") < 0) & (raft.highest_seen > raft.term)
-    return np.where(carried, np.where(of_request >= raft.term, of_request, -1), raft.term)
+    term_may_be_outdated = (raft.numbers("raft.term") < 0) & (raft.highest_seen > raft.term)
+    return np.where(
+        term_may_be_outdated, np.where(of_request >= raft.term, of_request, -1), raft.term
+    )
 
 
 def may_have_voted(raft: ServerStates, won: Leaders) -> Bool:
@@ -154,21 +187,23 @@ def may_have_voted(raft: ServerStates, won: Leaders) -> Bool:
     earlier term and reaches the election.
     """
     responses = raft.named(RESPONSE)
-    records = raft.records_in_run(lambda view: view.present("raft.vote"))
-    ended = ~_log_reaches_election(raft, won)
+    records_votes = raft.records_in_run(lambda view: view.present("raft.vote"))
+    may_vote_after_end = ~_log_reaches_election(raft, won)
     if raft.sections.any(responses):
         shows_receipts = raft.shows_in_run(
             lambda view: view.named(RESPONSE) & view.kind(Kind.RECEIVE)
         )
-        unseen = ended & ~shows_receipts[won.process][:, None]
-        return ~records | unseen | ~_all_votes_recorded(raft, won)[:, None]
+        unseen = may_vote_after_end & ~shows_receipts[won.process][:, None]
+        return ~records_votes | unseen | ~_all_votes_recorded(raft, won)[:, None]
+
+    # Without responses, only the voters' own records can rule a vote out. The positions are
+    # reversed so that each server's earliest term is assigned last.
     known = np.flatnonzero(raft.term >= 0)[::-1]
     first_term = np.full(len(raft.names), np.iinfo(np.int64).max)
     first_term[raft.process[known]] = raft.term[known]
-    silent = ~(records & raft.assumed_whole.records_receipts(REQUEST, RESPONSE)) | (
-        first_term >= won.term[:, None]
-    )
-    return silent | ended | _may_repeat_its_vote(raft, won)
+    would_record = records_votes & raft.assumed_whole.records_receipts(REQUEST, RESPONSE)
+    begins_too_late = first_term >= won.term[:, None]
+    return ~would_record | begins_too_late | may_vote_after_end | _may_repeat_its_vote(raft, won)
 
 
 def _log_reaches_election(raft: ServerStates, won: Leaders) -> Bool:
@@ -216,11 +251,16 @@ def _all_votes_recorded(raft: ServerStates, won: Leaders) -> Bool:
     unclear = (reject != 1) & (np.minimum.reduce([reject, term, raft.peer]) < 0)
     at = np.flatnonzero(raft.named(RESPONSE) & raft.kind(Kind.RECEIVE) & unclear)
     responses = _UnclearResponse(at, raft.process[at], term[at])
-    lost = won.among(responses, "process", "term")
-    lost |= won.among(responses[responses.term < 0], "process")
-    stood = raft.carry_forward(np.arange(len(term)), raft.term != raft.before(raft.term))[won.at]
-    whole = ~raft.first[stood] | raft.named("raft.become_candidate")[stood]
-    counted: Bool = whole & ~lost & raft.assumed_whole.records_receipts(RESPONSE)[won.process]
+    has_unclear_response = won.among(responses, "process", "term")
+    has_unclear_response |= won.among(responses[responses.term < 0], "process")
+    enters_term = raft.term != raft.before(raft.term)
+    term_began = raft.carry_forward(np.arange(len(term)), enters_term)[won.at]
+    covers_campaign = ~raft.first[term_began] | raft.named("raft.become_candidate")[term_began]
+    counted: Bool = (
+        covers_campaign
+        & ~has_unclear_response
+        & raft.assumed_whole.records_receipts(RESPONSE)[won.process]
+    )
     return counted
 
 
@@ -249,6 +289,7 @@ def candidacies(logs: Logs, votes: Votes) -> Candidacy:
     at = np.flatnonzero(
         raft.campaigns & (raft.term >= 0) & (raft.before(raft.term) != raft.term) & logs.ends_there
     )
+    # Row 0 is all unknown, and is chosen for the votes that have no other source.
     unknown = np.full(1, -1)
     sources = Candidacy(unknown, unknown, unknown, unknown, unknown, unknown > 0)
     sources += Candidacy(
@@ -256,6 +297,8 @@ def candidacies(logs: Logs, votes: Votes) -> Candidacy:
     )
     sources += requested_votes(raft)
     vote, source_row = votes.join(sources, "candidate", "term")
+
+    # The rank is 2 for the request that the vote answers, 1 for another request, and 0 for the log.
     rank = sources.asked[source_row] * (1 + (sources.at[source_row] == votes.at[vote]))
     order = order_by(rank, sources.last_term[source_row], sources.last_index[source_row])
     chosen = np.zeros(len(votes), np.int64)

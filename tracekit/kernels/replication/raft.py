@@ -1,10 +1,29 @@
-"""Stores the logs of a replicated state machine as one tree.
+"""Stores every version of every Raft server's log in one tree, and compares logs in it.
 
-A log is a node, and its entries are the path to it.
+The checks need each server's log after each event, and copies would take quadratic space. But the
+logs mostly share their prefixes. So each entry is a node whose parent is the entry before it, and a
+log is just its last node, its *tip*. With entries written as index/term::
 
-Equal prefixes share their nodes, but different groups share only the root. A node is a row of seven
-numbers (`PARENT` and so on). Jump pointers find an entry by index in O(log n) (Myers, "An
-applicative random-access stack", 1983).
+    ROOT - 1/1 - 2/1 - 3/1     a log with three entries of term 1
+      |     +--- 2/2           the same log after index 2 was overwritten
+      +--- BASE(7) - 8/3       a log whose first 7 entries were not recorded
+
+Nodes never change, so old logs stay valid. A hash table (`table`) ensures that a parent has only
+one child for each term and command digest. So fully recorded logs are equal exactly if they are the
+same node, and one is a prefix of another exactly if it is an ancestor. Comparing two logs can stop
+where their paths meet. Different *groups* (independent clusters) share only the root.
+
+Recordings have holes. A `BASE` node stands for an unrecorded prefix, and a log's *floor* is its
+first recorded index. If only a log's last index and term are recorded, a second hash table
+(`named`) finds that entry among those that any server wrote. Two entries are said to differ only in
+a term or digest that both record, so a hole can hide a conflict but is never taken for one.
+
+Besides its parent, each node points to a farther ancestor. These jump pointers find an entry by
+index in O(log n) (Myers, "An applicative random-access stack", 1983).
+
+The functions may be compiled, so they work on integer arrays that the caller allocates. `count` is
+usually the number of nodes so far. A new node gets that number, which is why callers follow up with
+``count = max(count, tip + 1)``. Read `child` first, then `log_tree` and `one_change`.
 """
 
 from __future__ import annotations
@@ -15,9 +34,10 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Int64
 from tracekit.kernels.engine import kernel
 
-# The columns of `nodes`.
+# The columns of `nodes`. `DEPTH` is the entry's index in the log, `CHANGE` is the change that
+# created the node, and `FIRST` is the first recorded index on its path.
 PARENT, JUMP, DEPTH, TERM, DIGEST, CHANGE, FIRST = range(7)
-# The columns of `changes`.
+# The columns of `changes`. `log_tree` describes these and the columns of `states`.
 LOG_FROM, KNOWN_FROM, FIRST_ENTRY, ENTRIES = range(4)
 SNAPSHOT, SNAPSHOT_TERM, LAST_INDEX, LAST_TERM, KEEPS_LATER = range(4, 9)
 # The value of `KEEPS_LATER`, in place of 1, if the process's snapshot may already have the entry.
@@ -346,7 +366,8 @@ def one_change(
 ) -> int:
     """Applies one change of process `p` for `log_tree`.
 
-    Returns the number of nodes, or -1 as `log_up_to` does.
+    Returns the new number of nodes, or -1 if the change must wait for another process to write
+    the entry that it names.
     """
     start = changes[k, LOG_FROM]
     known = changes[k, KNOWN_FROM]
@@ -382,6 +403,7 @@ def one_change(
                 count = max(count, tip + 1)
             floor = min(floor, index + 1)
 
+    # If it does not fit, switch to the log that ends with that entry.
     states[k, TAKEN_FOR] = UNKNOWN
     if is_other_log or term == ANY:
         tip = log_up_to(nodes, table, named, count, index, term, k, give_up)
@@ -398,6 +420,7 @@ def one_change(
             tip = child(nodes, table, count, ROOT, known - 1, BASE, known - 1, k)
             count = max(count, tip + 1)
 
+    # Where storing an entry again keeps the later ones, it must not truncate the log.
     if changes[k, KEEPS_LATER] > 0 and tip >= 0 and start >= floor and changes[k, ENTRIES] == 1:
         e = changes[k, FIRST_ENTRY]
         if _holds(nodes, tip, start, entries[e, 0], entries[e, 1]):
@@ -422,6 +445,7 @@ def one_change(
             tip = _append(nodes, table, named, count, tip, entries[e, 0], entries[e, 1], k)
             count = max(count, tip + 1)
 
+    # If the old log was rebuilt wrongly, a difference from it does not show that entries were lost.
     replaced = 0
     if old >= 0 and tip >= 0 and old != tip and agrees != DISAGREES:
         replaced = _lowest_replaced(nodes, old, tip, 1 if installs else max(start, 1))
@@ -455,9 +479,10 @@ def entries_at(nodes: Int64, logs: Int64, floors: Int64, indexes: Int64, out: In
 
 @kernel
 def _include(nodes: Int64, heads: Int64, count: int, node: int, floor: int) -> int:
-    """Adds a committed log to the heads, of which none is a prefix of another.
+    """Adds a committed log to the *heads*: the committed logs that are not a prefix of another.
 
-    Returns their new number.
+    A log that contains a head contains all its prefixes, so only heads need to be compared. Returns
+    their new number, which exceeds ``len(heads)`` if there was no room.
     """
     for h in range(count):
         head = heads[h, 0]
@@ -508,6 +533,7 @@ def incomplete_leaders(
                 full = True
             c += 1
 
+        # Find the lowest index at which the leader's log differs from a head, or ends before it.
         out[k, 0] = 0
         log = leaders[k, LOG]
         if log < 0:

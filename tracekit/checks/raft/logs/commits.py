@@ -1,4 +1,25 @@
-"""Which entries each server knew to be committed, and when."""
+"""Finds which log entries each Raft server knew to be committed, and when.
+
+Raft's safety rules are about committed entries, but a server records only a commit index. Which
+entries that means depends on its log at the time. With entries written as index/term::
+
+    event at one server   log       commit index   newly committed
+    stores two entries    1/1 2/1   0
+    commits               1/1 2/1   2              1/1 and 2/1
+    overwrites index 2    1/1 2/3   2              2/3, which conflicts with 2/1
+
+The committed prefix can change only when the commit index or the log does, so it is enough to look
+at those events. All logs share one tree of entries (`tree`), in which the prefix is a single node:
+its last entry. In a correct, fully recorded run, all these nodes lie on one path from the root.
+
+Where the recording is unclear, less is claimed. Entries outside the recorded log are not counted as
+committed. A commit is dated to the highest term that the server may have reached, because too low a
+term would blame a leader for lacking an entry that was committed after its election.
+
+Two tables have similar names. `Committed` is what any server learns, as above. `Commits` has only
+the decisions of leaders, which need a quorum. A *position* (`at`) is the index of an event, a
+*group* is one Raft cluster, and -1 means unknown. Read `Logs.committed` first.
+"""
 
 from __future__ import annotations
 
@@ -44,8 +65,8 @@ class Committed(Facts):
 class Commits(Facts):
     """Events at which a leader raises its commit index by counting replicas.
 
-    What it may have learned before it won the election is not included. An entry of its own term
-    cannot be that.
+    A rise that it may have learned of as a follower is left out. A rise to an entry of its own term
+    cannot be such a case, because that entry did not exist before the election.
 
     Attributes
     ----------
@@ -67,24 +88,27 @@ class Logs(TrustedLogs):
 
     @cached_property
     def commits(self) -> Commits:
-        """See `Commits`."""
+        """The events at which a leader decides that more entries are committed."""
         raft = self.raft
         before = raft.before(raft.commit)
+
+        # A leader's first recorded commit has no earlier index to rise from. It counts if the entry
+        # is of its own term, or if anything that it learned as a follower would be recorded.
         firsts = np.flatnonzero((before < 0) & raft.named("raft.commit") & raft.leads)
         if len(firsts):
             is_own = self.term_of(self.entries(firsts, raft.commit[firsts])) == raft.term[firsts]
             before[firsts[is_own | raft.records_learned_commits[firsts]]] = 0
-        at = np.flatnonzero(
-            raft.leads & (self.last_term <= raft.term) & (before >= 0) & (raft.commit > before)
-        )
+
+        # An entry of a later term shows that the leader has stepped down, even without a record.
+        leads = raft.leads & (self.last_term <= raft.term)
+        at = np.flatnonzero(leads & (before >= 0) & (raft.commit > before))
         rises = Commits(at, raft.commit[at], raft.term[at], self.entries(at, raft.commit[at]))
-        return rises[
-            self.still_leads[at] | ((rises.entry > 0) & (self.term_of(rises.entry) == rises.term))
-        ]
+        reaches_own_term = (rises.entry > 0) & (self.term_of(rises.entry) == rises.term)
+        return rises[self.still_leads[at] | reaches_own_term]
 
     @cached_property
     def committed(self) -> Committed:
-        """See `Committed`."""
+        """The events at which the committed prefix of a server's log may have changed."""
         raft = self.raft
         log, floor, replaced = self._logs_at_commit()
 
@@ -114,13 +138,15 @@ class Logs(TrustedLogs):
         replaced = np.zeros(len(log), raft.narrow)
         replaced[self.changes.at] = self.changes.replaced
 
-        # What is committed may be the snapshot, not the entries that it replaced.
+        # After a snapshot whose installation is not recorded, the commit index may refer to the
+        # snapshot and not to the entries that it replaced. The log is unknown until it is restated.
         if self.recording.unrecorded_installs.any():
             restated = ~self.recording.stale | (raft.numbers("raft.log_from") >= 1)
             switches = self.recording.unrecorded_installs | restated
             after_install = raft.carry_forward((~restated).astype(np.int64), switches) > 0
             log = np.where(after_install, -1, log)
 
+        # If changes are recorded late, the commit index refers to the log after the next one.
         if self.lag:
             next_change = np.append(self.changes.at, -1)[np.cumsum(self.changed)]
             has_next = (next_change >= 0) & (raft.process[next_change] == raft.process)
@@ -176,20 +202,24 @@ class Logs(TrustedLogs):
 
     @cached_property
     def past(self) -> Past:
-        """The order of events, for rules about replicated entries."""
+        """Which events precede which, for rules about replicated entries.
+
+        If followers' logs grow although only election messages are recorded, the messages that
+        carry entries must have been left out, and the result says so.
+        """
         messages = self.raft.kind(Kind.SEND, Kind.RECEIVE)
         length = self.last_index
         elections = self.raft.named(
             *(name for name in MESSAGES if not name.startswith(CARRY_ENTRIES))
         )
-        copied = (
+        follower_log_grows = (
             (length > np.maximum(self.raft.before(length), 0))
             & ~self.raft.leads
             & ~self.raft.named("raft.init")
         )
         having = self.raft.sections.having
         unrecorded = self.raft.sections.agree(
-            having(messages) & ~having(messages & ~elections) & having(copied)
+            having(messages) & ~having(messages & ~elections) & having(follower_log_grows)
         )
         return PastOfSteps(
             self.raft,

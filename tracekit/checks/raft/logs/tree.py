@@ -1,6 +1,28 @@
-"""Rebuilds every server's log after every event from the recorded changes.
+"""Rebuilds every Raft server's log after every event from the recorded changes.
 
-All logs share one tree of entries. A log is the path from the root to its last entry.
+Safety rules ask what a server had at some index when it voted, led or committed. A trace records
+only changes, such as "from index 2 on, the log now has these entries", and copying the log at every
+event would take quadratic space. So all logs share one tree of entries, and a log is the path from
+the root to its last entry. With entries written as index/term::
+
+    event                           its log afterward     the tree
+    n1 stores 1/1 and 2/1           node 2/1              root - 1/1 - 2/1
+    n2 stores 1/1                   node 1/1                      |
+    n1 overwrites index 2 with 2/3  node 2/3                      +--- 2/3
+
+A node never changes once it is made. Appending moves a server to a child, and truncating moves it
+to an ancestor. So one node per event preserves the whole history, and the overwritten 2/1 can still
+be looked up. Servers share a node if they store the same term and command after the same prefix, so
+logs that differ, even through a bug, stay on different branches.
+
+A recording may show only how a log ends, as after a snapshot. By Raft's Log Matching property, that
+index and term identify the whole log, so the node that another server wrote is used. If there is no
+such node, or more than one, the entries count as unrecorded. Lookups keep "unrecorded" (-1) apart
+from "the log ends before this index" (`SHORT`), since only the latter shows that an entry is
+absent. `trust` decides whether changes may have gone unrecorded.
+
+A *position* (`at`) is the index of an event, with each server's events adjacent and in order. Read
+`EntryTree.entries` first, then `_build_tree`. The loops are in `kernels.replication.raft`.
 """
 
 from __future__ import annotations
@@ -155,11 +177,10 @@ class EntryTree:
         return [int(p) for p in at[first if process is None else first[holders == process]]]
 
     def rewritten(self, at: int, index: int) -> tuple[int, str, str]:
-        """What a change did at an index.
+        """Describes what the change at a position did to one index.
 
-        The result is the old entry (-1 if unknown), its description, and that of the new entry.
-
-        The last is empty if the entry was removed.
+        Returns the old entry (-1 if unknown), its description, and the description of the new
+        entry, which is empty if the old one was only removed.
         """
         until = self.changes.until[np.searchsorted(self.changes.at, at)]
         old, new = self.entries([at - 1, until], index).tolist()
@@ -211,21 +232,25 @@ class EntryTree:
     # Building the tree
 
     def _summarize_changes(self, at: Int64, states: Int64) -> Changes:
-        """See `Changes`."""
+        """Returns the `Changes`, given the kernel's state after each.
+
+        Some servers truncate their log and then append the same entries again, in separate events.
+        That loses nothing, so a truncation is judged by the log after the appends that follow it.
+        """
         listed = self.spans[:, ENTRIES]
         replaced = states[:, REPLACED].copy()
         agrees = states[:, AGREES].copy()
-        cuts = np.flatnonzero((replaced > 0) & (listed == 0) & (self.spans[:, SNAPSHOT] < 0))
-        if not len(cuts):
+        truncations = np.flatnonzero((replaced > 0) & (listed == 0) & (self.spans[:, SNAPSHOT] < 0))
+        if not len(truncations):
             return Changes(at, listed, replaced, agrees, at)
 
         until = at.copy()
-        until[cuts] = find_step_ends(self.raft, at, (listed > 0) & (agrees > 0))[cuts]
-        old = self.log[at[cuts] - 1].astype(np.int64)
-        new = self.log[until[cuts]].astype(np.int64)
-        lost_from = np.empty(len(cuts), np.int64)
-        self.loops.lowest_replaced(self.nodes, old, new, replaced[cuts], lost_from)
-        replaced[cuts] = lost_from
+        until[truncations] = find_step_ends(self.raft, at, (listed > 0) & (agrees > 0))[truncations]
+        old = self.log[at[truncations] - 1].astype(np.int64)
+        new = self.log[until[truncations]].astype(np.int64)
+        lost_from = np.empty(len(truncations), np.int64)
+        self.loops.lowest_replaced(self.nodes, old, new, replaced[truncations], lost_from)
+        replaced[truncations] = lost_from
         return Changes(at, listed, replaced, agrees, until)
 
     def _build_tree(self, at: Int64, changes: Int64, entries: Int64) -> tuple[Int64, Int64]:
@@ -234,6 +259,7 @@ class EntryTree:
         If two entries share an index and a term, a log that is only known to end there could be
         either. It is then matched with neither, and the tree is built again.
         """
+        # The root, the entries, and up to three nodes per change for unrecorded prefixes.
         capacity = 1 + len(entries) + 3 * len(changes)
         nodes = np.empty((capacity, 7), np.int64)
         states = np.empty((len(changes), 5), np.int64)
@@ -244,20 +270,26 @@ class EntryTree:
             count = self.loops.log_tree(
                 groups, starts, changes, entries, nodes, table, np.full_like(table, -1), states
             )
-            taken = np.flatnonzero(states[:, TAKEN_FOR] >= 0)
-            if not len(taken):
+
+            # Find the logs that were matched with a node only by their last index and term.
+            matched = np.flatnonzero(states[:, TAKEN_FOR] >= 0)
+            if not len(matched):
                 return nodes[:count].copy(), states
             group = self.raft.sections.of(at[nodes[:count, CHANGE]])
-            alike = factorize(combine_codes(group, nodes[:count, DEPTH], nodes[:count, TERM]))[1]
-            several = taken[np.bincount(alike)[alike[states[taken, TAKEN_FOR]]] > 1]
-            if not len(several):
+            index_and_term = factorize(
+                combine_codes(group, nodes[:count, DEPTH], nodes[:count, TERM])
+            )[1]
+            nodes_alike = np.bincount(index_and_term)[index_and_term]
+            ambiguous = matched[nodes_alike[states[matched, TAKEN_FOR]] > 1]
+            if not len(ambiguous):
                 return nodes[:count].copy(), states
-            changes[several, SNAPSHOT_TERM] = ANY
-            changes[several, LAST_TERM] = ANY
+            changes[ambiguous, SNAPSHOT_TERM] = ANY
+            changes[ambiguous, LAST_TERM] = ANY
 
 
 def _divide_by_group(bounds: Int64, starts: Int64, changes: Int64) -> Int64:
     """The `groups` that ``log_tree`` takes. `bounds` says where each group's changes begin."""
     most_nodes = 1 + np.diff(np.append(0, np.cumsum(changes[:, ENTRIES] + 3))[bounds])
+    # Each group's hash table has a power of two of slots, and stays less than half full.
     slots = [1 << (2 * nodes).bit_length() for nodes in most_nodes.tolist()]
     return np.stack([np.searchsorted(starts, bounds), np.cumsum([0, *slots])], axis=1)

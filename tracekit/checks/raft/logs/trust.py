@@ -1,4 +1,27 @@
-"""How far the rebuilt logs can be trusted, and where each of them ends."""
+"""Decides where a Raft log that was rebuilt from recorded changes can be trusted.
+
+If a server stores an entry without recording it, the rebuilt log is too short, and a rule might
+accuse the server of lacking that entry. But later events say something about the log too, so the
+next one that does is used as a cross-check. Suppose that the rebuilt log has entries 1 and 2::
+
+    the server's next event about its log   conclusion
+    appends at index 3                      confirmed: the log did end at 2
+    appends at index 5                      refuted: entries 3 and 4 were never recorded
+    applies entry 4                         refuted, for the same reason
+    overwrites index 2, or there is none    no evidence
+
+The log is `sure` if it is confirmed. Without evidence, it is sure only if the server records its
+log changes and the log is not *stale*, meaning that entries may have arrived unrecorded. Rules
+treat a missing entry as a violation only where the log is sure, so doubt leads to UNKNOWN.
+
+A commit index beyond the end of the log has two explanations. Usually the recording lags and logs
+the entries later, so we distrust the rebuilt log (`ahead`, `lag`). But if the event shows the
+server's whole state, or a complete recording never shows the entries, the server may have committed
+too early. Then we distrust the commit index instead (`is_premature`).
+
+Arrays have one value per *position*, which is the index of an event, with each server's events
+adjacent and in order. Read `TrustedLogs.sure` first, and then `_next_confirmation`.
+"""
 
 from __future__ import annotations
 
@@ -15,6 +38,9 @@ from tracekit.checks.raft.observed import OBSERVED
 from tracekit.checks.raft.state import CARRY_ENTRIES
 from tracekit.trace.schema import Kind
 
+_NO_MENTION = -2
+"""In place of a confirmation: the event is not about the log at all."""
+
 
 class TrustedLogs(EntryTree):
     """The rebuilt logs, compared with what other events say about them."""
@@ -29,7 +55,10 @@ class TrustedLogs(EntryTree):
         """
         raft = self.raft
         count = len(self.log)
-        confirms = np.full(len(self.log), -2, np.int8)
+
+        # Note what each event says about the log before it. A stated end that does not fit the log
+        # is among the changes, which overwrite the 1.
+        confirms = np.full(count, _NO_MENTION, np.int8)
         confirms[self.recording.ends[0] >= 0] = 1
         confirms[self.changes.at] = self.changes.agrees
         lacking = self.ahead | (
@@ -43,18 +72,18 @@ class TrustedLogs(EntryTree):
             raft.named(*CARRY_ENTRIES) & raft.kind(Kind.RECEIVE) & (self.recording.ends[0] >= 0)
         )
         confirms[lacking & ~arriving] = -1
-        following = np.where(confirms > -2, np.arange(count, dtype=raft.narrow), count)
-        at = np.full(count, count, raft.narrow)
-        at[:-1] = np.minimum.accumulate(following[:0:-1])[::-1]
-        there = np.minimum(at, count - 1)
-        confirmation = np.where(
-            (at < count) & (raft.process[there] == raft.process), confirms[there], 0
-        )
-        return np.where(
-            raft.carry_forward(lacking.astype(np.int8), lacking | self.changed) > 0,
-            -1,
-            confirmation,
-        )
+
+        # Find the next mention after each position, with a running minimum from the right.
+        mentions = np.where(confirms > _NO_MENTION, np.arange(count, dtype=raft.narrow), count)
+        next_mention = np.full(count, count, raft.narrow)
+        next_mention[:-1] = np.minimum.accumulate(mentions[:0:-1])[::-1]
+        at = np.minimum(next_mention, count - 1)
+        is_same_server = (next_mention < count) & (raft.process[at] == raft.process)
+        confirmation = np.where(is_same_server, confirms[at], 0)
+
+        # A log that was seen to lack entries stays refuted until it changes.
+        still_lacking = raft.carry_forward(lacking.astype(np.int8), lacking | self.changed) > 0
+        return np.where(still_lacking, -1, confirmation)
 
     @cached_property
     def sure(self) -> Bool:
@@ -94,13 +123,13 @@ class TrustedLogs(EntryTree):
         return self.sure[at - 1] & self.sure[at]
 
     def may_be_unfinished(self, changes: Changes) -> Bool:
-        """Which truncations may have further appends beyond the end of their server's log."""
+        """Which truncations may have been followed by appends after the recording ended."""
         raft = self.raft
         policy = raft.assumed_whole
         server = raft.process[changes.at]
         is_cut = policy.may_end_early[server] | raft.trace.has_other_parts
 
-        # Where servers are seen to put back what they remove, a log may well end in between.
+        # Where servers are seen to put back what they remove, a recording may well end in between.
         is_restored = (self.changes.until > self.changes.at) & (self.changes.replaced == 0)
         is_cut |= raft.sections.having(self.changes.at[is_restored])[raft.sections.of(changes.at)]
 
@@ -161,10 +190,13 @@ class TrustedLogs(EntryTree):
         unfilled = self._overshoots & (raft.flags(OBSERVED) | raft.gaps.declared_complete)
         if not unfilled.any():
             return unfilled
+
+        # Find the greatest length that each log reaches from here on, taking an unknown log to be
+        # long enough. The offset keeps the running maximum from crossing between servers.
         length = self.index_of(self.log).astype(np.int64)
         lengths, rank = factorize(np.where(length < 0, MAX_INDEX, length))
-        floor = -raft.process * len(lengths)
-        longest_from_here = lengths[np.maximum.accumulate((floor + rank)[::-1])[::-1] - floor]
+        offset = -raft.process * len(lengths)
+        longest_from_here = lengths[np.maximum.accumulate((offset + rank)[::-1])[::-1] - offset]
         unfilled &= longest_from_here < raft.commit
         return unfilled
 
@@ -182,8 +214,10 @@ class TrustedLogs(EntryTree):
         # The recording is at fault if the entry comes late, or if a leader seems to lack it. And a
         # server that never shows an entry may not record its log at all.
         shows_log = raft.shows_in_run(lambda view: view.numbers("raft.log_from") >= 1)
-        is_habit = self._overshoots & (~self.unfilled | raft.leads | ~shows_log[raft.process])
-        if not raft.sections.any(is_habit) and not raft.trace.has_other_parts:
+        blames_recording = self._overshoots & (
+            ~self.unfilled | raft.leads | ~shows_log[raft.process]
+        )
+        if not raft.sections.any(blames_recording) and not raft.trace.has_other_parts:
             begins |= self.unfilled
         ends = (self.log != raft.before(self.log)) | (raft.commit != raft.before(raft.commit))
         return raft.carry_forward(begins.astype(np.int8), ends) > 0

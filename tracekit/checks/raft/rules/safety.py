@@ -1,4 +1,31 @@
-"""Section 5.4: safety."""
+"""Checks that Raft never loses or changes a committed entry (section 5.4 of the Raft paper).
+
+The four rules follow Raft's own argument. A committed entry is on a majority, and a leader needs
+the votes of a majority, so one of its voters has the entry. If voters refuse candidates whose logs
+are behind (`vote_up_to_date`), and leaders count replicas only for entries of their own term
+(`commit_current_term`), then every later leader has the entry (`leader_completeness`). So no two
+servers apply different entries at an index (`state_machine_safety`). For example::
+
+    n1 and n2 store entry 1 of term 1, and n1 commits it. n3's log is empty.
+    n2 votes for n3 in term 2             breaks vote_up_to_date
+    n3 leads term 2 without the entry     breaks leader_completeness
+    n3 commits its own entry at index 1   breaks state_machine_safety
+
+Each step is checked separately, so a bug is found even in a run where it happens to lose no data.
+The rules compare terms and indexes in the servers' rebuilt logs, and need no shared clock.
+
+The first three rules have the same form. They select their cases, such as all votes, and compute
+whether each obeys the rule and whether the recording shows enough to know (`answer`). A case that
+is not known is undecided, and never a violation. The fourth groups entries by index and requires
+one term and one command in each group.
+
+A *described* run is read with line templates, so a server may have changed its log in lines that no
+template covers. There, `keep_proven` keeps only the violations that no such change could explain,
+which each rule's `prove` picks out. Any other is at most suspected.
+
+`at` is the position of an event, and -1 means unknown. Read `vote_up_to_date` first. The
+``_describe`` functions only put a violation into words.
+"""
 
 from __future__ import annotations
 
@@ -82,6 +109,7 @@ def vote_up_to_date(raft: Raft) -> Finding:
     )
 
     def prove() -> Bool:
+        """Where the voter's log was ahead of the candidate's, whatever went unseen."""
         described = raft.described
         latest_leader = described.latest_leader(votes.at)
         kept_all = shows_log_end | described.survives(last_index, last_term, latest_leader)
@@ -161,6 +189,7 @@ def commit_current_term(raft: Raft) -> Finding:
     why = Statement(Why.FIELD_MISSING, "the term of the entry is not recorded (raft.entry_terms)")
 
     def prove() -> Bool:
+        """Where neither the entry nor the leader's term can have changed unseen."""
         described = raft.described
         was_older = described.survives(commits.index, entry_term, commits.term)
         was_older |= not described.omission
@@ -265,6 +294,7 @@ def leader_completeness(raft: Raft) -> Finding:
     reasons = (too_diverse,) if gave_up else raft.unreadable(ROLE)
 
     def prove() -> Bool:
+        """Where the entry was committed and the leader lacked it, whatever went unseen."""
         described = raft.described
         index, log, _ = logs.first_missing(leaders, described.committed)
         # The committer's earlier entries may have been overwritten unseen.
@@ -342,16 +372,18 @@ def state_machine_safety(raft: Raft) -> Finding:
     if not by_applied or OBSERVED not in raft.trace:
         return finding
 
-    # States show the commit that leads to a wrong application, even if that never follows.
+    # Servers that record their whole state reveal a wrong commit even if it is never applied.
     commits = _compare_entries(raft, by_applied=False)
     if not len(commits.broken):
         return finding
-    raft.sections.agree(np.arange(len(raft.sections)))  # This singles out each group.
+    # If several Raft groups are being checked at once, this raises so that each is checked alone.
+    raft.sections.agree(np.arange(len(raft.sections)))
     method = "committed and applied entries, by index"
     return together(raft, finding.unit, commits, finding, examined=finding.examined, method=method)
 
 
 def _compare_entries(raft: Raft, by_applied: bool) -> Finding:
+    """Requires one term and one command per index, among the applied or the committed entries."""
     if by_applied:
         entries = raft.applied
         digest_fields = ["raft.apply_digest"]
@@ -403,6 +435,7 @@ def _compares_applied_entries(raft: Raft) -> bool:
     if applied_in_other_parts:
         return True
 
+    # Applied entries prove nothing unless two share an index. Commits may then show more.
     indexes = sections.count_distinct(raft.applied.index, raft.applied.at)
     no_index_applied_twice = sections.agree(indexes == sections.count(raft.applied.at))
     if no_index_applied_twice:
