@@ -1,7 +1,31 @@
-"""Snapshots with markers. A channel leads from a process p to a process q.
+"""Checks that a run follows the Chandy-Lamport algorithm for snapshots of a running system.
 
-Read this beside Chandy & Lamport 1985, "Distributed snapshots: determining global states of
-distributed systems".
+A process p records its state, and then sends a *marker* on each outgoing channel before any other
+message. A process q records its state on its first marker, unless it already has. For each incoming
+channel, it records the messages that arrive between then and that channel's marker.
+
+On a reliable FIFO channel, the marker separates what p sent before recording from what it sent
+afterward. So q's state includes nothing that p sent afterward, and each earlier message is in
+either q's state or the channel's. That makes the snapshot consistent. This run breaks the rules::
+
+    p: records its state, sends m, sends the marker         m went before the marker
+    q: receives m, receives the marker, records its state   so q has m, but p has not sent it
+
+Each rule is checked separately, as are the assumptions about channels, so that a violation names
+the step that went wrong. `judge` then checks the resulting global state too.
+
+`s` holds the run's events. `c` has one row per snapshot and channel from p to q, with the position
+of each step among its process's events. Most rules just compare positions at one process, so they
+need no clocks. The example has ``sender_recorded < further_sent < marker_sent``. A step that is not
+in the log has the position `UNRECORDED`, which is greater than all others.
+
+An absent step is not yet a violation, because the log may end mid-snapshot. The step must be
+overdue: the process went on without it, the run has ended, or later activity shows that the
+snapshot was abandoned. And `forbid`, which reports the rows that break a rule, leaves a case
+undecided unless the process would have logged the step named in `absent`.
+
+Read `marker_sending_rule` first. Section numbers refer to Chandy & Lamport 1985, "Distributed
+snapshots: determining global states of distributed systems".
 """
 
 from __future__ import annotations
@@ -57,7 +81,8 @@ def judge_markers(s: Snapshots) -> Finding:
         *reliable_channels(s, c, progress),
         *channel_states(s, c, progress),
     ]
-    # A step whose absence is a violation is not in doubt, unless a later window has the last word.
+    # Skipped steps only prevent a pass, so they add nothing once a rule is broken. They are still
+    # needed if this is one window of a longer run, where a later window has the last word.
     if s.execution.deferred is not None or not any(len(one.broken) for one in rules):
         rules += skipped_steps(s, c, progress)
     return judge(s, c, *rules)
@@ -108,10 +133,12 @@ def marker_receiving_rule(s: Snapshots, c: Channels, progress: LaterActivity) ->
 
     It does so before it goes on.
     """
+    # Keep the channel on which each process got its first marker of each snapshot.
     c = c[order_by(c.marker_received)].first("snapshot", "receiver")
     state = c.receiver_recorded
     marker = c.marker_received
     further = c.went_on
+    did_nothing_more = state == further  # Both are `UNRECORDED`.
     yield forbid(
         s,
         c,
@@ -130,7 +157,7 @@ def marker_receiving_rule(s: Snapshots, c: Channels, progress: LaterActivity) ->
         "{q} received a marker of snapshot {s} but never recorded its state. "
         "A process must do so on the first marker.",
         "marker_received",
-        (marker < state) & (state == further) & (s.ended | progress.is_abandoned(marker)),
+        (marker < state) & did_nothing_more & (s.ended | progress.is_abandoned(marker)),
         absent="receiver_recorded",
         subject="receiver",
     )
@@ -216,7 +243,7 @@ def channel_states(s: Snapshots, c: Channels, progress: LaterActivity) -> Iterat
 
 
 def skipped_steps(s: Snapshots, c: Channels, progress: LaterActivity) -> Iterator[Finding]:
-    """Only the end of the log may leave a snapshot unfinished."""
+    """Reports as undecided the missing steps that the end of the log does not explain."""
     if not len(progress.finished_states):  # That alone prevents a pass.
         return
     if "snapshot.color" not in s.trace:  # An initiator may have sent no marker at all.

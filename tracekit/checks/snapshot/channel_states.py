@@ -1,4 +1,31 @@
-"""Compares the recorded state of each channel with the messages that were really in it."""
+"""Compares what a snapshot recorded for each channel with the messages that were really in it.
+
+A distributed snapshot must include the messages in flight. Restoring it would lose any that it
+omits, and deliver any extra one wrongly. The trace shows independently which messages those were.
+With markers, they are the ones that arrive after the receiver q records its own state and before
+the marker of the sender p::
+
+    q: records its state, receives m1, receives m2, receives the marker
+
+    q records for the channel   result
+    m1, m2                      correct
+    m1                          m2 is missing
+    m1, m2, m3                  m3 is a *phantom*
+    m2, m1                      out of order, if the algorithm needs FIFO channels
+
+Names of messages may repeat, so the two lists are compared by how often each name occurs. If all
+counts agree, they can differ only in order, which is compared last. If a channel's state gives only
+an amount, such as money in transit, it is compared with the sum of what arrived.
+
+The two kinds of error need different evidence. A message that was seen to arrive is missing from
+the state whatever else the log lacks. But a phantom may be a real message that was not logged, so
+it is a violation only if both ends appear to log all messages (`s.whole`). A case also stays
+undecided if the state may use other names for the messages, or if rounding may explain an amount.
+
+Read `compare_channel_states` first. `s` holds the run's events, and `c` has one row per snapshot
+and channel, with the positions of the events about it. `forbid` reports the rows that break a rule,
+and leaves those under `doubt` undecided.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +70,8 @@ def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
     why = Statement(Why.AMBIGUOUS, f"its amount is not quite what arrived, but {MAY_BE_ROUNDED}")
     yield Finding(int((~is_close).sum()), undecided=c.channel_recorded[is_close], why=why)
 
-    # Show the receipt of a message that was evidently left out.
+    # Find the receipt of a message that was evidently left out. `forbid` shows events by column, so
+    # the column `went_on` is borrowed for it.
     shortfall = (arrived - recorded)[channel]
     is_left_out = (amounts.carried[message] == shortfall) | (recorded[channel] == 0)
     left_out = np.full(len(c), UNRECORDED)
@@ -72,7 +100,7 @@ def compare_channel_sums(s: Snapshots, c: Channels) -> Iterator[Finding]:
 def compare_channel_states(
     s: Snapshots, c: Channels, in_transit: Pairs, definition: str, reordered: str = ""
 ) -> Iterator[Finding]:
-    """The recorded state of each channel has exactly the messages that were in it.
+    """Checks that the recorded state of each channel lists exactly the messages that were in it.
 
     in_transit: the messages that were in the channels.
     definition: a sentence that says which messages those are.
@@ -103,7 +131,8 @@ def compare_channel_states(
         phantoms = names.filter(pa.array(is_phantom & (channel == number)))
         return list(phantoms.unique().to_pylist())
 
-    # A process that lists messages under unknown names may mean recorded ones.
+    # A mismatch may be only one of naming: an omitted message has no name, or the state lists a
+    # name that no recorded message has.
     is_nameless = np.append(~s.has_name(s.computation[message]), np.full(len(listed_names), False))
     has_unknown_name = is_phantom.copy()
     has_unknown_name[is_phantom] = ~s.is_known_name(names.filter(pa.array(is_phantom)))

@@ -1,4 +1,27 @@
-"""Snapshots of any algorithm, judged only by what they recorded."""
+"""Checks a distributed snapshot by its result, without knowing which algorithm took it.
+
+In a snapshot, each process records its own state at a different moment. Together with the messages
+in flight, these states must form a global state that the system could have been in. Suppose that A
+and B start with 100 each::
+
+    A: records 100, then sends 10 to B
+    B: receives the 10, then records 110
+
+Two tests catch this, and each is used if the log supports it:
+
+- The *cut*, which is the events before each process's recording, must include the send of every
+  receive in it (`cuts`). Here it has only the receive. This takes message ids or vector clocks.
+- If the system conserves an amount, the states and channels must add up to it (`totals`). Here they
+  give 210 instead of 200. This takes only the recorded amounts.
+
+Every real global state passes both tests, so a failure is a violation under any algorithm. But
+errors in a sum can cancel out, so a pass by totals alone says that the cut was not checked. Missing
+or ambiguous states prevent a pass, except in snapshots that were still under way when the log
+ended. Runs with markers or colored messages get the stricter rules of their own algorithm.
+
+This file combines the two tests; read `judge_results` first. `r` holds the recorded states by
+snapshot and process, and `s` holds all events. An event is given by its position, or `UNRECORDED`.
+"""
 
 from __future__ import annotations
 
@@ -52,8 +75,8 @@ def judge_results(r: Recorded) -> Finding:
     cuts = judge_cuts(r)
     totals = judge_totals(r, has_cuts=cuts is not None)
     findings = [finding for finding in (cuts, totals) if finding]
-    unread = (*r.why_vague(), *_why_ambiguous(r))
-    if not findings and not (unread and _has_evidence(r)):
+    why_unreadable = (*r.why_vague(), *_why_ambiguous(r))
+    if not findings and not (why_unreadable and _has_evidence(r)):
         return Finding(0)
 
     complete = int(r.has_all_states.sum())
@@ -82,7 +105,7 @@ def judge_results(r: Recorded) -> Finding:
         _recorded_once(r),
         examined=examined,
         by_unit=by_unit,
-        reasons=(*unread, *_why_incomplete(r, examined)),
+        reasons=(*why_unreadable, *_why_incomplete(r, examined)),
         facts=facts,
         remark=remark,
         rests_on=tuple(assumption for finding in findings for assumption in finding.rests_on),
@@ -98,7 +121,7 @@ def _has_evidence(r: Recorded) -> bool:
 
 
 def _recorded_once(r: Recorded) -> Finding:
-    """A process gives only one amount per snapshot, unless it has started again in between."""
+    """Finds the processes that record two different amounts for one snapshot."""
     s = r.s
     amounts = r.execution.derive(Amounts)
     value, stated = amounts.recorded
@@ -110,10 +133,11 @@ def _recorded_once(r: Recorded) -> Finding:
         stated[earlier] & stated[later] & (amounts.is_zero(value[earlier] - value[later], 2) == NO)
     )
 
-    # Ids that start over are those of another run.
-    fresh_starts = np.cumsum(s.named(RECORD, INIT) | s.kind(Kind.RESTART))
-    is_next: Bool = fresh_starts[later] - fresh_starts[earlier] == 1
-    cases = states[repeats[differs & is_next]].first("snapshot", "sender")
+    # The two records must be consecutive. A restart or another snapshot in between suggests that
+    # the ids have started over, so that they belong to different snapshots.
+    records_and_starts = np.cumsum(s.named(RECORD, INIT) | s.kind(Kind.RESTART))
+    is_consecutive: Bool = records_and_starts[later] - records_and_starts[earlier] == 1
+    cases = states[repeats[differs & is_consecutive]].first("snapshot", "sender")
     anomaly, sentence = ONCE["sender_recorded"]
 
     def describe(i: int) -> Violation:
@@ -135,9 +159,11 @@ def _why_ambiguous(r: Recorded) -> Iterator[Statement]:
 
 
 def _why_incomplete(r: Recorded, examined: int) -> Iterator[Statement]:
-    """Reports a state that is missing.
+    """Yields a reason not to pass if some process's state is missing from a snapshot.
 
-    Once a snapshot was examined, the log may end while later ones are taken.
+    A log may simply end during a snapshot. So if another snapshot was examined and the run is not
+    known to have ended, a missing state counts only if the snapshot has stalled, or if its process
+    logs something for this snapshot or a later one.
     """
     is_logged = r.state_at < UNRECORDED
     is_missing = ~is_logged & r.members

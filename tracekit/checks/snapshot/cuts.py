@@ -1,4 +1,29 @@
-"""Whether a snapshot's recorded states form a consistent cut, by message ids or vector clocks."""
+"""Decides whether the states in a distributed snapshot form a consistent cut.
+
+Each process records its state at some point, and the *cut* is all events before those points. It is
+consistent if no event inside it depends on one outside::
+
+    A: a1 | a2        a2 sends m, and b1 receives it. B's state includes a message that,
+    B: b1 |           according to A's state, has not been sent.
+
+With message ids, we look for a message that was sent after its sender recorded and received before
+its receiver did. That is enough, because the cut is a prefix of each process, so a chain of causes
+can enter it only through a message.
+
+With vector clocks, we compare the states in pairs. Above, A's state has the clock [1, 0] and B's
+has [2, 1]. B has seen two events of A, but A's state includes only one, so B is *ahead* of A. A
+clock counts all events that its state depends on, so the cut is consistent if no state is ahead.
+
+Only the application's messages (the *computation*) matter. The snapshot algorithm's own *markers*
+cross the cut by design. So may a *trigger*, a message that makes its receiver record the state from
+just before it arrived. A crossing that may be one of these is undecided and not a violation. So is
+a state that is ahead, if there are signs that the clocks count markers and no receipt of an
+application message proves the dependency.
+
+Read `judge_cuts` first. `r.state_at` gives the position of the recording event by snapshot and
+process, or `UNRECORDED`, which is greater than any position. `s` holds all events. A *stray* is a
+receipt without a known send, and a *reported* state is logged by a collector, not by its owner.
+"""
 
 from __future__ import annotations
 
@@ -60,7 +85,8 @@ def judge_cuts(r: Recorded) -> Finding | None:
 def are_logged_last(s: Snapshots, states: Int64) -> bool:
     """Whether no process sends or receives after its first state.
 
-    This happens when it prints all of its states at its exit.
+    This happens when processes print their states at exit. The position of such a line does not
+    show when the state was recorded.
     """
     first_state = np.full(len(s.names), UNRECORDED)
     np.minimum.at(first_state, s.process[states], states)
@@ -80,6 +106,9 @@ def possible_triggers(s: Snapshots) -> Bool:
     """Shape (n,): the receipts that a recorded state may leave out, although they precede it."""
     receipts = np.flatnonzero(s.kind(Kind.RECEIVE))
     may_trigger = _is_like_a_marker(s) & ~s.present("snapshot.value")
+
+    # In algorithms where any message can trigger the recording, a process that never says whether
+    # one did may have been triggered by its last receipt before each state.
     says = s.present("snapshot.before_receive")
     if says.any() or "snapshot.color" in s.trace:
         states = s.notes["sender_recorded"]
@@ -93,11 +122,13 @@ def possible_triggers(s: Snapshots) -> Bool:
 
 
 def _by_ids(r: Recorded) -> Finding:
-    """No state includes the receipt of a message whose send is missing from the sender's state."""
+    """Finds the messages that were sent outside the cut and received inside it."""
     s = r.s
     reasons = (*s.why_unmatched(), *s.why_presumed(), *_why_unplaced(r))
     if s.cyclic:
         return Finding(0, reasons=reasons)
+
+    # Take one row per snapshot and channel, if it is known where both ends recorded their states.
     c = s.channels(r.id)
     number = np.repeat(np.arange(len(r.id)), len(s.channel_ends[0]))
     placed = np.where(
@@ -115,6 +146,7 @@ def _by_ids(r: Recorded) -> Finding:
     is_unclear = (
         possible_triggers(s)[s.computation.received[message]] | r.is_reused[number[channel]]
     )
+    # One clear crossing proves a channel wrong, and its unclear ones are then not shown.
     is_proven = isin(np.arange(len(c)), channel[~is_unclear])
     shown = ~is_unclear | ~is_proven[channel]
     finding = forbid_crossings(s, c, (channel[shown], message[shown]), ~is_proven, MAY_BE_TRIGGER)
@@ -151,25 +183,26 @@ def _why_unplaced(r: Recorded) -> list[Statement]:
 
 
 def _by_vectors(r: Recorded) -> Finding:
-    """No state has seen more of another process than that process's own state has."""
+    """Finds the states that have seen more of another process than its own state includes."""
     s = r.s
     has_vector = _has_vector(s, r.state_at)
 
     # Compare every pair of states that have vector clocks, within each snapshot.
-    number, knower, known = np.nonzero(has_vector[:, :, None] & has_vector[:, None, :])
-    knower_at = r.state_at[number, knower]
-    known_at = r.state_at[number, known]
-    seen = _component(s, knower_at, known)
-    own = _component(s, known_at, known)
+    number, observer, observed = np.nonzero(has_vector[:, :, None] & has_vector[:, None, :])
+    observer_at = r.state_at[number, observer]
+    observed_at = r.state_at[number, observed]
+    seen = _component(s, observer_at, observed)
+    own = _component(s, observed_at, observed)
     ahead = np.flatnonzero(seen > own)
-    cases = Notes(knower_at, r.id[number], known, knower)[ahead]
-    known_at = known_at[ahead]
+    cases = Notes(observer_at, r.id[number], observed, observer)[ahead]
+    observed_at = observed_at[ahead]
     seen = seen[ahead]
     own = own[ahead]
 
     may_count_markers = _may_count_markers(s, len(unique(cases.at)), int(has_vector.sum()))
 
-    # A receipt is a witness if its clock is already ahead of the other process's state.
+    # Markers are not accepted as the explanation if the clock was already ahead when the process
+    # last received an application message.
     receipt = _last_receipt(s, cases.at)
     is_recorded = receipt < UNRECORDED
     seen_at_receipt = _component(s, receipt[is_recorded], cases.sender[is_recorded])
@@ -182,7 +215,7 @@ def _by_vectors(r: Recorded) -> Finding:
             f"The vector clock of {{q}} has {seen[i]:,} for {{p}}, but that of {{p}} has only "
             f"{own[i]:,}. The system cannot have been in such a state."
         )
-        shown = np.array([known_at[i], receipt[i] if is_witness[i] else UNRECORDED, cases.at[i]])
+        shown = np.array([observed_at[i], receipt[i] if is_witness[i] else UNRECORDED, cases.at[i]])
         return describe_violation(s, "inconsistent-cut", cases[[i]], "channel", sentence, shown)
 
     unstamped = r.state_at[(r.state_at < UNRECORDED) & ~has_vector]
@@ -214,7 +247,7 @@ def _may_count_markers(s: Snapshots, ahead: int, states: int) -> bool:
 def _has_vector(s: Snapshots, states: Int64) -> Bool:
     """Which of these states have a vector clock.
 
-    That of a collector's report is the collector's.
+    A collector's report does not count, because it carries the collector's clock.
     """
     clocks = s.trace.lists("vclock")
     if clocks is None or not isinstance(clocks.items, Column):
