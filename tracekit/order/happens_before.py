@@ -155,7 +155,14 @@ class HappensBefore:
         if self._has_open_receives() and not self.cycles:
             from tracekit.order.messages.guessed_links import guess_sends
 
-            send_of = guess_sends(self)
+            edges = self.edges()
+            send_of = guess_sends(
+                self.messages,
+                self.program,
+                edge_sources=edges.sources,
+                edge_targets=edges.targets,
+                precedes=None if self.recovered is None else self.precedes,
+            )
             receives = np.flatnonzero(send_of >= 0)
             sends = send_of[receives]
         return Edges(sends, receives, np.full(len(sends), Origin.GUESSED, np.int8))

@@ -7,17 +7,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from itertools import pairwise
-from typing import TYPE_CHECKING
 
 import numpy as np
 
-from tracekit.base.arrays import Int64, combine_codes, factorize, isin, order_by
+from tracekit.base.arrays import Bool, Int64, combine_codes, factorize, isin, order_by
 from tracekit.kernels.engine import kernels
 from tracekit.order.messages.carried import MOST, read_stamps
 from tracekit.order.messages.fitting import ABSENT, Envelopes, Fits, encode
+from tracekit.order.messages.matching import Messages
 from tracekit.order.precedence.evidence import may_have_seams
 from tracekit.order.precedence.real_time import axis_clock
 from tracekit.order.program import ProgramOrder
@@ -25,26 +25,33 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 from tracekit.vocabulary import find_field, find_vocabulary
 
-if TYPE_CHECKING:
-    from tracekit.order.happens_before import HappensBefore
-
 PATIENCE = 2
 """A message seems lost once it is this many typical delays later than its channel's fast ones."""
 
 
-def guess_sends(order: HappensBefore) -> Int64:
-    """Shape (n,): the likeliest send of each receive that has no edge, or -1. O(m log m)."""
-    trace = order.trace
-    program = order.program
+def guess_sends(
+    messages: Messages,
+    program: ProgramOrder,
+    *,
+    edge_sources: Int64,
+    edge_targets: Int64,
+    precedes: Callable[[Int64, Int64], Bool] | None,
+) -> Int64:
+    """Shape (n,): the likeliest send of each receive that has no edge, or -1. O(m log m).
+
+    edge_sources, edge_targets: the rows at the two ends of each known edge between processes.
+    precedes: the order that vector clocks give, which must confirm each guess. If it is None,
+        guesses only have to avoid cycles.
+    """
+    trace = messages.trace
     time = _read_times(trace, program)
     receives = program.rows[trace.kind[program.rows] == Kind.RECEIVE]
     sends = program.rows[trace.kind[program.rows] == Kind.SEND]
     sends = sends[order_by(time[sends])]
-    envelopes = _read_envelopes(order, sends, receives)
+    envelopes = _read_envelopes(messages, sends, receives)
 
-    edges = order.edges()
     send_of = np.full(len(trace), -1, np.int64)
-    send_of[edges.targets] = edges.sources
+    send_of[edge_targets] = edge_sources
     is_open = send_of < 0
 
     fits = envelopes.fit(sends, receives)
@@ -53,13 +60,13 @@ def guess_sends(order: HappensBefore) -> Int64:
     if len(fits.groups):
         _follow_channels(trace, time, envelopes, fits, receives, send_of)
 
-    if order.recovered is None:
+    if precedes is None:
         kernels("order.links", work=len(trace)).break_cycles(
             program.rows, program.starts, trace.process, program.index, is_open, send_of
         )
     else:
         linked = np.flatnonzero(send_of >= 0)
-        send_of[linked[~order.precedes(send_of[linked], linked)]] = -1
+        send_of[linked[~precedes(send_of[linked], linked)]] = -1
     return np.where(is_open, send_of, -1)
 
 
@@ -78,15 +85,15 @@ def _read_times(trace: Trace, program: ProgramOrder) -> Int64:
     return time.astype(np.int64)
 
 
-def _read_envelopes(order: HappensBefore, sends: Int64, receives: Int64) -> Envelopes:
-    envelopes = Envelopes.of(order.trace)
+def _read_envelopes(messages: Messages, sends: Int64, receives: Int64) -> Envelopes:
+    envelopes = Envelopes.of(messages.trace)
     name = envelopes.name
     # Names such as "sent" and "got" are not types of messages.
-    domains = {text.partition(".")[0] for text in order.trace.names if "." in text}
+    domains = {text.partition(".")[0] for text in messages.trace.names if "." in text}
     has_types = any(map(find_vocabulary, domains - {"fault"}))
     if not has_types and np.ptp(name[sends]) == 0 and np.ptp(name[receives]) == 0:
         name = np.full_like(name, ABSENT)
-    return replace(envelopes, name=name, contents=(order.messages.identity, *envelopes.contents))
+    return replace(envelopes, name=name, contents=(messages.identity, *envelopes.contents))
 
 
 def _list_hints(trace: Trace, program: ProgramOrder) -> Iterator[Int64]:
