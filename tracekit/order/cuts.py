@@ -6,6 +6,27 @@ Systems", 1989). The consistent cuts form a lattice, so every cut has a largest 
 it and a smallest one above it.
 """
 
+# A snapshot or a set of checkpoints describes a possible state only if its cut is consistent:
+#
+#     A: a1 | a2          a2 sends a message, and b2 receives it. The cut (1, 2) has b2 but not
+#     B: b1   b2 |        a2, so it shows the receipt of a message that was never sent.
+#
+# An event's vector timestamp counts the events of each process in its past. That of b2 is (2, 2),
+# which exceeds the cut. It is enough to check each process's last event in the cut, because its
+# past includes the pasts of the earlier ones.
+#
+# There are two repairs. `smallest_above` adds the missing past, which gives (2, 2). `largest_below`
+# undoes each receive that depends on an event outside the cut, which gives (1, 1). No consistent
+# cut within the original can contain such a receive, so nothing is undone needlessly.
+# `rollback_line` does the same, but can only go back to checkpoints. That may undo further sends,
+# so it repeats until the cut is consistent.
+#
+# A message that is unrecorded or unmatched is missing from the order. So an inconsistent cut really
+# is inconsistent, but a consistent one may only seem so. `Cut.doubtful` and `unjoined` say when.
+#
+# Start with `Cut.consistent`. Events are identified by their row in the trace. In costs, p counts
+# processes, r receives and c checkpoints.
+
 from __future__ import annotations
 
 from collections import Counter
@@ -113,13 +134,12 @@ class Cut:
         If there are any, `consistent` may wrongly be true.
         """
         rows = self.order.unordered
-        inside: Int64 = rows[
-            self.order.program.index[rows] < self.counts[self.order.trace.process[rows]]
-        ]
+        inside: Int64 = rows[self._includes(rows)]
         return inside
 
     @property
     def _needed(self) -> Int64:
+        """Shape (processes,): how many events of each process the cut's events depend on."""
         last = self.last
         last = last[self.order.trace.kind[last] != Kind.FAULT]
         needed: Int64 = self.order.frontiers(last).max(axis=0, initial=0)
@@ -134,7 +154,7 @@ class Cut:
         O(edges).
         """
         edges = self.order.edges()
-        return _some(edges, ~self._holds(edges.sources) & self._holds(edges.targets))
+        return _select_edges(edges, ~self._includes(edges.sources) & self._includes(edges.targets))
 
     @property
     def in_flight(self) -> Edges:
@@ -145,12 +165,12 @@ class Cut:
         A message that one process receives twice is in flight only until its first receipt.
         """
         edges = self.order.edges()
-        flying = self._holds(edges.sources) & ~self._holds(edges.targets)
+        flying = self._includes(edges.sources) & ~self._includes(edges.targets)
         if self.order.recovered is None:
             again = np.zeros(len(self.order.trace), np.bool_)
             again[self.order.messages.repeated] = True
             flying &= ~again[edges.targets]
-        return _some(edges, flying)
+        return _select_edges(edges, flying)
 
     @property
     def undelivered(self) -> Int64:
@@ -162,7 +182,7 @@ class Cut:
             rows = self.order.messages.undelivered
         else:
             rows = np.empty(0, np.int64)
-        inside: Int64 = rows[self._holds(rows)]
+        inside: Int64 = rows[self._includes(rows)]
         return inside
 
     def channels(self) -> Mapping[tuple[str, str], int]:
@@ -178,13 +198,18 @@ class Cut:
 
         O(p^2 log r), plus O(p log r) for each step back.
         """
-        return self._rolled_back(np.empty(0, np.int64), np.zeros(len(self.counts) + 1, np.int64))
+        return self._roll_back(np.empty(0, np.int64), np.zeros(len(self.counts) + 1, np.int64))
 
     def smallest_above(self) -> Cut:
         """The smallest consistent cut that contains this one. O(p^2)."""
         return Cut(self.order, np.maximum(self.counts, self._needed))
 
-    def _rolled_back(self, stops: Int64, stop_starts: Int64) -> Cut:
+    def _roll_back(self, stops: Int64, stop_starts: Int64) -> Cut:
+        """Returns the largest consistent cut within this one in which each count is a stop or 0.
+
+        stops: the counts that each process may go back to, ascending. If empty, any count will do.
+        stop_starts: where each process begins in `stops`.
+        """
         order = self.order
         counts = self.counts.copy()
         place = order.program.index[order.receives]
@@ -193,7 +218,7 @@ class Cut:
         )
         return Cut(order, counts)
 
-    def _holds(self, rows: Int64) -> NDArray[np.bool_]:
+    def _includes(self, rows: Int64) -> NDArray[np.bool_]:
         inside: NDArray[np.bool_] = (
             self.order.program.index[rows] < self.counts[self.order.trace.process[rows]]
         )
@@ -209,7 +234,7 @@ def _require_known(order: HappensBefore, names: Iterable[str]) -> None:
         )
 
 
-def _some(edges: Edges, chosen: NDArray[np.bool_]) -> Edges:
+def _select_edges(edges: Edges, chosen: NDArray[np.bool_]) -> Edges:
     return Edges(edges.sources[chosen], edges.targets[chosen], edges.origin[chosen])
 
 
@@ -276,13 +301,19 @@ def rollback_line(
         # Stop at the initial states. An empty list would allow stopping anywhere.
         stops = [0]
         starts = [0, *([1] * len(sizes))]
-    line = Cut(order, present)._rolled_back(np.array(stops, np.int64), np.array(starts, np.int64))
-    return line, tuple(_distance(order, line, p, saved, checkpoints) for p in range(len(sizes)))
+    line = Cut(order, present)._roll_back(np.array(stops, np.int64), np.array(starts, np.int64))
+    return line, tuple(
+        _measure_rollback(order, line, p, saved, checkpoints) for p in range(len(sizes))
+    )
 
 
-def _distance(
+def _measure_rollback(
     order: HappensBefore, line: Cut, p: int, saved: Int64, checkpoints: Int64
 ) -> RolledBack:
+    """Returns what process p loses by going back to the recovery line.
+
+    saved: for each checkpoint, how many events of its process it covers.
+    """
     is_own = order.trace.process[checkpoints] == p
     count = int(line.counts[p])
     places = saved[is_own]
@@ -321,6 +352,8 @@ def consistent_cuts(low: Cut, high: Cut) -> Iterator[Counts]:
             for q, (want, have) in enumerate(zip(needed[key], cut, strict=False))
         )
 
+    # A level has the cuts of one size. Each larger consistent cut is a smaller one plus an event
+    # whose past it already has, so none is missed.
     while level:
         yield from sorted(level)
         next_level = set()
@@ -391,6 +424,7 @@ def unjoined(order: HappensBefore, cut: Cut | None = None) -> str:
             f"{len(receives):,} such receives and {len(sends):,} such sends could not be matched",
         )
 
+    # A resent message is matched to its first send, but the copy that arrived may be a later one.
     uncertain = messages.uncertain[inside[messages.uncertain]]
     sent_outside = messages.identity[messages.sends[outside[messages.sends]]]
     of_resent = uncertain[isin(messages.identity[uncertain], sent_outside)]

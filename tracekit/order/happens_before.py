@@ -1,17 +1,33 @@
-"""The happens-before order.
+"""Answers whether one recorded event happened before another.
 
-See Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM 1978.
+An event happens before another if steps within processes and messages lead from the first to the
+second (Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System", CACM 1978). A
+vector clock answers that in one lookup: it counts the events of each process in an event's past
+(Fidge 1988, Mattern 1989). But vectors for n events of p processes would take n x p memory.
 
-A vector clock for every event would take n x p memory. So only matched receives store a vector, and
-every event points to the last receive at or before it in its process. The i-th event of process P
-precedes an event f of another process if the vector of f's last receive counts more than i events
-of P (Fidge 1988, Mattern 1989; direct dependency: Fowler & Zwaenepoel 1990).
+A process learns about others only when it receives. So only the r matched receives store a vector,
+and every event points to the last receive at or before it in its process (compare the direct
+dependencies of Fowler & Zwaenepoel 1990)::
+
+    A: a1   a2   a3
+             |              a2 sends a message, and b2 receives it.
+    B: b1   b2   b3         Only b2 stores a vector: two events of A, and two of B.
+
+b3 points to b2, whose vector counts two events of A. So a1 and a2 happen before b3, and a3 does
+not. A count is enough because a past that has an event also has all earlier ones of its process.
+
+The edges come from matched messages. If no event has a message id but vector clocks are recorded,
+they are `recovered` from those. A receive is then any event that learned of other processes'
+events, and it may have several senders.
+
+Where evidence is lacking, the order says too little. A receive without a known send adds no edge,
+so related events may look concurrent. Events on or after a cycle, which only a faulty recording
+has, are `unordered`: they are not even called concurrent.
 
 The vectors are computed on first use. If they would be too large, only the requested components are
 computed, since a trace with one process per request may have 100,000 processes.
 
-If no event has a message id but vector clocks are recorded, the order is `recovered` from those. A
-receive is then any event that learned of other processes' events, and it may have several senders.
+Start with `HappensBefore.of` and `precedes`. Events are identified by their *row* in the trace.
 """
 
 from __future__ import annotations
@@ -152,7 +168,7 @@ class HappensBefore:
     def guesses(self) -> Edges:
         """The likeliest sends of the receives that have no edge. They are not part of the order."""
         sends = receives = np.empty(0, np.int64)
-        if self._has_open_receives() and not self.cycles:
+        if self._has_sends_to_guess() and not self.cycles:
             from tracekit.order.messages.guessed_links import guess_sends
 
             edges = self.edges()
@@ -167,7 +183,7 @@ class HappensBefore:
             sends = send_of[receives]
         return Edges(sends, receives, np.full(len(sends), Origin.GUESSED, np.int8))
 
-    def _has_open_receives(self) -> bool:
+    def _has_sends_to_guess(self) -> bool:
         if not any(map(len, self.messages.nameless)):
             return False
         is_open = self.trace.kind == Kind.RECEIVE
@@ -193,7 +209,10 @@ class HappensBefore:
 
     @cached_property
     def ordered(self) -> NDArray[np.int64]:
-        """Shape (processes,): each process's first receive that a cycle leaves unordered."""
+        """Shape (processes,): where each process's ordered receives end in `receives`.
+
+        That is at its first receive on or after a cycle, or else after its last receive.
+        """
         # If every edge points down the file, there is no cycle.
         if self.recovered is not None or (self.program.in_file_order and self.messages.sent_above):
             return self.starts[1:]
@@ -244,19 +263,21 @@ class HappensBefore:
         return self._components(np.arange(processes))
 
     @property
-    def _wide(self) -> bool:
+    def _is_too_wide(self) -> bool:
         """Whether the full vectors are too large to compute for a question about a few events."""
         return (
             self.recovered is None
             and len(self.receives) * len(self.trace.processes) > MAX_HELD_COMPONENTS
         )
 
-    def _known(self, receive: Rows, process: Rows) -> Rows:
+    def _count_in_past(self, receive: Rows, process: Rows) -> Rows:
         """The number of a process's events in a receive's past, for each such pair."""
-        if not self._wide:
+        if not self._is_too_wide:
             return self.vectors[receive, process].astype(np.int64)
         receive, process = np.broadcast_arrays(receive, process)
         asked, which = factorize(process)
+        # For a few receives, walk back from each. Otherwise compute a batch of components at a
+        # time.
         if len(asked) > MAX_WALKS and len(few := unique(receive)) <= MAX_WALKS:
             return self.frontiers(self.receives[few])[np.searchsorted(few, receive), process]
         which = which.reshape(process.shape)
@@ -360,15 +381,17 @@ class HappensBefore:
         """
         first = np.asarray(first)
         second = np.asarray(second)
-        p = self.trace.process
+        process = self.trace.process
         index = self.program.index
-        same = p[first] == p[second]
+        same_process = process[first] == process[second]
         receive = self.last_receive[second]
-        known = (receive >= 0) & (receive < self.ordered[p[second]])
-        across = known & ~same
+        has_vector = (receive >= 0) & (receive < self.ordered[process[second]])
+        across = has_vector & ~same_process
         if across.any():
-            across = across & (self._known(np.where(across, receive, 0), p[first]) > index[first])
-        before: NDArray[np.bool_] = np.where(same, index[first] < index[second], across)
+            across = across & (
+                self._count_in_past(np.where(across, receive, 0), process[first]) > index[first]
+            )
+        before: NDArray[np.bool_] = np.where(same_process, index[first] < index[second], across)
         faults = (self.trace.kind[first] == Kind.FAULT) | (self.trace.kind[second] == Kind.FAULT)
         before &= ~faults
         return before
@@ -395,12 +418,12 @@ class HappensBefore:
         """
         rows = np.atleast_1d(np.asarray(rows, np.int64))
         receive = self.last_receive[rows]
-        known = (receive >= 0) & (receive < self.ordered[self.trace.process[rows]])
+        has_vector = (receive >= 0) & (receive < self.ordered[self.trace.process[rows]])
         out = np.zeros((len(rows), len(self.trace.processes)), np.int64)
-        if self._wide and len(rows) <= MAX_WALKS and "vectors" not in vars(self):
+        if self._is_too_wide and len(rows) <= MAX_WALKS and "vectors" not in vars(self):
             run = kernels("order.events", work=4 * len(self.receives))
             sends = self._sources[0]
-            for k in np.flatnonzero(known):
+            for k in np.flatnonzero(has_vector):
                 run.frontier(
                     rows[k],
                     sends,
@@ -411,7 +434,7 @@ class HappensBefore:
                     out[k],
                 )
         else:
-            out[known] = self.vectors[receive[known], :-1]
+            out[has_vector] = self.vectors[receive[has_vector], :-1]
         out[np.arange(len(rows)), self.trace.process[rows]] = self.program.index[rows] + 1
         return out
 
@@ -426,11 +449,11 @@ class HappensBefore:
         if not len(self.receives) or not rows.size:
             return np.where(fault, 0, self.program.index[rows] + 1)
         at = np.maximum(receive, 0)
-        base = self.clocks[at].astype(np.int64)
-        since = self.program.index[rows] - self.program.index[self.receives[at]]
-        clock = np.where(receive < 0, self.program.index[rows] + 1, base + since)
-        hidden = (receive >= 0) & (base == 0)
-        return np.where(hidden | fault, 0, clock)
+        at_receive = self.clocks[at].astype(np.int64)
+        steps_since = self.program.index[rows] - self.program.index[self.receives[at]]
+        clock = np.where(receive < 0, self.program.index[rows] + 1, at_receive + steps_since)
+        follows_cycle = (receive >= 0) & (at_receive == 0)
+        return np.where(follows_cycle | fault, 0, clock)
 
     def past(self, row: int) -> Rows:
         """The rows of all events that happen before one event, sorted by process and program order.
@@ -452,7 +475,9 @@ class HappensBefore:
         place = int(self.program.index[row])
         high = np.diff(self.program.starts)
         low = high.copy()
-        later = self.receives[self._known(np.arange(len(self.receives)), np.array([own])) > place]
+        later = self.receives[
+            self._count_in_past(np.arange(len(self.receives)), np.array([own])) > place
+        ]
         np.minimum.at(low, self.trace.process[later], self.program.index[later])
         low[own] = place + 1
         return self._between(low, high)
@@ -461,7 +486,7 @@ class HappensBefore:
         """The rows of each process's events at the positions [`low`, `high`), without faults."""
         parts = [self.program.of_process(p)[low[p] : high[p]] for p in range(len(low))]
         rows = np.concatenate([np.empty(0, np.int64), *parts])
-        return rows[self.trace.kind[rows] != Kind.FAULT] if self._faults else rows
+        return rows[self.trace.kind[rows] != Kind.FAULT] if self._has_faults else rows
 
     def linearized(self, rows: Any) -> Rows:
         """Sorts rows in an order that respects happens-before. O(k log k).
@@ -476,7 +501,7 @@ class HappensBefore:
         return chosen[order_by(clock, self.trace.process[chosen], self.program.index[chosen])]
 
     @cached_property
-    def _faults(self) -> bool:
+    def _has_faults(self) -> bool:
         return bool((self.trace.kind == Kind.FAULT).any())
 
     def path(self, first: int, second: int) -> Rows:
@@ -516,7 +541,7 @@ class HappensBefore:
         index = self.program.index
         sent_after_first = (process[sends] == process[first]) & (index[sends] >= index[first])
 
-        # Each level has its messages, and for each the message of the previous level that led to it.
+        # A level lists its messages, and the message of the previous level that led to each.
         messages = np.flatnonzero(sent_after_first)
         levels = [(messages, np.empty(0, np.int64))]
         is_visited = sent_after_first
@@ -603,6 +628,9 @@ class HappensBefore:
         A cycle that lies after another is not reported separately. No real execution has a cycle,
         so one means that ids or program order were recorded wrongly. O(processes).
         """
+        # A process's first unordered receive waits for a send that is itself behind an unordered
+        # receive. Following these waits must end at a process that was already visited. If the same
+        # walk visited it, the cycle is new.
         cycles: list[Rows] = []
         walk_of: dict[int, int] = {}
         for start in np.flatnonzero(self.ordered < self.starts[1:]).tolist():

@@ -1,4 +1,34 @@
-"""Loops that recover happens-before from recorded vector timestamps alone."""
+"""Loops that recover the edges of happens-before from vector timestamps, which may be wrong.
+
+An event *knows* the events that its vector counts. Here c1 knows a1, b1 and b2::
+
+    A: a1 [1 0 0]
+    B: b1 [1 1 0]   b2 [1 2 0]
+    C: c1 [1 2 1]
+
+`tracekit.order.vector_clocks.recovered` calls these steps, which are best read in this order:
+
+1. `chains` drops events whose vectors decrease within a process.
+2. `contradictions` drops pairs of events that know each other, or of which one knows the other but
+   not all of its past. If c1 had [0 2 1], it would be dropped together with b2.
+3. `joins` finds the events that learn something about other processes: b1 and c1.
+4. `join_rows` converts their vectors from clock values to counts of recorded events.
+5. `covering` finds their senders: a1 -> b1 and b2 -> c1. There is no edge from a1 to c1, because b2
+   already knows a1.
+6. `longest_chains` computes their Lamport timestamps.
+
+After the first two steps, knowing is transitive and has no cycles. So it is a partial order, and
+step 5 loses nothing by leaving out implied edges. Nothing shows which of two contradictory vectors
+is wrong, so both go, at the price of losing some true order.
+
+The loops share these arrays, and write their results to those whose names end in ``_out``:
+
+offsets, values: the vector of the event in row r is ``values[offsets[r]:offsets[r + 1]]``.
+chain, starts: the rows that are kept, process by process, and where each process begins. A
+    *position* is an index into `chain`.
+known_from: for each position, the smallest component that proves knowledge of that event. It is the
+    event's own component, or one more if the event may not have advanced its clock.
+"""
 
 from __future__ import annotations
 
@@ -34,15 +64,14 @@ def entry(offsets: Int64, values: Int64, row: int, c: int) -> int:
 
 @kernel
 def place_of(known_from: Int64, begin: int, end: int, value: int) -> int:
-    """The last position in a chain that a component `value` certainly knows of, or else begin - 1.
+    """Returns the last position in [begin, end) that a component `value` knows, or begin - 1.
 
-    known_from: for each position, the smallest component that knows of it. A component of zero
-        knows nothing.
+    A component of zero knows nothing.
     """
     if value <= 0 or begin == end or known_from[begin] > value:
         return begin - 1
 
-    # This is the right position if every event ticks.
+    # This is the right position if every event advances the clock by one.
     guess: int = begin + value - known_from[begin]
     if (
         guess < end
@@ -66,7 +95,8 @@ def place_of(known_from: Int64, begin: int, end: int, value: int) -> int:
 def last_kept(back: Int64, at: int, begin: int) -> int:
     """The last position at or before `at` that was not removed, or one below `begin`.
 
-    It halves paths as it goes.
+    back: a kept position points to itself, and a removed one to an earlier position. As in
+        union-find, the pointers are shortened on the way.
     """
     while at >= begin and back[at] != at:
         step = back[at]
@@ -119,7 +149,7 @@ def chains(
 def totals(chain: Int64, offsets: Int64, values: Int64, totals_out: Int64) -> None:
     """Sums the components of each vector, counting none as more than 2^40.
 
-    A vector has no less than those below it.
+    The cap prevents overflow. If one vector is at most another, so is its sum.
     """
     for i in range(len(chain)):
         total = 0
@@ -141,12 +171,14 @@ def closed_pasts(
 ) -> None:
     """Marks the events whose vector is at least that of every event that they know of.
 
-    What a marked event knows need not be compared again by those that know it. So an event is
-    compared first with the one that knows most, which is usually its sender, and then seldom with
-    another.
+    This only saves work: `contradictions` need not compare the whole vectors of marked events. A
+    vector that covers a marked event also covers all that this event knows. So each event is first
+    compared with the known event that knows most. That is usually its sender, and leaves nothing
+    else to compare.
 
-    total: see `totals`. order: the positions in the chain, by their totals. closed_out: false on
-        entry.
+    total: see `totals`.
+    order: the positions in the chain, sorted by their totals.
+    closed_out: false on entry.
     """
     processes = len(starts) - 1
     # Up to this value, a component knows only of events that were compared.
@@ -196,7 +228,6 @@ def contradictions(
     Only components that grew are checked, since the others were checked when they arrived, and
     removing events only reduces what is known.
 
-    known_from: for each position in the chain, the smallest component that knows of it.
     closed: the positions that are known to have all of the past of each event that they know; see
         `closed_pasts`.
     back_out: each position's own number on entry. It becomes smaller if the event is removed.
@@ -228,8 +259,10 @@ def contradictions(
 
                 # Find the last event of this process that the known event knows in turn.
                 known_of_own = entry(offsets, values, chain[known], p)
-                heard = place_of(known_from, starts[p], starts[p + 1], known_of_own)
-                if heard >= i or not (closed[i] or at_most(offsets, values, chain[known], row)):
+                known_in_return = place_of(known_from, starts[p], starts[p + 1], known_of_own)
+                if known_in_return >= i or not (
+                    closed[i] or at_most(offsets, values, chain[known], row)
+                ):
                     back_out[i] = i - 1
                     back_out[known] = known - 1
                     why_out[i, 0] = c + 1
@@ -306,7 +339,7 @@ def join_rows(
 @kernel
 def covering(
     vectors: Int32,
-    at: Int32,
+    join_process: Int32,
     last_receive: Int32,
     rows: Int64,
     starts: Int64,
@@ -317,7 +350,7 @@ def covering(
 
     Returns their number.
 
-    vectors, at: the vector and the process of each join.
+    vectors, join_process: the vector and the process of each join.
     rows, starts: all rows in program order.
     sources_out, starts_out: the rows of each join's senders, and where each join begins in them
         (joins + 1 offsets).
@@ -325,34 +358,35 @@ def covering(
     processes = len(starts) - 1
     grown = np.empty(processes, np.int64)
     count = 0
-    for r in range(len(at)):
+    for r in range(len(join_process)):
         starts_out[r] = count
-        first = r == 0 or at[r - 1] != at[r]
+        first = r == 0 or join_process[r - 1] != join_process[r]
         size = 0
         for c in range(processes):
-            if c != at[r] and vectors[r, c] > (0 if first else vectors[r - 1, c]):
+            if c != join_process[r] and vectors[r, c] > (0 if first else vectors[r - 1, c]):
                 grown[size] = c
                 size += 1
-        # The event that knew of the previous one is tried first. Usually it is the sender, and
-        # knows of all.
-        h = 0
-        for g in range(size):
-            c = grown[g]
-            through = False
+        # Each component that grew names a candidate sender, whose edge is implied if another
+        # candidate knows it. `via` is not reset between candidates, since the true sender usually
+        # knows them all.
+        via = 0
+        for candidate in range(size):
+            c = grown[candidate]
+            is_implied = False
             for _ in range(size):
-                other = rows[starts[grown[h]] + vectors[r, grown[h]] - 1]
+                other = rows[starts[grown[via]] + vectors[r, grown[via]] - 1]
                 if (
-                    h != g
+                    via != candidate
                     and last_receive[other] >= 0
                     and vectors[last_receive[other], c] >= vectors[r, c]
                 ):
-                    through = True
+                    is_implied = True
                     break
-                h = h + 1 if h + 1 < size else 0
-            if not through:
+                via = via + 1 if via + 1 < size else 0
+            if not is_implied:
                 sources_out[count] = rows[starts[c] + vectors[r, c] - 1]
                 count += 1
-    starts_out[len(at)] = count
+    starts_out[len(join_process)] = count
     return count
 
 
@@ -360,7 +394,7 @@ def covering(
 def longest_chains(
     order: Int64,
     receives: Int64,
-    at: Int32,
+    join_process: Int32,
     index: Int64,
     last_receive: Int32,
     sources: Int64,
@@ -376,13 +410,13 @@ def longest_chains(
         r = order[k]
         row = receives[r]
         clock = index[row]
-        if r > 0 and at[r - 1] == at[r]:
+        if r > 0 and join_process[r - 1] == join_process[r]:
             clock = vectors_out[r - 1, last] + index[row] - index[receives[r - 1]] - 1
         for s in range(starts[r], starts[r + 1]):
             source = sources[s]
-            known = last_receive[source]
+            sender_join = last_receive[source]
             sent = index[source] + 1
-            if known >= 0:
-                sent = vectors_out[known, last] + index[source] - index[receives[known]]
+            if sender_join >= 0:
+                sent = vectors_out[sender_join, last] + index[source] - index[receives[sender_join]]
             clock = max(clock, sent)
         vectors_out[r, last] = clock + 1

@@ -1,4 +1,30 @@
-"""Matches receives to sends, and distinguishes multicast, duplicate, lost and orphaned messages."""
+"""Finds the send that each receive in a recording belongs to.
+
+Each match becomes an edge of happens-before, so a wrong one would invent an order between events.
+Message ids make most matches easy, but messages are also multicast, resent, duplicated and lost::
+
+    A: a1 send m1      a2 send m1      a3 send m2
+    B: b1 receive m1   b2 receive m1   b3 receive m3
+
+Nothing shows whether b1 got the copy from a1 or from a2. It happened after a1 in both cases, so b1
+is matched to a1, and so is b2, which is a *repeated* receive. No receive is matched to a2 or a3, so
+they count as *undelivered*, and b3 is an *orphan*. If a third process had also sent m1, no one send
+would be sure to precede b1 and b2. They would be *ambiguous*, and stay unmatched.
+
+A recording without ids is matched by the first of these that applies:
+
+1. Position. If channels are declared FIFO and reliable, the k-th receive on a channel belongs to
+   its k-th send. One missing event would shift all later pairs, so counting stops where an event
+   may be missing.
+2. The logical timestamp that the message carried, if only one send has it (`carried`).
+3. Elimination: only one send fits the peer, type and fields of the receive, and all sends of its
+   process are recorded (`deduce`).
+
+In every case, a receive stays unmatched if the evidence does not decide. The order may therefore
+lack edges, so that related events look concurrent.
+
+Start with `match`. Events are identified by their *row* in the trace, and -1 means none.
+"""
 
 from __future__ import annotations
 
@@ -103,10 +129,12 @@ class Messages:
             Kind.RECEIVE, len(self.receives)
         )
 
-    def _without_id(self, kind: Kind, named: int) -> NDArray[np.int64]:
+    def _without_id(self, kind: Kind, count_with_id: int) -> NDArray[np.int64]:
         of_kind = self.trace.kind == kind
-        some = np.count_nonzero(of_kind) > named
-        return np.flatnonzero(of_kind & (self.identity < 0)) if some else np.empty(0, np.int64)
+        some_lack_id = np.count_nonzero(of_kind) > count_with_id
+        return (
+            np.flatnonzero(of_kind & (self.identity < 0)) if some_lack_id else np.empty(0, np.int64)
+        )
 
     @cached_property
     def orphans(self) -> NDArray[np.int64]:
@@ -117,7 +145,7 @@ class Messages:
     @cached_property
     def undelivered(self) -> NDArray[np.int64]:
         """The rows of sends without a receive. They were lost, or still in flight at the end."""
-        # The last one takes the -1 of unmatched events.
+        # Unmatched events have the send -1, which indexes the spare last element.
         received = np.zeros(len(self.trace) + 1, np.bool_)
         is_declared = self.origin is Origin.DECLARED
         received[self.send_of[self.receives] if is_declared else self.send_of] = True
@@ -158,22 +186,24 @@ class Messages:
             return rows
         peer = self.trace.get("peer")
         if peer is not None:
-            to = self.trace.process_codes(peer)
+            addressee = self.trace.process_codes(peer)
         else:
-            to = np.full(len(self.trace), -1, np.int32)
+            addressee = np.full(len(self.trace), NOBODY, np.int32)
 
-        wide = len(self.trace.processes) + 2
+        # Count the sends of each receive's id that are addressed to its process or to `NOBODY`. One
+        # code stands for an id and an addressee, and addressees start at -2.
+        codes_per_id = len(self.trace.processes) + 2
         codes, counts = np.unique(
-            self.identity[self.sends] * wide + to[self.sends] + 2, return_counts=True
+            self.identity[self.sends] * codes_per_id + addressee[self.sends] + 2, return_counts=True
         )
-        possible = np.zeros(len(rows), np.int64)
-        for receiver in (self.trace.process[rows].astype(np.int64), np.full(len(rows), -1)):
-            key = self.identity[rows] * wide + receiver + 2
+        candidates = np.zeros(len(rows), np.int64)
+        for receiver in (self.trace.process[rows].astype(np.int64), np.full(len(rows), NOBODY)):
+            key = self.identity[rows] * codes_per_id + receiver + 2
             at = np.minimum(np.searchsorted(codes, key), len(codes) - 1)
-            possible += np.where(codes[at] == key, counts[at], 0)
+            candidates += np.where(codes[at] == key, counts[at], 0)
 
         # Exactly one candidate means a multicast that was logged as one send per receiver.
-        several: NDArray[np.int64] = rows[possible != 1]
+        several: NDArray[np.int64] = rows[candidates != 1]
         return several
 
     def name(self, row: int) -> str:
@@ -201,22 +231,26 @@ def match(trace: Trace, program: ProgramOrder) -> Messages:
         if by_position:
             return _match_by_position(trace, program)
 
-    identity, count = _dense(trace.get("message"), n)
-    send = np.full(count, -1, np.int64)
-    state = np.zeros(count, np.int8)
+    # One pass finds the first send of each id, and whether the id is resent or ambiguous. A second
+    # pass looks up each receive.
+    identity, count = _number_ids(trace.get("message"), n)
+    first_send = np.full(count, -1, np.int64)
+    id_status = np.zeros(count, np.int8)
     loops = kernels("order.events", work=n)
-    loops.matching(trace.kind, trace.process, program.index, identity, send, state)
+    loops.matching(trace.kind, trace.process, program.index, identity, first_send, id_status)
     send_of = np.empty(n, np.int64)
     parallel_map(
-        lambda rows: loops.delivered(trace.kind[rows], identity[rows], send, state, send_of[rows]),
+        lambda rows: loops.delivered(
+            trace.kind[rows], identity[rows], first_send, id_status, send_of[rows]
+        ),
         slices(n),
     )
     ambiguous = resent = np.empty(0, np.int64)
-    if state.any():
+    if id_status.any():
         receives = np.flatnonzero((trace.kind == Kind.RECEIVE) & (identity >= 0))
-        sent = state[identity[receives]]
-        ambiguous = receives[sent == loops.AMBIGUOUS]
-        resent = receives[sent == loops.RESENT]
+        status = id_status[identity[receives]]
+        ambiguous = receives[status == loops.AMBIGUOUS]
+        resent = receives[status == loops.RESENT]
         _prefer_addressed(trace, program, identity, resent, send_of)
     return Messages(
         trace=trace, send_of=send_of, identity=identity, ambiguous=ambiguous, resent=resent
@@ -247,8 +281,11 @@ def may_deduce(trace: Trace) -> bool:
     return bool(trace.is_kind(Kind.SEND).any() and trace.is_kind(Kind.RECEIVE).any())
 
 
-def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
-    """Dense non-negative message ids (-1 if missing), and an upper bound on their number."""
+def _number_ids(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
+    """Renumbers message ids so that they can index an array.
+
+    Returns each row's number, or -1 if it has no id, and the size that such an array needs.
+    """
     if column is None:
         return np.full(n, -1, np.int64), 0
     if column.texts is not None:
@@ -260,6 +297,7 @@ def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
     extents = parallel_map(lambda rows: loops.extent(values[rows], valid[rows]), slices(n))
     low = int(min(low for low, _ in extents))
     high = int(max(high for _, high in extents))
+    # If the ids are close together, subtracting the lowest is enough, and avoids a sort.
     if high - low < 4 * n + 1024:
         parallel_map(
             lambda rows: loops.dense(values[rows], valid[rows], low, dense[rows]), slices(n)
@@ -271,12 +309,15 @@ def _dense(column: Column | None, n: int) -> tuple[NDArray[np.int64], int]:
     low = max(low, high - 3 * n)
     parallel_map(lambda rows: loops.dense(values[rows], valid[rows], low, dense[rows]), slices(n))
     far = np.flatnonzero(column.filled & (values < low))
-    close = high - low + 1 if 2 * len(far) < np.count_nonzero(column.filled) else 0
-    far = far if close else np.flatnonzero(column.filled)
+    if 2 * len(far) < np.count_nonzero(column.filled):
+        near_span = high - low + 1
+    else:  # The ids are scattered, so all of them are sorted.
+        near_span = 0
+        far = np.flatnonzero(column.filled)
     distinct, codes = factorize(values[far])
     np.add(dense, len(distinct), out=dense, where=column.filled)
     dense[far] = codes
-    return dense, len(distinct) + close
+    return dense, len(distinct) + near_span
 
 
 def _prefer_addressed(
@@ -321,6 +362,7 @@ def _prefer_addressed(
 
 
 def _match_by_timestamp(trace: Trace) -> Messages | None:
+    """Matches by the timestamps that messages carried. Returns None if they identify no send."""
     if trace.columns.keys().isdisjoint(CARRIED):
         return None
     from tracekit.order.messages.carried import find_sends
@@ -354,21 +396,26 @@ def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:
     none = np.empty(0, np.int64)
     peer = trace.get("peer")
     if peer is not None:
-        codes = trace.process_codes(peer).astype(np.int64)
-        rows = program.rows[codes[program.rows] >= 0]
-        known = program.index[rows] < _whole_until(trace, program, codes)[trace.process[rows]]
-        doubtful = int(trace.is_kind(Kind.SEND, Kind.RECEIVE)[rows[~known]].sum())
-        rows = rows[known]
+        peers = trace.process_codes(peer).astype(np.int64)
+        rows = program.rows[peers[program.rows] >= 0]
+        has_position = (
+            program.index[rows]
+            < _complete_prefix_lengths(trace, program, peers)[trace.process[rows]]
+        )
+        doubtful = int(trace.is_kind(Kind.SEND, Kind.RECEIVE)[rows[~has_position]].sum())
+        rows = rows[has_position]
         sends = rows[trace.kind[rows] == Kind.SEND]
         receives = rows[trace.kind[rows] == Kind.RECEIVE]
         sends, sent = _number_on_channel(
-            sends, trace.process[sends].astype(np.int64) * processes + codes[sends], n
+            sends, trace.process[sends].astype(np.int64) * processes + peers[sends], n
         )
         receives, received = _number_on_channel(
-            receives, codes[receives] * processes + trace.process[receives], n
+            receives, peers[receives] * processes + trace.process[receives], n
         )
-        _, here, there = np.intersect1d(sent, received, assume_unique=True, return_indices=True)
-        send_of[receives[there]] = sends[here]
+        _, send_at, receive_at = np.intersect1d(
+            sent, received, assume_unique=True, return_indices=True
+        )
+        send_of[receives[receive_at]] = sends[send_at]
     return Messages(
         trace=trace,
         send_of=send_of,
@@ -380,28 +427,30 @@ def _match_by_position(trace: Trace, program: ProgramOrder) -> Messages:
     )
 
 
-def _whole_until(trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]) -> NDArray[np.int64]:
-    """Shape (processes,): the length of each process's prefix that can lack no message event.
+def _complete_prefix_lengths(
+    trace: Trace, program: ProgramOrder, peer: NDArray[np.int64]
+) -> NDArray[np.int64]:
+    """Shape (processes,): for how many events each process's sends and receives can be counted.
 
     Events may be missing before a start that is declared unrecorded, in a gap in `seq`, or among
     skipped rows. A send or receive without a peer, and a sequence number used twice, also end the
-    prefix.
+    count.
     """
-    until = np.diff(program.starts)
+    lengths = np.diff(program.starts)
     if (
         trace.set_aside.describe_relevant(lambda name: name in ("seq", "peer"))
         or trace.set_aside.losses.count
     ):
-        return np.zeros_like(until)
+        return np.zeros_like(lengths)
     rows = program.rows
     step = program.steps(trace)
-    nameless = trace.is_kind(Kind.SEND, Kind.RECEIVE)[rows] & (peer[rows] == NOBODY)
-    doubts = rows[(step != 1) | nameless]
-    np.minimum.at(until, trace.process[doubts], program.index[doubts])
+    lacks_peer = trace.is_kind(Kind.SEND, Kind.RECEIVE)[rows] & (peer[rows] == NOBODY)
+    doubts = rows[(step != 1) | lacks_peer]
+    np.minimum.at(lengths, trace.process[doubts], program.index[doubts])
     for code, name in enumerate(trace.processes):
         if trace.run.coverage.get(name, {}).get("start") is False:
-            until[code] = 0
-    return until
+            lengths[code] = 0
+    return lengths
 
 
 def _number_on_channel(

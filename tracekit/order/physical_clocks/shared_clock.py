@@ -1,8 +1,9 @@
-"""Decides whether the physical clocks of different processes may be compared, and within which
-bound.
+"""Decides whether timestamps of different processes may be compared, and within which bound.
 
-Everything that orders events of different processes by ``time_ns`` asks `compare_clocks`. The first
-rule that applies decides:
+If one client's clock is ahead, a correct read can look stale. Few recordings say how good their
+clocks are, yet ignoring their timestamps would leave little to check. So everything that orders
+events of different processes by ``time_ns`` asks `compare_clocks`, which is the function to read
+first. The first rule that applies decides:
 
 1. The caller gives a bound (``--skew``).
 2. The run declares a bound, or says which processes share a clock.
@@ -10,17 +11,21 @@ rule that applies decides:
    (`tracekit.order.physical_clocks.offsets`).
 4. Otherwise the processes are assumed to share one clock.
 
-Messages prove a difference when an effect has an earlier timestamp than its cause. The proof may
-pass through other processes, whose own clocks do not matter::
+On one clock, an effect never has an earlier timestamp than its cause. So a single such pair proves
+a difference. The proof may pass through other processes, whose own clocks do not matter::
 
     c1   send at 1000
-                   \\
-    s               receive ... send
-                                    \\
-    c2                               receive at 20
+           |
+    s    receive ... send
+                       |
+    c2               receive at 20
 
 Here c1 and c2 do not share a clock. If c2 had received the message at 1020, they could, whatever
-the clock of s shows.
+the clock of s shows. To find such pairs, the largest timestamp so far is passed along the messages
+in causal order, and each event is compared with the largest that has reached its process.
+
+Messages can refute a shared clock but never prove one: a difference that is smaller than their
+delays leaves no sign. That is why the result of rule 4 is marked as `Basis.ASSUMED`.
 """
 
 from __future__ import annotations
@@ -39,8 +44,7 @@ from tracekit.trace.schema import Kind
 from tracekit.trace.trace import Trace
 
 MAX_READING = 1 << 61
-"""Larger bounds are capped at this, so that the sum of a clock reading and a bound fits in 64
-bits."""
+"""Bounds are capped at this, so that a clock reading plus a bound fits in 64 bits."""
 
 NO_READING = np.iinfo(np.int64).min
 
@@ -89,11 +93,11 @@ def compare_clocks(
     """
     skew = Skew.declared(trace, most=MAX_READING)
     declared_ns = _largest_declared(skew, processes)
-    has_domain = any(
+    has_named_clock = any(
         isinstance(trace.run.clocks.get(trace.processes[code]), str) for code in processes
     )
     declared = (
-        declared_ns is not None or has_domain or bool((skew.own[processes] < UNDECLARED).any())
+        declared_ns is not None or has_named_clock or bool((skew.own[processes] < UNDECLARED).any())
     )
     if asked_ns:
         basis = Basis.DECLARED if declared else Basis.ASSUMED
@@ -102,6 +106,7 @@ def compare_clocks(
         return Clocks(Basis.DECLARED, skew, declared_ns, declared_ns)
     if declared:
         return Clocks(Basis.DECLARED, skew, 0 if skew.largest(processes) == 0 else None, None)
+    # If this trace is one part of a long run, the proof may be in another part.
     if trace.outline and trace.outline.clocks_differ:
         return Clocks(Basis.REFUTED, skew, None, None)
     if (
@@ -114,6 +119,7 @@ def compare_clocks(
 
 
 def _largest_declared(skew: Skew, processes: Int64) -> int | None:
+    """Returns the largest declared bound, or None unless the bounds cover all these processes."""
     bounds = np.append(skew.own[processes], skew.common)
     declared = bounds < UNDECLARED
     covers_all = declared[-1] or (len(processes) > 0 and declared[:-1].all())
@@ -131,42 +137,47 @@ def _messages_refute_one_clock(order: HappensBefore, processes: Int64) -> bool:
     time = order.trace.get("time_ns")
     if time is None or time.array.dtype != np.int64:
         return False
+    # Single messages usually decide, without following any chains.
     timed = time.filled[edges.sources] & time.filled[edges.targets]
     backwards = timed & (time.array[edges.targets] < time.array[edges.sources])
     if timed.all() and not backwards.any():
         return False
     compared = np.zeros(len(trace.processes), np.bool_)
     compared[processes] = True
-    counts = compared[trace.process] & time.filled & (trace.kind != Kind.FAULT)
-    if (backwards & counts[edges.sources] & counts[edges.targets]).any():
+    is_followed = compared[trace.process] & time.filled & (trace.kind != Kind.FAULT)
+    if (backwards & is_followed[edges.sources] & is_followed[edges.targets]).any():
         return True
-    latest = _latest_reading_received(order, edges, time.array, counts)
-    rows = np.flatnonzero(counts & (order.last_receive >= 0))
+    latest = _latest_reading_received(order, edges, time.array, is_followed)
+    rows = np.flatnonzero(is_followed & (order.last_receive >= 0))
     return bool((time.array[rows] < latest[order.last_receive[rows]]).any())
 
 
 def _latest_reading_received(
-    order: HappensBefore, edges: Edges, reading: Int64, counts: Bool
+    order: HappensBefore, edges: Edges, reading: Int64, is_followed: Bool
 ) -> Int64:
     """Shape (receives,): the largest reading that messages have carried to each receive.
 
     They may have carried it directly or indirectly.
 
-    counts: shape (n,), the events whose readings are followed.
+    is_followed: shape (n,), the events whose readings are followed.
     """
     process = order.trace.process
-    _, counted, last_counted = order.program.last_of(process, counts)
+    _, followed, last_followed = order.program.last_of(process, is_followed)
     receive = order.last_receive[edges.targets].astype(np.int64)
     lamport = order.clocks[receive]
     ordered = np.flatnonzero(lamport > 0)  # A receive on or after a cycle has no Lamport timestamp.
     ordered = ordered[order_by(lamport[ordered])]
     sources = edges.sources[ordered]
     receive = receive[ordered]
-    sent = np.append(reading[counted], NO_READING)[last_counted[sources]]
-    previous = np.where(receive > order.starts[process[order.receives[receive]]], receive - 1, -1)
-    before_send = order.last_receive[sources].astype(np.int64)
+    # A receive takes the largest of the sender's last reading, what had reached the sender, and
+    # what had reached its own process. In Lamport order, the last two are already computed.
+    sent = np.append(reading[followed], NO_READING)[last_followed[sources]]
+    previous_receive = np.where(
+        receive > order.starts[process[order.receives[receive]]], receive - 1, -1
+    )
+    receive_before_send = order.last_receive[sources].astype(np.int64)
     latest = np.full(len(order.receives) + 1, NO_READING)
     kernels("order.physical", work=len(receive)).propagate_max(
-        receive, sent, before_send, previous, latest
+        receive, sent, receive_before_send, previous_receive, latest
     )
     return latest[:-1]

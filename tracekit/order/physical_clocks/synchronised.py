@@ -1,13 +1,27 @@
 """Combines happens-before with the order that synchronized clocks imply.
 
-If two clocks never differ by more than the skew, an event definitely precedes another whose
-timestamp is larger by more than the skew (Stoller, "Detecting Global Predicates in Distributed
-Systems with Clocks", Distributed Computing 2000, which uses clocks without messages).
+Happens-before calls two events concurrent if no messages link them, even if they are an hour apart.
+But if clocks never differ by more than a known *skew*, an event definitely precedes another whose
+timestamp is larger by more than that (Stoller, "Detecting Global Predicates in Distributed Systems
+with Clocks", Distributed Computing 2000, which uses clocks without messages). Call this a *clock
+step*. With a skew of 5::
 
-This is an interval order: if e precedes f and g precedes h, then e precedes h or g precedes f. So a
-    path with two clock steps and messages in between can be shortened to one clock step, unless the
-    clocks contradict the messages. The combined order is therefore happens-before, then at most one
-    clock step, then happens-before again.
+    A: a1 at 10
+    B: b1 at 16         b1 sends a message, and c1 receives it.
+    C: c1 at 13
+
+A clock step leads from a1 to b1, and the message from b1 to c1. So a1 precedes c1, which neither
+the clocks nor the messages show alone.
+
+No path needs two clock steps. Suppose that one leads from e to f, f happens before g, and another
+leads from g to h. The timestamp of g is at most the skew below that of f, so h has a larger
+timestamp than f, and one step leads straight from e to h. An event's past is therefore found in a
+single round: take its happens-before past, add all events that are more than the skew older than
+the latest timestamp in it, and add their happens-before pasts.
+
+This fails if a clock goes backward, or contradicts the messages by more than the skew.
+`synchronise` checks both, and then returns the reason instead of an order. Read it first, and then
+`Synchronised.frontiers`. A *frontier* gives a past as the number of each process's events in it.
 """
 
 from __future__ import annotations
@@ -52,18 +66,18 @@ class Synchronised:
     def frontiers(self, rows: Int64) -> Int64:
         """Like `HappensBefore.frontiers`, in the combined order. O(k p^2)."""
         out = self.order.frontiers(rows)
-        latest = self._latest(out)
+        latest = self._latest_readings(out)
         for p, times in enumerate(self.times):
             if not len(times):
                 continue
             # A past without a reading orders nothing, and subtracting the skew from `NO_READING`
             # would overflow.
-            known = np.where(
-                latest == NO_READING,
-                0,
-                np.searchsorted(times, np.where(latest == NO_READING, 0, latest) - self.skew_ns),
-            )
-            counts, which = factorize(known)
+            has_reading = latest != NO_READING
+            cutoff = np.where(has_reading, latest, 0) - self.skew_ns
+            older_readings = np.where(has_reading, np.searchsorted(times, cutoff), 0)
+
+            # The past of p's last event before the cutoff includes those of its earlier events.
+            counts, which = factorize(older_readings)
             begin = int(self.order.program.starts[p])
             past = self.order.frontiers(
                 self.order.program.rows[begin + self.places[p][np.maximum(counts, 1) - 1]]
@@ -72,15 +86,17 @@ class Synchronised:
             np.maximum(out, past[which], out=out)
         return out
 
-    def _latest(self, frontiers: Int64) -> Int64:
+    def _latest_readings(self, frontiers: Int64) -> Int64:
         """Shape (k,): the latest reading in each past, or `NO_READING`. O(k p log n)."""
         latest = np.full(len(frontiers), NO_READING)
         for p, times in enumerate(self.times):
-            held = np.searchsorted(self.places[p], frontiers[:, p])
+            readings_in_past = np.searchsorted(self.places[p], frontiers[:, p])
             if len(times):
                 np.maximum(
                     latest,
-                    np.where(held > 0, times[np.maximum(held, 1) - 1], NO_READING),
+                    np.where(
+                        readings_in_past > 0, times[np.maximum(readings_in_past, 1) - 1], NO_READING
+                    ),
                     out=latest,
                 )
         return latest
@@ -91,9 +107,11 @@ class Synchronised:
         O(receives p log n).
         """
         order = self.order
+        # Only a receive brings in readings of other processes. A process's own readings never fall,
+        # so it is enough to compare the first one at or after each receive.
         for begin in range(0, len(order.receives), CHUNK):
             rows = order.receives[begin : begin + CHUNK]
-            latest = self._latest(order.frontiers(rows))
+            latest = self._latest_readings(order.frontiers(rows))
             for p, times in enumerate(self.times):
                 own_rows = np.flatnonzero(order.trace.process[rows] == p)
                 after = np.searchsorted(self.places[p], order.program.index[rows[own_rows]])
@@ -110,13 +128,15 @@ class Synchronised:
         return None
 
     def _describe_contradiction(self, row: int, latest: int, shown: int) -> Statement:
-        """Describes one contradiction."""
+        """Names the event stamped `latest` that happened before `row`, which is stamped `shown`."""
         frontier = self.order.frontiers(row)[0]
         event = self.order.trace.event
         for p, times in enumerate(self.times):
-            held = int(np.searchsorted(self.places[p], frontier[p]))
-            if held and times[held - 1] == latest:
-                earlier = event(int(self.order.program.of_process(p)[self.places[p][held - 1]]))
+            readings_in_past = int(np.searchsorted(self.places[p], frontier[p]))
+            if readings_in_past and times[readings_in_past - 1] == latest:
+                earlier = event(
+                    int(self.order.program.of_process(p)[self.places[p][readings_in_past - 1]])
+                )
                 return Statement(
                     Why.CLOCKS_DIFFER,
                     f"{self.clock} contradicts the messages by more than {self.skew_ns / 1e6:g} "
@@ -146,7 +166,9 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     places = []
     times = []
     for p, name in enumerate(trace.processes):
-        rows = order.program.of_process(p)[: 0 if name == NEMESIS else None]
+        rows = order.program.of_process(p)
+        if name == NEMESIS:  # Injected faults are outside the order.
+            rows = rows[:0]
         place = np.flatnonzero(column.filled[rows])
         time = column.array[rows[place]]
         back = np.flatnonzero(time[1:] < time[:-1])
@@ -154,7 +176,7 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
             event = trace.event(int(rows[place[back[0] + 1]]))
             return Statement(
                 Why.CONTRADICTORY,
-                f"{clock} goes backward at {event} ({_times(len(back))} at {name})",
+                f"{clock} goes backward at {event} ({_how_often(len(back))} at {name})",
             )
         places.append(place)
         times.append(time)
@@ -162,5 +184,5 @@ def synchronise(order: HappensBefore, skew_ns: int) -> Synchronised | Statement:
     return both.contradiction() or both
 
 
-def _times(count: int) -> str:
+def _how_often(count: int) -> str:
     return "once" if count == 1 else f"{count:,} times"

@@ -1,15 +1,30 @@
-"""Decides which event came first. Readers report evidence, and checks and pictures ask here.
+"""Decides which events of a log came first in real time, if its lines and times may disagree.
 
-1. `seq`, or else line order, orders one process's events, even if its clock is set back.
-2. A source whose times only fall is read backwards.
-3. Between processes, a declared recorder or an `index` without repeats wins. Next comes the finest
-   time, and last the order of lines.
-4. Line order holds within a source, never between sources that were pasted together.
-5. If two orders remain possible, one is a guess and the other its alternative. A verdict that
-   depends on the choice is then UNKNOWN, until ``--order`` declares one.
+A read is stale only if it began after a newer write ended, so verdicts depend on this order::
 
-`settle_order` applies these rules to a log, and leaves the result in its columns. After that, the
-best of the `CLOCKS` decides. `tracekit.order.physical_clocks.shared_clock` says how far `time_ns` can be trusted.
+    line 1   10:00:01   ann writes 1
+    line 2   10:00:05   ann writes 2
+    line 3   10:00:03   bob reads 1
+
+By the lines, the read is stale. By the times, it is correct. Here the times win: each process's own
+times rise, so the lines were probably just collected out of order. If ann's own times had gone
+back, a clock might have been reset, and either order could be the true one. The rules are:
+
+1. A sequence number (`seq`), or else line order, orders one process's events, even if its clock is
+   set back.
+2. A log whose times nearly always fall lists the newest event first, and is read backwards.
+3. Between processes, the order in which a single recorder saw the events wins, because it needs no
+   synchronized clocks. It is either declared, or shown by an event counter (`index`) without
+   repeats. Next comes the finest time, and last the order of lines.
+4. Line order holds within a log, never between logs that were pasted together.
+5. If two orders remain possible, one becomes a `Guess` and the other its `Alternative`.
+
+These are heuristics, and the last rule is their safeguard. The analysis also tries the alternative,
+and a verdict that depends on the choice is UNKNOWN until ``--order`` declares one.
+
+Start with `settle_order`. It applies the rules to the `Evidence` that a format's reader has
+gathered, and leaves the result in the log's columns. Checks and pictures then just use the best of
+the `CLOCKS`. `tracekit.order.physical_clocks.shared_clock` says how far `time_ns` can be trusted.
 """
 
 from __future__ import annotations
@@ -67,6 +82,7 @@ CLOCKS = ("index", *PHYSICAL_CLOCKS)
 HOW_TO_READ = "mark the time as {time}, {time_s} or {time_ms}, or give it a `unit` in a mapping"
 LINES_IN_ORDER = "the lines are in real-time order"
 MANY_TIES = 10
+"""This many ties that all list the processes in order of name suggest a sorted file."""
 COLLECTION_NS = 10**6
 """Collecting a line takes up to this long, so a wrapper's time is no more precise."""
 MINUTE_NS = 60 * 10**9
@@ -89,7 +105,10 @@ def rank_clocks(trace: Trace, among: Sequence[str] = CLOCKS) -> Iterator[tuple[s
 
 
 def ordering_clock(trace: Trace, rows: NDArray[Any] | None = None) -> str:
-    """Names the best clock that all the rows have, or without them any row. Empty if none does."""
+    """Returns the name of the best clock that all these rows have, or "" if there is none.
+
+    If no rows are given, it is enough that some row of the trace has the clock.
+    """
     return _best_clock(trace, rows, CLOCKS)
 
 
@@ -152,7 +171,7 @@ class Direction(Enum):
 
 
 def choose_direction(falls: int, rises: int) -> Direction:
-    """Decides by how often the time falls and rises from one line to the next.
+    """Chooses how to read a log, from how often its time falls and rises between lines.
 
     A single fall may be a clock that was set back, and a few rises are threads that swapped lines.
     """
@@ -162,7 +181,11 @@ def choose_direction(falls: int, rises: int) -> Direction:
 
 
 def _direction_of(evidence: Evidence) -> Direction:
-    """Only a fall within a process counts. Any other may be the start of another log."""
+    """Returns the direction in which a log's times suggest reading it.
+
+    It is forward unless the time falls within a process. Any other fall may be the start of another
+    log.
+    """
     if evidence.trace.numbered or evidence.first_fall is None or not evidence.is_set_back:
         return Direction.FORWARD
     steps = np.diff(evidence.readings)
@@ -186,6 +209,7 @@ def settle_order(trace: Trace, gather: Gather) -> Trace:
 
 
 def _follow_times(trace: Trace, gather: Gather) -> Trace:
+    """Reverses a log if its times clearly run backward, and notes a doubt if they only may."""
     evidence = gather(trace)
     direction = _direction_of(evidence) if evidence else Direction.FORWARD
     if evidence is None or direction is Direction.FORWARD:
@@ -203,17 +227,23 @@ def _follow_times(trace: Trace, gather: Gather) -> Trace:
 
 
 def _guess_backwards(evidence: Evidence) -> Guess:
+    """Returns the guess that a log lists its newest event first.
+
+    If the time does not fall at some line, sorting by time may give another order than reversing
+    does, so that is the alternative.
+    """
     trace = evidence.trace
-    is_odd = (np.diff(evidence.times.array) >= 0) & (np.diff(number_lines(trace)) > 0)
+    does_not_fall = (np.diff(evidence.times.array) >= 0) & (np.diff(number_lines(trace)) > 0)
     as_sorted = partial(sort_by_time, evidence, reverses_ties=False)
     others = [
         offer_sorted(evidence.cite(row + 1), as_sorted)
-        for row in np.flatnonzero(is_odd)[:1].tolist()
+        for row in np.flatnonzero(does_not_fall)[:1].tolist()
     ]
     return guess_backwards(f"{evidence.name} falls", partial(replace, trace), *others)
 
 
 def _recorded_index(trace: Trace) -> Evidence | None:
+    """Returns the log's own `index`, or None if it has none or it was made from line order."""
     index = None if has_line_order(trace) else trace.get("index")
     return (
         None if index is None else Evidence(trace=trace, times=index, name="`index`", are_ns=False)
@@ -239,8 +269,9 @@ class Winner(Enum):
 
 
 def choose_winner(evidence: Evidence) -> Winner:
-    """Lines that agree with their times are the finer order, since they also break ties."""
+    """Decides whether the lines or the times of a log order its processes."""
     if evidence.first_fall is None:
+        # Lines that agree with their times are the finer order, since they also break ties.
         return Winner.LINES
     is_set_back = evidence.is_set_back and _direction_of(evidence) is not Direction.BACKWARD
     if is_set_back or not evidence.are_event_times:
@@ -251,6 +282,7 @@ def choose_winner(evidence: Evidence) -> Winner:
 
 
 def _order_processes(trace: Trace, evidence: Evidence | None) -> Trace:
+    """Decides what orders the events of different processes, by rules 3 to 5."""
     if has_fact(trace, DECLARED):
         return trace
     index = _recorded_index(trace)
@@ -259,6 +291,7 @@ def _order_processes(trace: Trace, evidence: Evidence | None) -> Trace:
     if evidence is None:
         return _doubt_shuffled(trace)
     if index or evidence.trust is Trust.RECORDED:
+        # An index that only numbers the rows may have been added after logs were pasted together.
         counts_rows = index.only_rises if index else "index" in trace
         return _doubt_lines(evidence) if counts_rows and evidence.pasted_at else trace
     if needs_real_time(trace) or ("index" in trace and evidence.pasted_at):
@@ -267,7 +300,10 @@ def _order_processes(trace: Trace, evidence: Evidence | None) -> Trace:
 
 
 def _doubt_shuffled(trace: Trace) -> Trace:
-    """Rows that are not even in the order of `seq` say nothing about different processes."""
+    """Marks a log without times as unordered if its rows are shuffled.
+
+    Rows that are not even in the order of `seq` say nothing about different processes.
+    """
     if "index" in trace or not trace.numbered or len(unique(trace.process[_are_calls(trace)])) < 2:
         return trace
     program = ProgramOrder.of(trace)
@@ -277,7 +313,11 @@ def _doubt_shuffled(trace: Trace) -> Trace:
 
 
 def _replace_index(index: Evidence, evidence: Evidence | None) -> Trace:
-    """An index with repeats is no recorder's. It may still rank the events, as coarse times do."""
+    """Orders a log whose `index` has repeats, and so cannot come from a single recorder.
+
+    The index may still rank the events, as coarse times do. It is kept unless the times say more or
+    contradict it, or the count starts again.
+    """
     trace = index.trace
     if evidence and index.refines(evidence) and not _starts_again(index):
         return trace
@@ -300,7 +340,7 @@ def _starts_again(index: Evidence) -> bool:
 
 
 def _weigh_lines(evidence: Evidence) -> Trace:
-    """Orders a log whose reader has given it no times."""
+    """Chooses between line order and times that are in the log but are not yet its clock."""
     winner = choose_winner(evidence)
     if winner is Winner.EITHER:
         return _doubt_lines(evidence)
@@ -324,6 +364,7 @@ def _weigh_lines(evidence: Evidence) -> Trace:
 
 
 def _doubt_lines(evidence: Evidence) -> Trace:
+    """Keeps line order as a guess, with the alternative that the falling times suggest."""
     trace = evidence.trace
     if evidence.trust is Trust.NOT_UNDERSTOOD:
         reading = "they are not"
@@ -338,10 +379,10 @@ def _doubt_lines(evidence: Evidence) -> Trace:
 
 
 def break_ties(trace: Trace) -> Trace:
-    """If the lines are in the order of their times, they also order events with equal times.
+    """Orders events with equal times by their lines, if the lines are in the order of their times.
 
-    That is not so in a file that was merged by sorting. There, equal times always have the
-    processes in one order.
+    That would be wrong for a file that was merged by sorting. There, equal times always have the
+    processes in one order, so many such ties make the choice a guess.
     """
     time = trace.get("time_ns")
     line = trace.get("line")
@@ -351,12 +392,12 @@ def break_ties(trace: Trace) -> Trace:
     if (steps < 0).any() or (line is not None and (np.diff(line.array) < 0).any()):
         return trace
 
-    rank = inverse_permutation(np.argsort(trace.processes))[trace.process[time.filled]]
-    turns = np.diff(rank)[(steps == 0) & (np.diff(rank) != 0)]
-    if time.filled.all() and not len(turns):
+    name_rank = inverse_permutation(np.argsort(trace.processes))[trace.process[time.filled]]
+    rank_steps_in_ties = np.diff(name_rank)[(steps == 0) & (np.diff(name_rank) != 0)]
+    if time.filled.all() and not len(rank_steps_in_ties):
         return trace
     ordered = by_lines(trace, "some have equal times")
-    if len(turns) < MANY_TIES or (turns < 0).any():
+    if len(rank_steps_in_ties) < MANY_TIES or (rank_steps_in_ties < 0).any():
         return ordered
     merged = Alternative(
         "it was merged by sorting",
@@ -369,13 +410,14 @@ def break_ties(trace: Trace) -> Trace:
     return with_statement(ordered, guess)
 
 
-# What a wrapper adds
+# What a wrapper adds: a collector such as Docker puts a source and a time before each line
 
 
 def order_sources(trace: Trace, source: Codes, all_sources: Codes) -> Trace:
-    """Takes back line order between containers or hosts that were printed one after another.
+    """Discards line order between containers or hosts that were printed one after another.
 
-    source: that of each event. all_sources: that of each line in the file.
+    source: the container or host of each event.
+    all_sources: the same for each line in the file.
     """
     if has_fact(trace, DECLARED) or _recorded_index(trace) or len(unique(source)) < 2:
         return trace
@@ -389,6 +431,7 @@ def order_sources(trace: Trace, source: Codes, all_sources: Codes) -> Trace:
 
 
 def _keep_apart(trace: Trace, why: str, times: Evidence | None = None) -> Trace:
+    """Leaves logs that seem pasted together unordered, and offers the orders that may hold."""
     evidence = f"the only sign of that is that {why}"
     as_written = partial(by_lines, trace)
     others = [Alternative("they do", evidence, BY_LINES, as_written, reverses=())]
@@ -449,7 +492,10 @@ def use_finer_times(collected: Evidence) -> Trace:
 
 
 def doubt_order(trace: Trace, gather: Gather) -> list[Guess]:
-    """Questions some rows of a log that is read in pieces, if `settle_order` would not leave them."""
+    """Returns a doubt if `settle_order` would reorder or question these rows of a large log.
+
+    A log that is read in pieces cannot be reordered, so the advice is to read it whole.
+    """
     guesses = guesses_among(settle_order(trace, gather).inferred)
     for guess in guesses:
         if guess.facts.get(SETTLED) and guess not in trace.inferred:
@@ -484,16 +530,14 @@ def _declare(trace: Trace, option: str) -> Trace:
 
 
 def _is_in_effect(trace: Trace, option: str) -> bool:
+    """Whether a trace already has the order that an ``--order`` option asks for."""
     index = trace.get("index")
     if option == BY_TIMES:
         clock = trace.get(physical_clock(trace))
         if index is None or clock is None:
             return True
-        return Evidence(trace=trace, times=index).refines(
-            Evidence(trace=trace, times=clock)
-        )  # It only breaks ties.
-    return (
-        not physical_clock(trace)
-        if index is None
-        else Evidence(trace=trace, times=index).only_rises
-    )
+        # An index may stay if it only breaks ties between equal times.
+        return Evidence(trace=trace, times=index).refines(Evidence(trace=trace, times=clock))
+    if index is None:
+        return not physical_clock(trace)
+    return Evidence(trace=trace, times=index).only_rises

@@ -1,9 +1,28 @@
 """Recovers happens-before from recorded vector clocks, for traces without message ids.
 
-An event e of process P precedes an event f of another process exactly if f's component for P is at
-least e's own (Fidge 1988, Mattern 1989). An event that learned of other processes' events is a
-*join*. It gets an edge from each of those events that it does not know through another. A receive
-that brought nothing new leaves no mark in the vectors, and cannot be recovered.
+Such a log does not say who sent what to whom, but its vectors show what each event *knows*. An
+event f knows an event e of another process P, which means that e happened before f, exactly if f's
+component for P is at least e's own (Fidge 1988, Mattern 1989)::
+
+    A: a1 [1 0 0]
+    B: b1 [1 1 0]   b2 [1 2 0]
+    C: c1 [0 0 1]   c2 [1 2 2]
+
+An event that knows more about other processes than its predecessor is a *join*, as b1 and c2 are.
+It gets an edge from the last event of each process that it learned of, unless it knows that event
+through another. So a1 -> b1 and b2 -> c2 are edges, and a1 -> c2 is implied. A receive that brought
+nothing new cannot be recovered, but its edge would not change the order.
+
+That rule needs correct clocks that *tick* (advance their own component) at every event. Where a
+recording falls short of that, order is left out:
+
+* Vectors may contradict each other. If c2 had [0 2 2], it would know b2 but not a1, which b2 knows.
+  Either vector may be wrong, so both are dropped. The events that remain, listed process by
+  process, are called the *chain*.
+* An event that did not tick shares its component with an earlier one, and a message may have left
+  between the two. Only a larger component then proves that it is known (`_known_from`).
+
+Start with `recover`. Its loops are in `tracekit.kernels.order.recovery`.
 """
 
 from __future__ import annotations
@@ -25,8 +44,7 @@ from tracekit.trace.trace import Trace
 
 NO_LIMIT = np.iinfo(np.int64).max
 FEW_PROCESSES = 32
-"""With up to this many, comparing an event with each one that it learns of is cheaper than avoiding
-it."""
+"""With up to this many processes, `closed_pasts` costs more than the comparisons that it saves."""
 
 
 @immutable
@@ -79,9 +97,11 @@ class Contradictions:
         starts = np.zeros(len(trace.processes) + 1, np.int64)
         size = loops.chains(program.rows, trace.process, present, offsets, values, chain, starts)
         chain = chain[:size]
+
+        # Now compare each event with the events of other processes that it knows.
         own = own_components(trace)
         back = np.arange(size)
-        why = np.zeros((size, 2), np.int64)
+        evidence = np.zeros((size, 2), np.int64)
         known_from = _known_from(trace, chain, own[chain], ticks)
         closed = np.zeros(size, np.bool_)
         if len(trace.processes) > FEW_PROCESSES and values.min(initial=0) >= 0:
@@ -92,12 +112,18 @@ class Contradictions:
             )
 
         limit = _most_recorded(trace, present, own)
-        loops.contradictions(chain, starts, known_from, offsets, values, limit, closed, back, why)
-        good = back == np.arange(size)
-        at = np.flatnonzero(why[:, 0])
-        others = np.where(why[at, 1] > 0, chain[why[at, 1] - 1], -1)
-        starts = np.concatenate([[0], np.cumsum(good)])[starts]
-        return cls(chain[at], why[at, 0] - 1, others, chain[good], starts, known_from[good])
+        loops.contradictions(
+            chain, starts, known_from, offsets, values, limit, closed, back, evidence
+        )
+        # A dropped position points to an earlier one in `back`. `evidence` has the wrong component
+        # and the other event's position, each plus 1 so that 0 means none.
+        is_kept = back == np.arange(size)
+        at = np.flatnonzero(evidence[:, 0])
+        others = np.where(evidence[at, 1] > 0, chain[evidence[at, 1] - 1], -1)
+        starts = np.concatenate([[0], np.cumsum(is_kept)])[starts]
+        return cls(
+            chain[at], evidence[at, 0] - 1, others, chain[is_kept], starts, known_from[is_kept]
+        )
 
 
 @immutable
@@ -187,18 +213,18 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
 
     # Only joins, which learn something about another process, keep their vectors.
     is_join = np.zeros(len(chain), np.bool_)
-    count = loops.joins(chain, starts, known_from, offsets, values, is_join)
+    join_count = loops.joins(chain, starts, known_from, offsets, values, is_join)
     # A cell takes 4 bytes, and 1 more while `_edges` compares the rows.
-    require_room(5 * count * processes, count, processes, trace.path)
-    vectors = np.zeros((count, processes + 1), np.int32)
+    require_room(5 * join_count * processes, join_count, processes, trace.path)
+    vectors = np.zeros((join_count, processes + 1), np.int32)
     in_chain = np.zeros(n, np.bool_)
     in_chain[chain] = True
-    counts = _surely_known(trace, program, chain, present & ~in_chain, own)
+    known_counts = _surely_known(trace, program, chain, present & ~in_chain, own)
     loops.join_rows(
-        chain, starts, known_from, offsets, values, counts, np.flatnonzero(is_join), vectors
+        chain, starts, known_from, offsets, values, known_counts, np.flatnonzero(is_join), vectors
     )
     joins = chain[is_join]
-    vectors[np.arange(count), trace.process[joins]] = program.index[joins] + 1
+    vectors[np.arange(join_count), trace.process[joins]] = program.index[joins] + 1
 
     joined = np.zeros(n, np.bool_)
     joined[joins] = True
@@ -247,11 +273,13 @@ def _known_from(trace: Trace, chain: Int64, own: Int64, ticks: NDArray[np.bool_]
     """
     kind = trace.kind[chain]
     step = np.diff(own, prepend=0)
+    # The first event of a process has no predecessor, so it shows nothing about ticking.
     step[np.diff(trace.process[chain], prepend=-1) != 0] = -1
     if ticks is None:
         kept, advanced = (np.bincount(kind[step == by], minlength=len(Kind)) for by in (0, 1))
         ticks = surely_tick(kept, advanced) | (not trace.is_kind(Kind.SEND, Kind.RECEIVE).any())
-    known_from: Int64 = own + ((step == 0) | ~(ticks[kind] | (kind == Kind.SEND)))
+    has_ticked = (step != 0) & (ticks[kind] | (kind == Kind.SEND))
+    known_from: Int64 = own + ~has_ticked
     return known_from
 
 
@@ -303,6 +331,7 @@ def _surely_known(
     earliest = np.full(int(code.max()) + 1, NO_LIMIT)
     np.minimum.at(earliest, code[len(chain) :], program.index[left_out] + 1)
     np.minimum(counts, earliest[code[: len(chain)]], out=counts)
+    # Knowing an earlier event must not imply more than knowing a later one.
     at = trace.process[chain]
     for p in unique(trace.process[left_out]):
         is_own = at == p
@@ -319,9 +348,9 @@ def _edges(
     """
     at = trace.process[joins]
     firsts = np.flatnonzero(np.diff(at, prepend=-1))
-    # components that grew
-    most = np.count_nonzero(vectors[1:] > vectors[:-1]) + np.count_nonzero(vectors[firsts])
-    sources = np.empty(most, np.int64)
+    # Each component that grew gives at most one edge.
+    max_edges = np.count_nonzero(vectors[1:] > vectors[:-1]) + np.count_nonzero(vectors[firsts])
+    sources = np.empty(max_edges, np.int64)
     starts = np.zeros(len(joins) + 1, np.int64)
     loops = kernels("order.recovery", work=vectors.size)
     count = loops.covering(vectors, at, last_join, program.rows, program.starts, sources, starts)
