@@ -1,6 +1,37 @@
-"""Extends one configuration of `search` by one open operation.
+"""Computes one step of the search for a linearization: which open operation takes effect next.
 
-That file explains the rules.
+`search` keeps *configurations*. Each has the object's value and two bits for each open operation:
+`need` (it must still take effect) and `free` (it still may). When an operation completes, the
+configurations in which it has taken effect *survive*. Trying every subset of the open operations
+before it would be correct, but k concurrent writes have 2^k subsets. This file avoids most of them.
+
+A *plain* write sets a fixed value unconditionally. So any other open plain writes may have happened
+just before it, each followed by the *observers* (reads) that its value satisfies, and the value is
+the same. The write *hides* them. Which of them did happen is left open::
+
+    c1   |-----------write 1-----------|
+    c2     |--write 2--|
+    c3        |------read 1------|
+
+When the write of 2 completes, one configuration is enough: the value is 2, and the write of 1 is
+hidden. When the read completes, there are two. Either the hidden write and the read came before the
+write of 2 (`use_hidden_writes`), or the write of 1 takes effect now (`extend`).
+
+The bits only record that an operation was open at such a hiding point: `need` is cleared for a
+plain write, and `free` is set for an observer, where it has no other meaning. A write that
+completes hidden satisfies every marked observer that fits. A marked observer that completes
+unsatisfied may use a hidden write, which is then no longer free. There is no need to remember the
+point, because every marked operation was open at the latest one.
+
+Two more shortcuts lose no linearization:
+
+* A plain write that does not finish the completing operation is tried only if it `enables` an
+  update that inspects the value. Otherwise the next update is a plain write too, and hides it.
+* Of equal open operations, only the one that completes first is tried. In an order that uses
+  another one first, the two can be swapped.
+
+Start with `extend`. `layout` describes the arrays. In a row of `configs`, the `free` bits start at
+column ``MASKS``, and the `need` bits at ``MASKS + words``.
 """
 
 from __future__ import annotations
@@ -68,7 +99,7 @@ def mask_at(progress: Array, mask: int) -> int:
 def open_operation(progress: Array, work: Array, position: int) -> int:
     """The open operation at a position.
 
-    The pending ones come first, and then those of the reserve.
+    Those that will complete (PENDING) come first, and then those that never will (RESERVE).
     """
     if position < progress[PENDING]:
         return int(work[position])
@@ -97,7 +128,8 @@ def has_transitions(
 ) -> bool:
     """Whether the table has every open observer's transition from a state.
 
-    If not, sets STATE and ARGUMENT.
+    If not, it sets STATE and ARGUMENT for Python to compute. This is asked before a configuration
+    is written, so that nothing is half done when the kernel returns.
     """
     if not progress[LOOKED]:
         return True
@@ -122,7 +154,9 @@ def add(progress: Array, configs: Array, side: int, row: int) -> bool:
 
 
 @kernel
-def survive(progress: Array, actions: Array, configs: Array, row: int, completing: int) -> bool:
+def add_survivor(
+    progress: Array, actions: Array, configs: Array, row: int, completing: int
+) -> bool:
     """Adds a configuration in which the completing operation has taken effect to the next set."""
     target = 1 - progress[SIDE]
     new = progress[NEXT]
@@ -138,7 +172,7 @@ def survive(progress: Array, actions: Array, configs: Array, row: int, completin
 
 
 @kernel
-def answer(
+def satisfy_observers(
     progress: Array,
     actions: Array,
     work: Array,
@@ -150,7 +184,7 @@ def answer(
 ) -> None:
     """Satisfies the open observers that fit a value.
 
-    If the value was hidden, only those that were open then.
+    hidden: whether a hidden write wrote the value. Only marked observers can have seen it.
     """
     side = progress[SIDE]
     words = progress[WORDS]
@@ -185,7 +219,7 @@ def copy_without(progress: Array, actions: Array, configs: Array, row: int, op: 
 
 
 @kernel
-def child(
+def apply_operation(
     progress: Array,
     actions: Array,
     work: Array,
@@ -201,17 +235,18 @@ def child(
     new = copy_without(progress, actions, configs, row, op)
     configs[side, new, VALUE_OF] = state
     if actions[op, PLAIN]:
+        # This is a hiding point, so mark the open plain writes and observers.
         writes = mask_at(progress, PLAIN_WRITES)
         observers = mask_at(progress, OBSERVERS)
         for w in range(words):
             configs[side, new, MASKS + words + w] &= ~work[writes + w]
             configs[side, new, MASKS + w] |= work[observers + w]
-    answer(progress, actions, work, configs, transitions, new, state, False)
+    satisfy_observers(progress, actions, work, configs, transitions, new, state, False)
     return new
 
 
 @kernel
-def note(progress: Array, log: Array, parent: int, entry: int, state: int) -> None:
+def log_step(progress: Array, log: Array, parent: int, entry: int, state: int) -> None:
     """Logs a step if there is space: the operation (-1 - operation if hidden), and the value."""
     logged = progress[LOGGED]
     if logged < len(log):
@@ -222,7 +257,7 @@ def note(progress: Array, log: Array, parent: int, entry: int, state: int) -> No
 
 
 @kernel
-def uncover(
+def use_hidden_writes(
     progress: Array,
     actions: Array,
     work: Array,
@@ -255,10 +290,12 @@ def uncover(
             continue
         work[stamps + actions[op, SAME]] = progress[STAMP]
         new = copy_without(progress, actions, configs, row, op)
-        answer(progress, actions, work, configs, transitions, new, actions[op, EFFECT], True)
+        satisfy_observers(
+            progress, actions, work, configs, transitions, new, actions[op, EFFECT], True
+        )
         configs[side, new, NODE] = progress[LOGGED] if progress[LOGGED] < len(log) else -1
-        if survive(progress, actions, configs, new, completing):
-            note(progress, log, configs[side, row, NODE], -1 - op, configs[side, row, VALUE_OF])
+        if add_survivor(progress, actions, configs, new, completing):
+            log_step(progress, log, configs[side, row, NODE], -1 - op, configs[side, row, VALUE_OF])
 
 
 @kernel
@@ -302,23 +339,24 @@ def branch(
     row: int,
     chosen: Branch,
 ) -> None:
-    """Adds one configuration.
+    """Applies an operation, and adds the result to the survivors or queues it to be extended.
 
-    chosen: the operation, the new value, the completing operation, and if it is done.
+    chosen: the operation, the new value, the completing operation, and whether this step finishes
+        that one.
     """
     op, state, completing, done = chosen
     side = progress[SIDE]
     progress[STEPS] -= 4 + progress[WORDS]
-    new = child(progress, actions, work, configs, transitions, row, op, state)
+    new = apply_operation(progress, actions, work, configs, transitions, row, op, state)
     configs[side, new, NODE] = progress[LOGGED] if progress[LOGGED] < len(log) else -1
     if done:
-        taken = survive(progress, actions, configs, new, completing)
+        is_new = add_survivor(progress, actions, configs, new, completing)
     else:
-        taken = add(progress, configs, side, new)
-        if taken:
+        is_new = add(progress, configs, side, new)
+        if is_new:
             progress[COUNT] += 1
-    if taken:
-        note(progress, log, configs[side, row, NODE], op, state)
+    if is_new:
+        log_step(progress, log, configs[side, row, NODE], op, state)
 
 
 @kernel
@@ -341,6 +379,7 @@ def extend(
     stamps = mask_at(progress, WORK_MASKS)
     observer = actions[completing, EFFECT] == STAYS
     before = configs[progress[SIDE], row, VALUE_OF]
+    # A class of equal operations gets this call's stamp once one of them has been tried.
     progress[STAMP] += 1
     for position in range(positions[0], positions[1]):
         op = open_operation(progress, work, position)
@@ -358,6 +397,7 @@ def extend(
             or is_needed(progress, actions, configs, row, op)
         ):
             work[stamps + actions[op, SAME]] = progress[STAMP]
+        # An operation may have several outcomes. Each entry is 2 * state, plus 1 if more follow.
         nth = 0
         more = 1
         while more:
@@ -379,8 +419,10 @@ def extend(
             ):
                 return FULL
             done = op == completing or (observer and fits(actions, completing, state, transitions))
-            idle = not done and actions[op, PLAIN]
-            if idle and not enables(progress, actions, work, configs, transitions, row, state):
+            is_intermediate_write = not done and actions[op, PLAIN]
+            if is_intermediate_write and not enables(
+                progress, actions, work, configs, transitions, row, state
+            ):
                 continue
             branch(
                 progress,

@@ -1,46 +1,41 @@
-"""Just-in-time linearization, as a breadth-first sweep over a history's events.
+"""Searches for a linearization: an order of concurrent operations that explains their results.
 
-It follows Lowe 2017, after Wing & Gong 1993.
-
-A configuration describes what may be true just after an event: the object's value, and the status
-of the operations that are still open. Each open operation has a slot, which is one bit in each of
-two masks:
+It sweeps over invocations and completions in time order, and keeps the possible *configurations*.
+Each has the object's value, and two bits for each open operation, at that operation's *slot*:
 
     need  it must still take effect, or be satisfied, before it completes
     free  it may still take effect
 
-An operation takes effect only when a completion forces it. At the completion of operation i,
-configurations are extended by sequences of open operations that end with i or, for an observer,
-with a value that satisfies it. These rules keep the sets small:
+An operation takes effect only when a completion forces it (the just-in-time linearization of Lowe
+2017, after Wing & Gong 1993). Each configuration is then extended by sequences of open operations
+that end with the completing one. The results *survive*. For a register that starts at 0::
 
-* Observers (reads) change nothing, so they are satisfied as soon as the value fits.
-* A plain write *hides* others. Any open plain writes may have happened immediately before it, each
-  followed by the observers that its value satisfies. Which ones did is left open. The masks only
-  record that an operation was open at such a point: `need` is cleared for a plain write, and `free`
-  is set for an observer, where it has no other meaning. The question is settled when one of them
-  completes unused. A write that completes hidden satisfies every observer that was open at that
-  point, for free. An observer that completes unsatisfied may use a hidden write, which is then no
-  longer free. The last such point serves them all, because each marked operation was open at it.
-* So a plain write in the middle of a sequence is useful only if it enables an operation that
-  inspects the value. Otherwise the next operation is also a plain write, and hides it.
-* Among equivalent open operations, the one that completes first goes first (by an exchange
-  argument).
-* Observers that only the transition table can judge are handled the same way. Their transitions are
-  looked up before a configuration is written, so nothing is half done when the kernel returns to
-  Python for a missing one.
-* A configuration dominates another with the same value if it needs no more and has no less free.
+    event               value   still needed
+    write 1 begins      0       the write
+    read 1 begins       0       the write, the read
+    read 1 completes    1       nothing: the write had to take effect
+    read 0 begins       1       the read
+    read 0 completes    no survivor, so the history is not linearizable
+
+Waiting loses nothing: in any linearization, each operation can be delayed until it or a later one
+completes, without changing the order. And the future depends only on the configuration, so the
+memory is two sets of them, however long the history is. These rules keep the sets small:
+
+* *Observers* (reads) change nothing, so they are satisfied as soon as the value fits.
+* A *plain* (unconditional) write *hides* other open ones: they may have happened just before it.
+  Whether they did is decided later. `extensions` explains this, and what the bits then mean.
+* A configuration *dominates* another with the same value if it needs no more and has no less free.
   The other is dropped. This is only an optimization, so only a window of the set is scanned.
-
-Operations that never complete are the *reserve*. Each could double the number of configurations, so
-they are tried in rounds, after everything else: first no such operation, then one, then two.
+* Open operations that will complete are *pending*, and the others are the *reserve*. Each of those
+  could double the set, so they are tried last, in rounds: first none, then one, then two.
 
 The sweep is exact unless it is told otherwise. As a *beam*, it keeps only the most promising
-configurations, and stops the rounds soon after the first survivor. When *merging*, it replaces all
-configurations of a value by one that dominates them all, so it may accept too much but never too
-little.
+configurations and stops the rounds soon after the first survivor, so it may miss a linearization.
+When *merging*, it replaces all configurations of a value by one that dominates them all, so it may
+accept too much but never too little.
 
-The memory is two sets of configurations over the open operations. It does not grow with the length
-of the history.
+Start with `advance`, `on_complete` and `resolve`. `layout` describes the arrays. In a row of
+`configs`, the `free` bits start at column ``MASKS``, and the `need` bits at ``MASKS + words``.
 """
 
 from __future__ import annotations
@@ -60,14 +55,14 @@ from tracekit.kernels.linearizability.configurations import (
     rehash,
 )
 from tracekit.kernels.linearizability.extensions import (
-    answer,
+    add_survivor,
     copy_without,
     extend,
     is_free,
     is_needed,
     mask_at,
-    survive,
-    uncover,
+    satisfy_observers,
+    use_hidden_writes,
 )
 from tracekit.kernels.linearizability.layout import (
     ARGUMENT,
@@ -189,6 +184,7 @@ def take_slot(progress: Array, actions: Array, work: Array, op: int) -> None:
         work[progress[SLOTS] - progress[RESERVE]] = op
         return
 
+    # Keep the pending operations sorted by when they complete.
     position = progress[PENDING]
     while position > 0 and actions[work[position - 1], DEADLINE] > actions[op, DEADLINE]:
         work[position] = work[position - 1]
@@ -224,8 +220,10 @@ def on_invoke(
     side = progress[SIDE]
     words = progress[WORDS]
     observer = actions[op, EFFECT] == STAYS
+    # A read without a response constrains nothing.
     if observer and not actions[op, REQUIRED]:
         return HOLDS
+    # Look up all transitions first, so that nothing is half done if Python must compute one.
     if observer and actions[op, VALUE] >= 0:
         for row in range(progress[COUNT]):
             state = configs[side, row, VALUE_OF]
@@ -289,21 +287,24 @@ def resolve(
     It may return MISSING or FULL.
     """
     if is_settled(progress, actions, configs, row, op):
-        survive(progress, actions, configs, row, op)
+        add_survivor(progress, actions, configs, row, op)
         return HOLDS
     if progress[MERGING] and row >= progress[GIVEN] and not is_latest(configs, progress[SIDE], row):
         return HOLDS
     progress[STEPS] -= 4 + 4 * progress[PENDING]
     pending = (0, progress[PENDING])
     if actions[op, EFFECT] == STAYS:
-        uncover(progress, actions, work, configs, transitions, log, row, op, pending)
+        use_hidden_writes(progress, actions, work, configs, transitions, log, row, op, pending)
     elif row < progress[GIVEN] and not is_needed(progress, actions, configs, row, op):
-        # This applies only to configurations from before this event. In the others, this write
+        # The update is no longer needed, as when it is hidden, so it can complete without changing
+        # the value. This applies only to configurations from before this event. In the others, it
         # would not come last.
         new = copy_without(progress, actions, configs, row, op)
         if actions[op, PLAIN]:
-            answer(progress, actions, work, configs, transitions, new, actions[op, EFFECT], True)
-        survive(progress, actions, configs, new, op)
+            satisfy_observers(
+                progress, actions, work, configs, transitions, new, actions[op, EFFECT], True
+            )
+        add_survivor(progress, actions, configs, new, op)
     return extend(progress, actions, work, configs, transitions, log, row, op, pending)
 
 
@@ -326,7 +327,7 @@ def resolve_from_reserve(
     progress[STEPS] -= 4 + progress[RESERVE]
     reserve = (progress[PENDING], progress[PENDING] + progress[RESERVE])
     if actions[op, EFFECT] == STAYS:
-        uncover(progress, actions, work, configs, transitions, log, row, op, reserve)
+        use_hidden_writes(progress, actions, work, configs, transitions, log, row, op, reserve)
     return extend(progress, actions, work, configs, transitions, log, row, op, reserve)
 
 
@@ -369,7 +370,7 @@ def has_enough(progress: Array) -> bool:
 def start_round(progress: Array) -> bool:
     """Lets every configuration use one more operation of the reserve.
 
-    Returns False if the beam does without.
+    Returns False if the beam has a survivor and no spare rounds left.
     """
     if progress[NEXT] > 0:
         if progress[SPARE_ROUNDS_LEFT] == 0:

@@ -1,7 +1,30 @@
-"""Causal order of single operations: session order, reads-from and, on request, recorded messages.
+"""Builds the causal order of reads and writes, and finds the reads that contradict it.
 
-The operations are numbered chain by chain. A write that never completed forms a chain of its own:
-session order leads into it but not out of it (see `tracekit.history.sessions`).
+A *session* is one client's operations in turn. An operation causally follows the earlier ones of
+its session, and a read follows the write whose value it returned (*reads-from*). On request,
+recorded messages add edges too. A read must not return a value that was overwritten in its past::
+
+    s0   w(x, 1)   w(y, 1)
+    s1   r(y, 1)   w(x, 2)
+    s2   r(x, 2)   r(x, 1)
+
+The last read has w(x, 2) in its past, yet returns 1. That can only be right if w(x, 2) took effect
+before w(x, 1). Such a forced order of two writes is a *conflict* edge. But causal order leads the
+other way, from w(x, 1) through y to w(x, 2), so the read is wrong (`CausalOrder.overwritten`).
+
+If the two writes were concurrent, the read would be allowed. Causal convergence also asks that all
+sessions agree on one order of the writes. That order must contain causal order and every conflict,
+so it cannot exist if they form a cycle. If they do not, and no read of an initial value has a write
+of its key in its past, any topological order will do (`CausalOrder.converges`).
+
+Only certain edges are added, so missing evidence can hide a violation but not create one. A read
+whose write is unknown gets no edge. An *open* write, which got no response, may take effect after
+its client has moved on, so session order leads into it but not out of it (see
+`tracekit.history.sessions`). The graph is therefore made of *chains*: one for each session, and one
+for each open write that branches off. A past contains a prefix of each chain, so a vector clock can
+describe it.
+
+Start with `causal_order_of`. Costs are for n operations in k chains.
 """
 
 from __future__ import annotations
@@ -32,8 +55,14 @@ BLOCK = 1 << 16
 
 SESSIONS = Statement(Assumed.ORDER, "causality: session order and reads-from")
 
+# Whose reads-from edges count, if not those of a single chain.
 ALL = causal.ALL
 NOBODY = causal.NOBODY
+
+# The columns of `Chains.nodes`, as `tracekit.kernels.consistency.causal` expects them. SOURCE is
+# the write that a read returned, -1 for the initial value, and smaller if there is none. CLOCK_SLOT
+# is the node's row among the stored vector clocks, or -1.
+CHAIN, KEY, SOURCE, CLOCK_SLOT = range(4)
 
 
 class EdgeKind(IntEnum):
@@ -44,6 +73,7 @@ class EdgeKind(IntEnum):
     MESSAGE = 2
     CONFLICT = 3
     REPLACED = 4
+    """From a read to a write that replaced the value which it returned."""
 
 
 @immutable
@@ -117,7 +147,7 @@ class Chains:
     node: the inverse of `entry`.
     starts: int32, shape (k + 1,): chain c has the nodes ``starts[c]:starts[c + 1]``. Open writes
         follow the sessions.
-    nodes: see `tracekit.kernels.consistency.causal`.
+    nodes: int32, shape (n, 4): each node's `CHAIN`, `KEY`, `SOURCE` and `CLOCK_SLOT`.
     branches: an edge to each open write from the operation before it.
     """
 
@@ -155,12 +185,12 @@ class Chains:
     @cached_property
     def slots(self) -> int:
         """The number of nodes that store a clock."""
-        return int(self.nodes[:, 3].max(initial=-1)) + 1
+        return int(self.nodes[:, CLOCK_SLOT].max(initial=-1)) + 1
 
     @cached_property
     def reads(self) -> Int32:
         """The reads whose source is known."""
-        return narrow(np.flatnonzero(self.nodes[:, 2] >= INITIAL))
+        return narrow(np.flatnonzero(self.nodes[:, SOURCE] >= INITIAL))
 
     @cached_property
     def writes(self) -> Int32:
@@ -169,17 +199,17 @@ class Chains:
 
     @cached_property
     def writes_by_key(self) -> tuple[Int32, Int32, Int32]:
-        """The arrays `key_groups`, `groups` and `members` of `tracekit.kernels.consistency.causal`."""
+        """The writes by key and chain, as the kernels' `key_groups`, `groups` and `members`."""
         keys = len(self.history.sessions.names)
         order, key_groups, groups = index_writes(
-            self.writes, self.nodes[self.writes, 1], self.nodes[:, 0], keys
+            self.writes, self.nodes[self.writes, KEY], self.nodes[:, CHAIN], keys
         )
         return key_groups, groups, self.writes[order]
 
     @property
     def readers(self) -> list[int]:
         """Chains that have reads."""
-        return [int(chain) for chain in unique(self.nodes[self.reads, 0])]
+        return [int(chain) for chain in unique(self.nodes[self.reads, CHAIN])]
 
     @cached_property
     def as_recorded(self) -> Int64:
@@ -189,20 +219,21 @@ class Chains:
         """
         if self.history.operations.real_time.column is not None:
             return order_by(self.operation)
-        chain = self.nodes[:, 0]
+        chain = self.nodes[:, CHAIN]
         return order_by(
             ((np.arange(len(chain)) - self.starts[chain]) << 31) // np.diff(self.starts)[chain]
         )
 
     def with_chain_edges(self, start: Int32, end: Int32) -> tuple[Int32, Int32]:
         """Adds an edge from each node to the next one of its chain."""
-        inner = narrow(np.flatnonzero(self.nodes[1:, 0] == self.nodes[:-1, 0]))
+        inner = narrow(np.flatnonzero(self.nodes[1:, CHAIN] == self.nodes[:-1, CHAIN]))
         return np.append(inner, start), np.append(inner + 1, end)
 
     def find_cycle(self, edges: Edges) -> tuple[Int32, Int32]:
-        """Where each chain stops if it follows the edges, and the node that it waits for.
+        """Advances each chain while the predecessors of its next node are done.
 
-        The value is -1 for a chain that reaches its end.
+        Returns where each chain stops, and the node that it waits for, or -1 if it reaches its end.
+        Only a cycle can leave a chain waiting.
         """
         cursor, waits = np.empty((2, self.count), np.int32)
         no_clocks = np.empty((self.slots, 0), np.int32)
@@ -226,8 +257,8 @@ class Chains:
     @cached_property
     def read_from(self) -> Edges:
         """The edges from each write to its reads."""
-        reads = np.flatnonzero(self.nodes[:, 2] >= 0)
-        return Edges.of(self.nodes[reads, 2], reads, EdgeKind.READ_FROM)
+        reads = np.flatnonzero(self.nodes[:, SOURCE] >= 0)
+        return Edges.of(self.nodes[reads, SOURCE], reads, EdgeKind.READ_FROM)
 
     def too_large(self) -> Statement | None:
         """The reason if the clocks would not fit in memory, else None."""
@@ -284,10 +315,10 @@ def chains_with_clocks(history: SessionHistory, clocked: NDArray[np.bool_]) -> C
 
     source = sessions.source[entry]
     nodes = np.empty((size, 4), np.int32)
-    nodes[:, 0] = chain[entry]
-    nodes[:, 1] = sessions.key[entry]
-    nodes[:, 2] = np.where(source >= 0, node[np.maximum(source, 0)], source)
-    nodes[:, 3] = np.where(has_clock, np.cumsum(has_clock) - 1, -1)
+    nodes[:, CHAIN] = chain[entry]
+    nodes[:, KEY] = sessions.key[entry]
+    nodes[:, SOURCE] = np.where(source >= 0, node[np.maximum(source, 0)], source)
+    nodes[:, CLOCK_SLOT] = np.where(has_clock, np.cumsum(has_clock) - 1, -1)
     return Chains(history, entry, node, starts, nodes, branches)
 
 
@@ -323,23 +354,27 @@ class CausalOrder:
         reads = self.chains.reads
         if order is None:
             return None
-        return CausalPast(order, edges, nodes[:, 0], (reads, nodes[reads, 1], nodes[reads, 2]))
+        return CausalPast(
+            order, edges, nodes[:, CHAIN], (reads, nodes[reads, KEY], nodes[reads, SOURCE])
+        )
 
     @cached_property
     def conflicts(self) -> tuple[Int32, Statement | None]:
-        """The relation CF of Bouajjani et al. (POPL 2017), and why it may be incomplete. O(n k).
+        """The conflict edges, and the reason if there may be more. O(n k).
 
-        Each row is a write, the write that a read returned although it knew the first, or -1, and
-        that read.
+        Each row has a write in a read's past, the write that the read returned instead (-1 for the
+        initial value), and the read. This is the relation CF of Bouajjani et al. (POPL 2017).
         """
         chains = self.chains
         budget = Budget(self.chains.history.execution.options.budget_s)
         assert self.past is not None, "causal order has no cycle"
         keys = len(chains.history.sessions.names)
-        conflicts = self.past.conflicts(chains.writes, chains.nodes[chains.writes, 1], keys, budget)
+        conflicts = self.past.conflicts(
+            chains.writes, chains.nodes[chains.writes, KEY], keys, budget
+        )
         write = chains.writes[conflicts.write]
         read = chains.reads[conflicts.read]
-        return np.stack([write, chains.nodes[read, 2], read], axis=1), conflicts.reason
+        return np.stack([write, chains.nodes[read, SOURCE], read], axis=1), conflicts.reason
 
     @cached_property
     def converges(self) -> bool:
@@ -359,8 +394,8 @@ class CausalOrder:
 
         The result is int32, with shape (n,).
 
-        Such a write conflicts with the one that was read, and follows it. Of several, this is that
-        of the first chain.
+        Such a write conflicts with the one that was read, and follows it. If there are several,
+        the one in the first chain is chosen.
         """
         nodes = self.chains.nodes
         culprit = np.full(len(nodes), -1, np.int32)
@@ -371,13 +406,14 @@ class CausalOrder:
         wrong = conflicts[
             (conflicts[:, 1] < 0) | self.past.precedes(conflicts[:, 1], conflicts[:, 0])
         ]
+        # The last assignment to a read wins below, so put the first chain last.
         wrong = wrong[order_by(-wrong[:, 0])]
 
         # For the initial value, the chain's first write shows most clearly what was missed.
         missed = wrong[:, 1] < 0
         writes = self.chains.writes
         if missed.any():
-            code = combine_codes(nodes[:, 0], nodes[:, 1])
+            code = combine_codes(nodes[:, CHAIN], nodes[:, KEY])
             codes, first = np.unique(code[writes], return_index=True)
             wrong[missed, 0] = writes[first[np.searchsorted(codes, code[wrong[missed, 0]])]]
         culprit[wrong[:, 2]] = wrong[:, 0]
@@ -435,7 +471,7 @@ def _message_edges(execution: Execution, chains: Chains) -> tuple[Edges, Stateme
     that the previous operation knew. An open write has no completion, so no edge starts there.
     """
     order = execution.happens_before
-    chain_of_node = chains.nodes[:, 0]
+    chain_of_node = chains.nodes[:, CHAIN]
     invoke = execution.operations.invoke[chains.operation]
 
     # Only a node whose client has received a message since the previous one can learn anything.
@@ -479,7 +515,7 @@ def _edges_from_chain(
     completions = execution.operations.completion[chains.operation[completed]]
     known = np.searchsorted(execution.happens_before.program.index[completions], known_events)
 
-    chain_of_node = chains.nodes[:, 0]
+    chain_of_node = chains.nodes[:, CHAIN]
     learns = (known > 0) & (chain_of_node[nodes] != chain)
     tail = completed[known[learns] - 1]
     head = nodes[learns]

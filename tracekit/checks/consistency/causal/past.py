@@ -1,18 +1,29 @@
-"""What each read has in its causal past. Single operations and transactions share this.
+"""Finds the orders of writes that reads imply under causal consistency.
 
-Causal consistency has one rule for both: if a read returns one write and has another write of the
-key in its past, that other write comes first. Such a pair is a *conflict*. One sweep with vector
-clocks finds them all::
+If a read returns one write and has another write of the key in its causal past, that other write
+must come first, or it would have replaced the value. Such a pair is a *conflict*. Callers add the
+conflicts to causal order and look for cycles. The rule is the same for single operations and for
+transactions, so a node of the graph may be either.
+
+Searching the graph from every read would take quadratic time. But the nodes lie on *chains*, such
+as one client's operations, and a past contains a prefix of each chain. So a vector clock describes
+it, and one *sweep* over the nodes in topological order computes all clocks::
 
     s0   w(x, 1)   w(y, 1)
     s1   w(x, 2)   r(y, 1)   r(x, 2)
 
-The last read has the clock [2 2], and the write that it returns has [0 1]. Only chains in which the
-two differ can hold a conflict, and only their last write of x in the read's past matters. So w(x,
-1) comes before w(x, 2).
+The last read has two nodes of s0 in its past, through y. The write that it returns has none. The
+last write of x among those two is w(x, 1), so w(x, 1) must come before w(x, 2).
+
+Nothing else needs to be examined. Writes in the past of the returned write already precede it, and
+a chain's earlier writes of x precede its last one, so their conflicts are implied.
 
 A clock is dropped after its last use, so there are about as many as there are sessions and keys. If
-they still do not fit in memory, each sweep follows only some of the chains.
+they still do not fit in memory, each sweep follows only some of the chains, which works because the
+components of a clock are independent. If a limit ends the work early, the conflicts found so far
+are real, and `Conflicts.reason` says why there may be more.
+
+Start with `CausalPast.conflicts`. A node's *place* is its index in the topological order.
 """
 
 from __future__ import annotations
@@ -93,6 +104,7 @@ class CausalPast:
             first_read,
             np.stack([narrow(key)[self._read], self.place[source[self._read]]], axis=1),
         )
+        # A slot is a row of the array of clocks. It is reused once its clock is no longer needed.
         self._slot = np.empty(n, np.int32)
         self._size = n + len(tail) + len(reader)
         self._slots = int(self._kernels(4).assign_slots(*self._edges, *self._reads, self._slot))
@@ -101,19 +113,23 @@ class CausalPast:
         return kernels("consistency.causal_past", work=self._size * passes)
 
     def _sweeps(self, places: Int32) -> Iterator[tuple[Int64, Int32, tuple[Any, ...]]]:
-        """Splits the chains of some nodes among sweeps.
+        """Splits the chains of some nodes among as few sweeps as the limits allow.
 
-        Yields the indexes of the nodes that each covers, the column of every node, and the kernels'
-        common arguments.
+        For each sweep, it yields the indexes into `places` that it covers, the clock column of
+        every node's chain (-1 if that is not followed), and the kernels' common arguments. The last
+        two of those are the clocks and the place to start at.
         """
         chains = unique(self._chain[places])
-        most = min(max(CLOCK_BYTES // (4 * self._slots + 4), 1), MAX_COLUMNS)
-        for some in np.array_split(chains, -(-len(chains) // most)) if len(chains) else ():
-            columns = np.full(self._chain.max() + 1, -1, np.int32)
-            columns[some] = np.arange(len(some))
-            column = columns[self._chain]
+        if not len(chains):
+            return
+        max_columns = min(max(CLOCK_BYTES // (4 * self._slots + 4), 1), MAX_COLUMNS)
+        sweep_count = -(-len(chains) // max_columns)
+        for followed in np.array_split(chains, sweep_count):
+            column_of_chain = np.full(self._chain.max() + 1, -1, np.int32)
+            column_of_chain[followed] = np.arange(len(followed))
+            column = column_of_chain[self._chain]
             covered = np.flatnonzero(column[places] >= 0)
-            clocks = np.zeros((self._slots + 1, len(some)), np.int32)
+            clocks = np.zeros((self._slots + 1, len(followed)), np.int32)
             yield (
                 covered,
                 column,
@@ -128,6 +144,7 @@ class CausalPast:
         earlier = self.place[earlier]
         later = self.place[later]
         precedes = np.zeros(len(earlier), np.bool_)
+        # A path can only lead forward in a topological order.
         asked = np.flatnonzero(earlier < later)
         asked = asked[order_by(later[asked])]
         for covered, _, sweep in self._sweeps(earlier[asked]):
@@ -156,6 +173,8 @@ class CausalPast:
                 break
             width = sweep[-2].shape[1]
             budget.take(self._size * (width + 64) // ENTRIES_PER_STEP)
+            # A group is one chain's writes of one key. `arrivals` lists the writes as the sweep
+            # meets them, so that it can track the latest of each group.
             by_key, key_groups, groups = index_writes(places[covered], key[covered], column, keys)
             members = places[covered[by_key]]
             group = np.repeat(np.arange(len(groups) - 1, dtype=np.int32), np.diff(groups[:, 1]))
@@ -170,7 +189,7 @@ class CausalPast:
                 max(VERBATIM - total, 0),
             )
             room = MAX_CONFLICTS - total
-            # Unused pages cost nothing.
+            # Allocate for the worst case. Memory that is never written costs nothing.
             pairs = np.empty((min(room, len(self._read) * width), 2), np.int32)
             size = self._kernels(width).conflicts(*arguments, pairs)
             parts.append(
@@ -189,9 +208,10 @@ class CausalPast:
 def index_writes(
     node: Numbers, key: Numbers, chain: Numbers, keys: int
 ) -> tuple[Int64, Int32, Int32]:
-    """Sorts writes by key, chain and node.
+    """Sorts writes into groups, one for each key and chain, and by node within a group.
 
-    Returns that order, and `key_groups` and `groups` for the kernels.
+    Returns that order, where each key's groups begin, and for each group its chain and where it
+    begins in the order. An extra last row marks the end.
 
     chain: the chain of every node.
     """

@@ -1,6 +1,26 @@
-"""Saturation: adds the write-write edges that reads force to an order.
+"""Derives the order that reads force on writes, to see whether one sequence can explain them.
 
-It goes on until nothing changes or a cycle appears.
+Causal memory and PRAM need a sequence of the writes for each client's reads, and sequential
+consistency needs one for all clients. In such a sequence, a read returns the latest write of its
+key. So any other write of that key which precedes the read must also precede the write that it
+returned. That is a *conflict* edge. A new edge puts more writes before other reads, which may force
+further edges. *Saturation* repeats this until nothing changes or there is a contradiction::
+
+    s0   w(z, 1)   w(x, 1)         w(y, 1)
+    s1   w(x, 2)   r(z, initial)   r(y, 1)   r(x, 2)
+
+In round 1, w(x, 1) precedes r(x, 2) by way of y, so it must precede w(x, 2). In round 2, that edge
+puts w(z, 1) before the read of z, which therefore cannot return the initial value. The other kind
+of contradiction is a cycle.
+
+Each added edge holds in every valid sequence, so a contradiction proves that there is none. The
+rounds end because edges are only ever added. For one client, finishing without a contradiction also
+shows that a sequence exists: take its reads in turn, and put before each only what must precede it.
+For all clients together it does not, and the caller still has to search. If the budget runs out
+first, `finished` is false and nothing is proved.
+
+Start with `saturate`. The graph has a node for each of n operations, and k *chains*, each with
+operations of one client in order. A *reads-from* edge leads from a write to a read of its value.
 """
 
 from __future__ import annotations
@@ -12,7 +32,7 @@ from numpy.typing import NDArray
 
 from tracekit.base.arrays import Int32
 from tracekit.base.immutable import immutable
-from tracekit.checks.consistency.causal.order import ALL, Chains, EdgeKind, Edges, lists
+from tracekit.checks.consistency.causal.order import ALL, CHAIN, Chains, EdgeKind, Edges, lists
 from tracekit.execution import Budget
 
 SETUP_STEPS = 1000
@@ -25,15 +45,16 @@ class Saturated:
 
     Attributes
     ----------
-    edges: all edges between chains, with conflicts last. They are complete only if something is
-        wrong.
-    cursor, waits: see `CausalOrder`. If the order is acyclic, `waits` is -1 everywhere.
+    edges: all edges between chains, with conflicts last. They are complete only if there is a
+        contradiction.
+    cursor, waits: where a cycle stops each chain, and the node that it waits for there. If the
+        order is acyclic, `waits` is -1 everywhere.
     missed: a read of an initial value and a write of its key that precedes it, if there is such a
         pair.
     rounds: how many times conflicts were searched for.
     finished: whether the budget was enough.
-    lists: the edges as linked lists, which `saturate` gives without reads-from; None if something
-        is wrong.
+    lists: each node's incoming edges other than chain and reads-from edges, as linked lists; None
+        if there is a contradiction.
     past: for each node, the number of operations up to and including it. It is set only for a total
         order.
     """
@@ -69,7 +90,8 @@ def saturate(
 
     Parameters
     ----------
-    reader: whose reads-from edges count (see `tracekit.kernels.consistency.causal`).
+    of_chains: the chains whose reads must be explained.
+    reader: whose reads-from edges count: `ALL`, `NOBODY`, or one chain.
     extra: the edges other than chain and reads-from edges.
     total: whether all clients must share one order. Then a read also precedes the writes that
         follow the one it saw.
@@ -120,9 +142,10 @@ def saturate(
                 rounds=rounds,
                 finished=budget.left >= 0,
                 lists=(heads, linked),
-                past=_past(clocks, starts) if total else None,
+                past=_count_pasts(clocks, starts) if total else None,
             )
 
+        # Several reads may force the same edge. Add it once.
         tail_and_head = forced[:, 0].astype(np.int64) * node_count + forced[:, 1]
         _, distinct = np.unique(tail_and_head, return_index=True)
         forced = forced[distinct]
@@ -134,7 +157,7 @@ def saturate(
         edge_count += len(forced)
 
 
-def _past(clocks: Int32, starts: Int32) -> NDArray[np.int64]:
+def _count_pasts(clocks: Int32, starts: Int32) -> NDArray[np.int64]:
     """Counts the nodes in each clock's past, column by column, since clocks may take gigabytes."""
     out = np.zeros(len(clocks), np.int64)
     for chain, start in enumerate(starts.tolist()):
@@ -145,7 +168,7 @@ def _past(clocks: Int32, starts: Int32) -> NDArray[np.int64]:
 def all_edges(chains: Chains, reader: int, extra: Edges, rounds: list[Int32]) -> Edges:
     """All edges that a saturation used, with the conflicts in the order of their rounds."""
     read_from = chains.read_from
-    own = np.flatnonzero((reader == ALL) | (chains.nodes[read_from.end, 0] == reader))
+    own = np.flatnonzero((reader == ALL) | (chains.nodes[read_from.end, CHAIN] == reader))
     edges = extra + Edges.of(read_from.start[own], read_from.end[own], EdgeKind.READ_FROM)
     for part in rounds:
         edges = edges.with_conflicts(part)
@@ -173,12 +196,14 @@ def _find_forced_edges(
         budget.take(SETUP_STEPS + (last - first) * chains.count)
         if budget.left < 0:
             break
+        # The kernel also counts the edges that it has no room for. Then enlarge the array and
+        # retry.
         while True:
-            after = kernel(
+            new_count = kernel(
                 chains.nodes, *order, *chains.writes_by_key, edges, first, last, *reader, count
             )
-            if after <= len(edges):
+            if new_count <= len(edges):
                 break
-            edges = np.concatenate([edges[:count], np.empty((2 * after - count, 3), np.int32)])
-        count = after
+            edges = np.concatenate([edges[:count], np.empty((2 * new_count - count, 3), np.int32)])
+        count = new_count
     return edges[:count]

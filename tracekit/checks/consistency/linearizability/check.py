@@ -1,4 +1,29 @@
-"""The check `consistency.linearizable`: judges the history key by key, and builds the result."""
+"""The check `consistency.linearizable`: judges the history key by key, and builds the result.
+
+A history is linearizable if each operation can be given one instant between its invocation and its
+response, so that running them in that order gives the recorded results. A *model*, such as a
+register or a queue, says which results are right. The whole is linearizable exactly if each key is
+(Herlihy and Wing, 1990), so keys are judged separately::
+
+    x   |-write 1-|   |-write 2-|   |-read 1-|      violated: 1 had been overwritten
+    y   |------write 1------|
+           |-read 1-|                               holds: the write took effect early
+
+The algorithms are chosen in `methods`. This file decides what their findings prove, given that the
+recording may be incomplete. Start with `_judge`, which takes these steps:
+
+1. `find_unclear` finds the keys with an operation that cannot be interpreted, such as a response
+   that fits no call. They stay undecided, since ignoring a write could make a correct read look
+   wrong.
+2. `readings` judges the other keys, and tries other initial states where those are not known.
+3. `_withdraw_excused` takes back the violations that an unclear operation may explain. If x had
+   another write whose invocation and value were not recorded, it might have written 1 again.
+4. `_violations` gives the remaining ones a *witness*: a few operations that prove the violation.
+
+One violated key makes the result VIOLATED, whatever is unknown about the others. HOLDS needs every
+key to pass, and some result that could have been wrong (`_why_vacuous`). Anything else, including a
+search that runs out of budget, is UNKNOWN with a reason.
+"""
 
 from __future__ import annotations
 
@@ -103,6 +128,7 @@ def _judge_without_times(execution: Execution, options: Options) -> CheckResult:
 
 
 def _judge(execution: Execution, options: Options) -> CheckResult:
+    """Judges all keys. If the user interrupts, the exception carries the result so far."""
     history = execution.derive(history_of)
     rests_on = (history.operations.real_time.text,)
     if history.choice is None:
@@ -158,6 +184,8 @@ def find_unclear(subhistories: Subhistories) -> _Unclear:
         subject = f"{count(len(operations), 'operation')} {what}"
         are_lost = code is Why.EVENTS_MISSING
 
+        # An unclear operation without a key may have changed any object. An update whose value is
+        # lost only casts doubt on violations, so its key is still judged.
         some_lack_key = None in names and len(names) > 1 and keys[names.index(None)]
         if some_lack_key:
             all_keys = np.ones(key_count, np.bool_)
@@ -212,6 +240,7 @@ def _what_is_doubtful(operations: Operations) -> str:
 
 
 def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckResult:
+    """Builds the result. Without a violation, any entry in its `reasons` makes it UNKNOWN."""
     subhistories = judgement.subhistories
     history = subhistories.history
     operations = history.operations
@@ -224,8 +253,8 @@ def _result(judgement: Judgement, unclear: _Unclear, options: Options) -> CheckR
     ]
     findings, excuses = _withdraw_excused(subhistories, judgement.found, unclear)
     reasons += excuses
-    for key, left in list(findings.undecided.items())[:MAX_LISTED]:
-        reasons.append(_why_undecided(subhistories, key, left))
+    for key, stop in list(findings.undecided.items())[:MAX_LISTED]:
+        reasons.append(_why_undecided(subhistories, key, stop))
 
     advice: tuple[str, ...] = ()
     if not reasons and not findings.broken:
@@ -305,11 +334,11 @@ def _why_nothing_checked(history: History) -> str:
 def _how_to_check_updates(history: History) -> tuple[str, ...]:
     if not (history.operations.outcome == Outcome.OK).any():
         return ()
-    counts = history.choice_or_default.settings.get("returns") == "auto"
+    may_return_count = history.choice_or_default.settings.get("returns") == "auto"
     option = history.choice_or_default.option(returns="count")
     return (
         "record reads too, at least one at the end",
-        *([f"{option}, if updates return the count"] if counts else []),
+        *([f"{option}, if updates return the count"] if may_return_count else []),
     )
 
 
@@ -322,7 +351,8 @@ def _about_results(history: History, violated: bool) -> Iterator[Statement]:
     if actions.unread:
         yield Statement(
             Assumed.MODEL,
-            f"the results of {listed(actions.unread)} are not checked, because the model defines none",
+            f"the results of {listed(actions.unread)} are not checked, "
+            "because the model defines none",
         )
     if (
         choice.model.name != "counter"
@@ -331,16 +361,21 @@ def _about_results(history: History, violated: bool) -> Iterator[Statement]:
     ):
         return
 
-    counted = actions.calls.answered[
+    update_results = actions.calls.answered[
         isin(actions.operation, actions.checked) & (actions.effect != ANY)
     ]
-    if len(counted):
-        others = []
-        if violated and (counted == counted[0]).all() and (actions.effect == ANY).any():
-            evidence = f"every update returned {actions.calls.values.text(int(counted[0]))}"
+    if len(update_results):
+        alternatives = []
+        # If every update returned the same value, it may be a status code rather than the count.
+        if (
+            violated
+            and (update_results == update_results[0]).all()
+            and (actions.effect == ANY).any()
+        ):
+            evidence = f"every update returned {actions.calls.values.text(int(update_results[0]))}"
             reading = "that value is only an acknowledgment"
             model = choice.spelled(returns="nothing")
-            others = [
+            alternatives = [
                 Alternative(
                     reading, evidence, choice.option(returns="nothing"), options={"model": model}
                 )
@@ -350,12 +385,12 @@ def _about_results(history: History, violated: bool) -> Iterator[Statement]:
             "updates return the count",
             "assumed",
             choice.option(returns="count"),
-            others,
+            alternatives,
         )
 
 
 def _why_not_by_revisions(subhistories: Subhistories, findings: Findings) -> list[Statement]:
-    """The reason if the model asserts revisions and some keys lack them."""
+    """Returns a reason for UNKNOWN if the store's revisions must be checked but are missing."""
     choice = subhistories.history.choice
     _, numbered = findings.methods["revisions"]
     if (
@@ -403,11 +438,11 @@ def _violations(
             with pictures.next(PICTURE_BUDGET_S) as budget:
                 picture = _draw(judgement.at(key), key, violation, budget)
 
-        gap = {}
+        skew_facts = {}
         if skew is not None:
             with skews.next() as budget:
-                gap = skewed.find_excusing_skew(judgement.at(key), key, skew, budget)
-        firsts[key] = replace(violation, facts={**violation.facts, **gap}, moment=picture)
+                skew_facts = skewed.find_excusing_skew(judgement.at(key), key, skew, budget)
+        firsts[key] = replace(violation, facts={**violation.facts, **skew_facts}, moment=picture)
 
     repeats = (
         _list_repeats(judgement, findings, firsts, options.listed - len(firsts))
@@ -443,7 +478,11 @@ def _list_repeats(
 def _describe_others(
     broken: Broken, first: Violation, most: int, budget: Budget
 ) -> list[Violation]:
-    """A key's violations without the one that `first` stands for, which is the one most like it."""
+    """Returns up to `most` violations of a key besides `first`.
+
+    `first` was described separately and may not equal any in the list, so the most similar one is
+    left out.
+    """
     if broken.describe_each is None or broken.count == 1 or not most:
         return []
     violations = list(islice(broken.describe_each(budget), most + 1))
@@ -469,41 +508,42 @@ def _find_culprit(history: History, violation: Violation) -> int:
     return int(np.argmax((history.operations.completion == row) | (history.operations.row == row)))
 
 
-def _why_undecided(subhistories: Subhistories, key: int, left: Undecided) -> Statement:
+def _why_undecided(subhistories: Subhistories, key: int, stop: Undecided) -> Statement:
     event = subhistories.history.event
-    crashed = f", {left.crashed} of them without a response" if left.crashed else ""
-    if left.open == 1:
+    crashed = f", {stop.crashed} of them without a response" if stop.crashed else ""
+    if stop.open == 1:
         open_ = "1 operation is pending"
     else:
-        open_ = f"{left.open} operations are pending at once"
-    if left.decided == 1:
+        open_ = f"{stop.open} operations are pending at once"
+    if stop.decided == 1:
         before = "The only earlier event is"
     else:
-        before = f"The {left.decided} earlier events are"
-    return left.reason.reworded(
-        f"{subhistories.name(key)} is undecided ({left.reason}): {open_} from {event(left.since)} "
-        f"to {event(left.at)}{crashed}. {before} linearizable"
+        before = f"The {stop.decided} earlier events are"
+    return stop.reason.reworded(
+        f"{subhistories.name(key)} is undecided ({stop.reason}): {open_} from {event(stop.since)} "
+        f"to {event(stop.at)}{crashed}. {before} linearizable"
     )
 
 
 def _advice(subhistories: Subhistories, findings: Findings, options: Options) -> tuple[str, ...]:
+    """Suggests how to get a verdict on the keys that the search left undecided."""
     undecided = findings.undecided.values()
     if not undecided:
         return ()
     tried = []
-    if any(left.reason.code in (Why.BUDGET, Why.MEMORY) for left in undecided):
+    if any(stop.reason.code in (Why.BUDGET, Why.MEMORY) for stop in undecided):
         tried.append(
             f"--check consistency.linearizable --budget {max(10 * options.budget_s, 600):g}s"
         )
-    if any(left.crashed for left in undecided):
+    if any(stop.crashed for stop in undecided):
         tried.append(
             "have clients retry or read back operations that got no response, "
             "since each can double the work"
         )
     if subhistories.actions.calls is None:
         tried.append("write unique values, since keys with unique values need no search")
-    tried += dict.fromkeys(left.advice for left in undecided if left.advice)
-    if any(left.open > 1 for left in undecided):
+    tried += dict.fromkeys(stop.advice for stop in undecided if stop.advice)
+    if any(stop.open > 1 for stop in undecided):
         tried.append(
             "use fewer concurrent clients, since the work grows with the number of overlapping "
             "operations"
@@ -554,16 +594,16 @@ def _facts(subhistories: Subhistories, findings: Findings, unclear: list[int]) -
         facts["undecided"] = [
             {
                 "key": subhistories.names[key],
-                "from": history.event(left.since),
-                "to": history.event(left.at),
-                "open": left.open,
-                "never_answered": left.crashed,
-                "linearized_events": left.decided,
+                "from": history.event(stop.since),
+                "to": history.event(stop.at),
+                "open": stop.open,
+                "never_answered": stop.crashed,
+                "linearized_events": stop.decided,
                 "linearization": [
-                    history.event(operation) for operation in left.order[:MAX_CERTIFIED]
+                    history.event(operation) for operation in stop.order[:MAX_CERTIFIED]
                 ],
             }
-            for key, left in list(findings.undecided.items())[:MAX_LISTED]
+            for key, stop in list(findings.undecided.items())[:MAX_LISTED]
         ]
 
     for name, keys in (

@@ -1,28 +1,32 @@
-"""Linearizability of registers with unique values, where each read identifies the write it saw.
+"""Decides without a search whether registers are linearizable, if no value is written twice.
 
-In a linearization, the operations of one value form a contiguous *cluster* that starts with its
-write. The *zone* of a cluster lies between its earliest completion and its latest invocation
-(Gibbons & Korach 1997)::
+Each read then identifies the write that it saw. An overwritten value never returns, so in a
+linearization a write and its reads form a contiguous *cluster*. Only the order of the clusters
+remains to be found. The *zone* of a cluster lies between its earliest completion and its latest
+invocation (Gibbons & Korach 1997). It is *forward* if the completion is first, else *backward*::
 
     time   0        10        20        30        40        50
     c1     |-write 1-|
-    c2                        |-write 2-|
-    c3                                            |-read 1--|
+    c2                         |-write 2-|
+    c3                                             |-read 1--|
 
-    zone of 1        |----------------------------|       forward: the register holds 1 all this time
-    zone of 2                 |---------|                 backward: it holds 2 at some point in here
+    zone of 1        |-----------------------------|    forward: the value is 1 all this time
+    zone of 2                  |---------|              backward: it is 2 at some point in here
 
-The backward zone of 2 lies inside the forward zone of 1, so this history is not linearizable. If
-the read had begun at 25, the zone of 1 would end there, and the write of 2 could take effect just
-afterward.
+The zone of 2 lies inside the forward zone of 1, so this history is not linearizable. If the read
+had begun at 25, the zone of 1 would end there, and the write of 2 could take effect just afterward.
 
-In general, a linearization exists exactly if no read precedes its write and the relation "an
-operation of this value precedes one of that value" is acyclic. With one clock, any cycle implies a
-cycle of two values, so sorting the zones decides all keys at once in O(n log n). If clocks may
-differ (see `skewed`), program order adds edges that no zone captures, and the values are sorted
-topologically instead.
+Cluster A must precede cluster B if A's earliest completion is before B's latest invocation. A
+linearization exists exactly if this relation has no cycle, and every read has a write that it does
+not precede. Checking pairs is enough: on any cycle, the cluster with the earliest completion must
+precede all the others, including the one before it. So sorting the zones decides all keys at once
+in O(n log n). A write without a response ends `NEVER`, so by itself it precedes nothing.
 
-In both cases the culprit is the read whose response first makes the history non-linearizable.
+If clocks may differ (see `skewed`), each client's own order adds edges that no zone captures, and
+`_has_order` sorts the clusters topologically instead.
+
+Start with `decide`. The functions from `_find_stale_read_of_key` on only explain a violation. They
+blame the read whose response first makes the history non-linearizable.
 """
 
 from __future__ import annotations
@@ -72,6 +76,8 @@ def written_once(subhistories: Subhistories) -> Bool:
     key = subhistories.key
     if actions.calls is not None:
         return np.zeros(len(subhistories), np.bool_)
+    # An operation may require the value to be `equals` (or `or_equals`) and not `differs`, and then
+    # sets it to `effect`. `ANY` means no requirement, or no effect.
     write = (actions.effect >= 0) & (actions.equals == ANY) & (actions.differs == ANY)
     read = (actions.effect == ANY) & (actions.equals != ANY) & (actions.differs == ANY)
     writes_initial = write & (actions.effect == subhistories.initial[key])
@@ -102,13 +108,13 @@ def decide(subhistories: Subhistories, skew: int = 0) -> Findings:
     broken = {}
     for key, part in each_key(subhistories):
         if not _has_order(part, skew):
-            last = int(
-                part.actions.operation[
-                    np.argmax(np.where(part.actions.end == NEVER, -1, part.actions.end))
-                ]
-            )
-            broken[key] = Broken(last, partial(_find_stale_read, part, skew))
+            broken[key] = Broken(_last_to_complete(part), partial(_find_stale_read, part, skew))
     return Findings(broken)
+
+
+def _last_to_complete(subhistories: Subhistories) -> int:
+    actions = subhistories.actions
+    return int(actions.operation[np.argmax(np.where(actions.end == NEVER, -1, actions.end))])
 
 
 @immutable
@@ -226,9 +232,12 @@ def _zones_of(subhistories: Subhistories) -> _Zones:
 
 
 def _by_zones(subhistories: Subhistories) -> Findings:
+    """Judges all keys at once, on one shared clock."""
     actions = subhistories.actions
     key = subhistories.key
     zones = _zones_of(subhistories)
+    # A key breaks at its first wrong read, or else at the last operation to begin in its two
+    # conflicting clusters.
     breaks = np.full(len(subhistories), -1, np.int64)
     clashes = np.flatnonzero(zones.one >= 0)
     one = zones.one[clashes]
@@ -321,7 +330,11 @@ def _describe_each(subhistories: Subhistories, key: int, budget: Budget) -> Iter
 
 
 def _conflicting_pairs(zones: _Zones) -> Int64:
-    """Shape (k, 2): one key's clusters that the kernel `conflicts` counts, each after its rival."""
+    """Shape (k, 2): the pairs of one key's clusters that must each precede the other.
+
+    As in the kernel `conflicts`, a cluster is compared only with its *rival*: the earlier forward
+    zone that reaches furthest. The rival is first in the pair.
+    """
     low = zones.low[zones.order]
     high = zones.high[zones.order]
     reach = np.maximum.accumulate(np.where(low < high, high, INITIAL_WRITE_TIME))
@@ -333,33 +346,32 @@ def _conflicting_pairs(zones: _Zones) -> Int64:
 def _find_stale_read(subhistories: Subhistories, skew: int, budget: Budget) -> Violation:
     """One key's violation: the first unexplainable read, and what had replaced its value."""
     time = _time_of_first_violation(subhistories, skew, budget)
-    then = _prefix(subhistories, time, skew)
-    clusters = clusters_of(then)
-    answered = (then.actions.end == time) & (then.actions.effect == ANY)
-    for read in np.flatnonzero(answered).tolist():
-        own = int(clusters.cluster[read])
-        operation = int(then.actions.operation[read])
-        writer = int(clusters.writer[own]) if own >= 0 else -1
-        guessed = writer < 0 and subhistories.history.choice_or_default.initial in (None, "any")
+    prefix = _prefix(subhistories, time, skew)
+    clusters = clusters_of(prefix)
+    is_last_read = (prefix.actions.end == time) & (prefix.actions.effect == ANY)
+    for read in np.flatnonzero(is_last_read).tolist():
+        own_cluster = int(clusters.cluster[read])
+        operation = int(prefix.actions.operation[read])
+        writer = int(clusters.writer[own_cluster]) if own_cluster >= 0 else -1
+        initial_is_guessed = writer < 0 and subhistories.history.choice_or_default.initial in (
+            None,
+            "any",
+        )
         if (
-            guessed
+            initial_is_guessed
             and subhistories.initial[0] != ABSENT
-            and np.count_nonzero(clusters.cluster == own) == 1
+            and np.count_nonzero(clusters.cluster == own_cluster) == 1
         ):
             # Nobody else read this value, so it is unlikely to be the initial one.
             return subhistories.history.unwritten(operation)
-        if own < 0 or (
-            writer >= 0 and _after(then, np.arange(len(answered)) == read, skew)[writer]
+        if own_cluster < 0 or (
+            writer >= 0 and _after(prefix, np.arange(len(is_last_read)) == read, skew)[writer]
         ):
             return subhistories.history.unwritten(operation)
-        if steps := _overwrite_chain(then, clusters, read, skew):
-            return _describe_stale_read(then, clusters, steps, operation)
+        if steps := _overwrite_chain(prefix, clusters, read, skew):
+            return _describe_stale_read(prefix, clusters, steps, operation)
 
-    last = int(
-        subhistories.actions.operation[
-            np.argmax(np.where(subhistories.actions.end == NEVER, -1, subhistories.actions.end))
-        ]
-    )
+    last = _last_to_complete(subhistories)
     text = f"No order of the values of {subhistories.history.object_name(last)} explains the reads."
     return subhistories.history.violation(
         "stale-read", text, last, (), (), subhistories.history.facts(last)
@@ -371,25 +383,30 @@ def _time_of_first_violation(subhistories: Subhistories, skew: int, budget: Budg
 
     The result is a later time if the budget runs out.
     """
-    once = SETUP_STEPS + 3 * len(subhistories.key)
+    steps_per_attempt = SETUP_STEPS + 3 * len(subhistories.key)
     ends = unique(subhistories.actions.end[subhistories.actions.end != NEVER])
     if subhistories.program is None:
+        # Cut the history just before a known violation, until none is left.
         time = int(ends[-1])
         while (
             budget.left > 0
             and (noticed := _time_of_some_violation(_prefix(subhistories, time, 0))) is not None
         ):
             time = noticed - 1
-            budget.take(once)
+            budget.take(steps_per_attempt)
         return time + 1
 
+    # `_has_order` gives no time, so bisect. Once a prefix fails, all longer ones do.
     low = -1
     high = len(ends) - 1
     while high - low > 1 and budget.left > 0:
         middle = (low + high) // 2
-        budget.take(once)
+        budget.take(steps_per_attempt)
         holds = _has_order(_prefix(subhistories, int(ends[middle]), skew), skew)
-        low, high = (middle, high) if holds else (low, middle)
+        if holds:
+            low = middle
+        else:
+            high = middle
     return int(ends[high])
 
 
@@ -403,12 +420,12 @@ def _time_of_some_violation(subhistories: Subhistories) -> int | None:
     if zones.one[0] >= 0:
         # Each of the two values has an operation that began after the other's first completion. A
         # write counts from its invocation, and a read from its completion.
-        there = np.where(actions.effect == ANY, actions.end, actions.start)
+        in_prefix_from = np.where(actions.effect == ANY, actions.end, actions.start)
         cluster_of = zones.clusters.cluster
         pair = int(zones.one[0]), int(zones.two[0])
         times.append(
             max(
-                there[(cluster_of == c) & (actions.start > zones.low[d])].min()
+                in_prefix_from[(cluster_of == c) & (actions.start > zones.low[d])].min()
                 for c, d in (pair, pair[::-1])
             )
         )

@@ -1,8 +1,28 @@
 """Linearizability when clocks do not order everything, because they may differ or are too coarse.
 
-One operation precedes another if it ended more than the skew before the other began, or if one
-client called them in turn. Program order stays exact however wrong a clock is. If nothing bounds
-the skew, only program order and messages remain.
+The *skew* is the most by which two clocks may differ. It can make a correct read look stale::
+
+    time   0        10        20        30   35        45
+    ann    |-write 1-|         |-write 2-|
+    bob                                       |-read 1--|
+
+With a skew of 5 or more, the read may really have overlapped the second write, so the violation is
+*excused*. If ann had made the read herself, no skew would excuse it. The order of one client's
+calls, its *program order*, stays exact however wrong a clock is.
+
+So one operation precedes another if it ended more than the skew before the other began, or if one
+client called them in turn. The ordinary algorithms check this once every completion is delayed by
+the skew (`widen`) and program order is added. Both kinds of ordering are certain, so a violation
+that remains is real. A pass only says that each key has an order that respects them.
+
+All keys have already been judged by their plain timestamps. Skew only allows more orders, so just
+two kinds of key are judged again: those that failed, and those whose timestamps do not imply
+program order, for example because they are equal.
+
+If nothing bounds the skew, only program order and messages remain. They can prove a violation, but
+never that the history is linearizable, so any other outcome is UNKNOWN.
+
+Start with `allow_for_skew`.
 """
 
 from __future__ import annotations
@@ -99,7 +119,7 @@ def allow_for_skew(
 def _select_keys_to_revise(
     subhistories: Subhistories, findings: Findings, skew: int, budget: Budget
 ) -> Bool:
-    """Skew may excuse a violated key, and program order may refute a key that passed."""
+    """Returns the violated keys that skew may excuse, and those that program order may refute."""
     all_keys = np.arange(len(subhistories))
     is_broken = isin(all_keys, list(findings.broken))
     is_unordered = subhistories.history.execution.derive(unordered_calls)
@@ -135,7 +155,7 @@ def _without_clocks(
         ordered, _ = with_program_order(
             of_keys(subhistories, isin(np.arange(len(subhistories)), remaining))
         )
-        proven |= judge(ordered, _span(ordered), share).broken
+        proven |= judge(ordered, _skew_that_orders_nothing(ordered), share).broken
 
     budget.take(share.steps)
     budget.interrupted |= share.interrupted
@@ -152,7 +172,7 @@ def _without_clocks(
     return replace(findings, broken=proven), [why]
 
 
-def _span(subhistories: Subhistories) -> int:
+def _skew_that_orders_nothing(subhistories: Subhistories) -> int:
     """A skew so large that the clocks order no two operations."""
     actions = subhistories.actions
     return min(max(int(actions.start.max()) - int(actions.end.min()), 1), registers.LATEST_END - 1)
@@ -161,7 +181,7 @@ def _span(subhistories: Subhistories) -> int:
 def _proven_by_messages(
     subhistories: Subhistories, key: int, broken: Broken, budget: Budget
 ) -> bool:
-    """Whether happens-before confirms every ordering that a witness takes from the clocks."""
+    """Whether happens-before confirms every ordering that a counterexample takes from clocks."""
     execution = subhistories.history.execution
     operations = subhistories.history.operations
     part = of_keys(subhistories, np.arange(len(subhistories)) == key)
@@ -176,7 +196,7 @@ def _proven_by_messages(
     is_causal = execution.happens_before.precedes(completion[shown][earlier], invoke[shown][later])
     if not is_causal.all():
         return False
-    # A witness may leave out operations that it relies on, so check that its own order suffices.
+    # A counterexample may omit operations that it relies on, so check that its own order suffices.
     return bool(exhaustive.decide(without_unobserved(relax(part, ~shown)), budget).broken)
 
 
@@ -197,12 +217,13 @@ def judge(subhistories: Subhistories, skew_ns: int, budget: Budget) -> Findings:
 def find_excusing_skew(
     subhistories: Subhistories, key: int, skew: int, budget: Budget
 ) -> dict[str, int | None]:
-    """The fact that gives the smallest skew with which a broken key is linearizable.
+    """Finds the smallest skew with which a violated key is linearizable, as a fact for the result.
 
-    The result is None if no skew helps.
+    A larger skew only allows more orders, so it bisects. The fact is ``linearizable_from_skew_ns``,
+    which is None if no skew helps. If that is too much work, it is ``broken_with_skew_ns``: the
+    largest skew that is known not to help. There is no fact if the key cannot be examined.
 
-    skew: one with which the key is broken. The search bisects. If the budget runs out, the fact
-        gives the largest skew that is known not to help.
+    skew: one with which the key is violated.
     """
     if (
         subhistories.history.operations.real_time.column != "time_ns"
@@ -210,16 +231,16 @@ def find_excusing_skew(
     ):
         return {}
 
-    ordered, unclear = with_program_order(
+    ordered, has_concurrent_calls = with_program_order(
         of_keys(subhistories, np.arange(len(subhistories)) == key)
     )
     actions = ordered.actions
-    if unclear[key]:
+    if has_concurrent_calls[key]:
         return {}
     if len(actions.end) > MAX_SEARCHED and not registers.written_once(ordered)[key]:
         return {"broken_with_skew_ns": skew}
 
-    def broken(skew_ns: int) -> bool | None:
+    def is_broken_with(skew_ns: int) -> bool | None:
         budget.take(registers.SETUP_STEPS + 5 * len(actions.end))
         if budget.left < 0:
             return None
@@ -229,16 +250,19 @@ def find_excusing_skew(
     ended = actions.end[actions.end != NEVER]
     low = skew
     high = max(skew + 1, int(actions.start.max()) - int(ended.min())) if len(ended) else skew + 1
-    answer = broken(high)
-    if answer is not False:
-        return {"linearizable_from_skew_ns": None} if answer else {"broken_with_skew_ns": low}
+    is_broken = is_broken_with(high)
+    if is_broken is not False:
+        return {"linearizable_from_skew_ns": None} if is_broken else {"broken_with_skew_ns": low}
 
     while high - low > 1:
         middle = (low + high) // 2
-        answer = broken(middle)
-        if answer is None:
+        is_broken = is_broken_with(middle)
+        if is_broken is None:
             break
-        low, high = (middle, high) if answer else (low, middle)
+        if is_broken:
+            low = middle
+        else:
+            high = middle
     return {"linearizable_from_skew_ns": high} if high - low == 1 else {"broken_with_skew_ns": low}
 
 

@@ -1,18 +1,26 @@
 """Minimizes a counterexample to a *core*: a few operations that have no linearization on their own.
 
-The history is cut shortly before the violation. The part before the cut is summarized by the states
-that were possible there, and an operation that was open at the cut may take effect at any time or
-never. Among the later operations, those of the core keep their times and responses. The others are
-*relaxed*: they may take effect at any time or never, with any response. None is deleted, because a
-read would then be wrong merely for lack of its write.
+The search may fail after thousands of operations, of which only a few matter. Deleting the others
+would prove nothing, because a read would then be wrong merely for lack of its write. They are
+*relaxed* instead: they may take effect at any time or never, with any response::
 
-The core has no linearization from any of those states, but would have one if any of its operations
-were relaxed too. The cut is the latest of a few candidates (16 events before the violation, 64,
-256, ...) that still fails.
+    |-write 1-|   |-write 2-|   |-write 3-|   |-read 1-|
 
-Relaxing never makes a history less linearizable, so an operation that one pass must keep is also
-needed later. Passes over halves, quarters and so on, down to single operations, therefore end with
-a minimal core.
+With the write of 2 relaxed, the read is still stale. The other three are a core: if the write of 1
+were relaxed too, it could happen just before the read, and a relaxed write of 3 need not happen.
+
+Relaxing only allows more orders. So if the relaxed history fails, the real one does. For the same
+reason, an operation that cannot be relaxed now cannot be relaxed after others have been. Passes
+over halves, quarters and so on, down to single operations, therefore end with a minimal core,
+though not always the smallest one. An attempt that hits a limit relaxes nothing, so the core may
+then be larger than necessary, but is still a proof.
+
+Each attempt is a search. To keep it short, the history is *cut* shortly before the violation. The
+part before the cut is summarized by the states that were possible there, and operations that were
+open at the cut are relaxed. The core must fail from all of those states. The cut is the latest of a
+few candidates (16 events before the violation, 64, 256, ...) that still fails.
+
+Start with `core_of`. `explain_duplicate` gives a simpler proof for an append that happened twice.
 """
 
 from __future__ import annotations
@@ -108,10 +116,10 @@ def core_of(
     # Try ever longer windows that end with the violation.
     starts = sorted({max(0, violation_at - nearest * 4**power) for power in range(14)})
     for start, states in sorted(_states_at(prefix, starts, budget, scale).items(), reverse=True):
-        is_live = completed >= start
-        live = np.flatnonzero(is_live)
-        window = _Window(select_entries(prefix, is_live), live, states, budget, scale)
-        kept = invoked[live] >= start
+        is_in_window = completed >= start
+        in_window = np.flatnonzero(is_in_window)
+        window = _Window(select_entries(prefix, is_in_window), in_window, states, budget, scale)
+        kept = invoked[in_window] >= start
         if not window.breaks(kept):
             continue
 
@@ -121,7 +129,7 @@ def core_of(
             tuple(entries[core[order_by(completed[core])]].tolist()),
             tuple(entries[window.entries[~kept]].tolist()),
             tuple(states),
-            int((~is_live).sum()),
+            int((~is_in_window).sum()),
             is_minimal,
         )
     return None
@@ -194,7 +202,7 @@ class _Window:
 def relax(subhistories: Subhistories, chosen: Bool) -> Subhistories:
     """Lets the chosen operations take effect at any time or never, with any response."""
     actions = subhistories.actions
-    observers = chosen & (actions.effect == ANY)
+    relaxed_reads = chosen & (actions.effect == ANY)
     argument = actions.argument
     if isinstance(actions.values, States):
         argument = np.where(chosen, actions.values.without_result(argument), argument)
@@ -204,12 +212,13 @@ def relax(subhistories: Subhistories, chosen: Bool) -> Subhistories:
         start=np.where(chosen, BEGINNING, actions.start),
         end=np.where(chosen, NEVER, actions.end),
     )
-    kept = ~observers
+    # A read that may return anything has no effect and no constraint, so it can be deleted.
+    kept = ~relaxed_reads
     program = subhistories.program
     if program is not None:
         program = np.where(chosen[:, None], -1, program)
     elif actions.calls is None and not (chosen & (actions.effect == COMPUTED)).any():
-        kept &= ~_superfluous(subhistories, chosen & ~observers)
+        kept &= ~_superfluous(subhistories, chosen & ~relaxed_reads)
     return select_entries(replace(subhistories, actions=loose, program=program), kept)
 
 
@@ -292,6 +301,7 @@ def _split(text: str, heads: Collection[str], pieces: Collection[str]) -> list[s
     lengths = set(map(len, pieces)) - {0}
     if len(text) * len(lengths) > MAX_LOOKUPS:
         return []
+    # `ways` counts the splits of the text up to each offset. Two are as bad as any larger number.
     ways = Counter(len(head) for head in heads if text.startswith(head))
     previous = {}
     for start in filter(ways.get, range(len(text))):

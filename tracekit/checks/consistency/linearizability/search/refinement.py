@@ -1,16 +1,30 @@
-"""Decides one key by closing in on its set of possible configurations from both sides.
+"""Decides whether one key is linearizable, using cheap approximations of an exponential search.
 
-A *beam* follows only a few configurations, so it is fast, and a linearization that it finds is
-real. Where it gets stuck, at an *obstacle*, either it has dropped the right configuration or there
-is none. It backs up and tries more.
+The exact search (`sweep`) goes through the events in time order. It keeps every possible
+*configuration*: a state of the object, and which open operations have taken effect. There can be
+too many, so two approximations take turns. Each is trusted for only one verdict.
 
-A *refutation* follows too many. It starts shortly before the obstacle, as if anything could have
+A *beam* keeps only a few configurations. All are possible, so a linearization that it finds is
+real. The event at which it gets stuck, an *obstacle*, proves nothing if it has dropped any. For
+example, three concurrent appends of "a", "b" and "c" have six orders, and the first beam follows
+only some. If a read then returns "cba", which it has not followed, the search goes back to a
+checkpoint with a wider beam.
+
+A *refutation* allows too much. It starts shortly before the obstacle, as if anything could have
 happened until then, and it may merge all configurations of a value into one that allows what any of
-them allows. If even that gets stuck, there is no linearization. This needs a list of all values, so
-a model that computes its states has only the exact sweep to refute it.
+them allows. This covers every real configuration, so if even that gets stuck, there is no
+linearization::
 
-The two take turns, and each turn may go further back and spend more. In the end the beam is wide
-enough to drop nothing, so only the budget leaves a key undecided.
+    ... many concurrent calls, all completed ...   |-write 1-|   |-read 2-|
+
+Whatever value those calls left, the read is wrong, so their orders need not be explored. This needs
+a list of all values. A model that computes its states, as appends do, has only the exact sweep to
+refute it.
+
+Each turn may go further back and spend more. In the end the beam is wide enough to drop nothing, so
+only the limits on steps and memory leave a key undecided.
+
+Start with `_Refinement.decide`. The turns are in `_overcome`.
 """
 
 from __future__ import annotations
@@ -116,6 +130,7 @@ class _Refinement:
                 self._save()
                 stride = min(growth * stride, LONGEST_STRIDE)
             elif status == STUCK and sweep.dropped and stride > CHECKPOINT_EVERY:
+                # Repeat the last stretch in short strides, to have checkpoints near the obstacle.
                 self._checkpoints.pop()
                 sweep.restore(self._checkpoints[-1])
                 stride = CHECKPOINT_EVERY
@@ -129,7 +144,7 @@ class _Refinement:
         last = self._checkpoints[-1]
         turn = 0
         limit = None
-        later = None
+        later_violation = None
         while limit is None and self._budget.left >= 0:
             spent_before = sweep.spent
             status = self._widen(obstacle, turn)
@@ -146,21 +161,21 @@ class _Refinement:
             stuck = self._refute_exactly(obstacle, steps) or self._refute_nearby(obstacle, turn)
             if stuck:
                 return stuck
-            later = later or self._look_ahead(last, turn)
-            if later and turn >= PATIENCE:
+            later_violation = later_violation or self._look_ahead(last, turn)
+            if later_violation and turn >= PATIENCE:
                 break
             turn += 1
-        return later or self._give_up(last, obstacle, limit or self._budget.spent)
+        return later_violation or self._give_up(last, obstacle, limit or self._budget.spent)
 
     def _give_up(self, last: Checkpoint, obstacle: int, reason: Statement) -> Undecided:
-        """Reports the obstacle, and not the event at which the last attempt happened to be."""
+        """Leaves the key undecided at the obstacle, wherever the last attempt happened to stop."""
         self._sweep.restore(last)
         self._sweep.advance_to(obstacle, NARROW, Budget(math.inf), self._scale)
         return self._sweep.give_up(reason)
 
     def _widen(self, obstacle: int, turn: int) -> int:
         """Tries beams of similar cost: a wide one from nearby, narrower ones from further back."""
-        for distance, checkpoint in enumerate(self._before(obstacle, turn)):
+        for distance, checkpoint in enumerate(self._checkpoints_before(obstacle, turn)):
             level = turn - distance
             width = min(NARROW.width * GROWTH ** (level + 1), UNLIMITED)
             self._sweep.restore(checkpoint)
@@ -182,6 +197,7 @@ class _Refinement:
         """
         sweep = self._sweep
         checkpoints = self._checkpoints
+        # Start from the latest checkpoint that is still exact.
         while len(checkpoints) > 1 and not checkpoints[1].dropped:
             del checkpoints[0]
         until = sweep.spent + steps
@@ -199,7 +215,7 @@ class _Refinement:
         if self._all_states is None:
             return None
         attempts = [(self._checkpoints[0], MERGED)]
-        for checkpoint in self._before(obstacle, turn):
+        for checkpoint in self._checkpoints_before(obstacle, turn):
             if checkpoint.dropped:
                 loose = self._sweep.loosen(checkpoint, self._all_states)
                 attempts += [(loose, EXACT), (loose, MERGED)]
@@ -209,7 +225,7 @@ class _Refinement:
         return self._refute_one_value(obstacle, turn, self._all_states)
 
     def _refute_one_value(self, obstacle: int, turn: int, states: Sequence[int]) -> Stuck | None:
-        """Distinguishes only the value that the obstacle expects from all the others.
+        """Tries a refutation that treats all values as one, except what the obstacle expects.
 
         Many values then cost no more than two.
         """
@@ -225,7 +241,7 @@ class _Refinement:
         if not expected or not others:
             return None
         with sweep.acting_as(_blur(sweep.subhistories, expected, others[0])):
-            for checkpoint in self._before(obstacle, turn):
+            for checkpoint in self._checkpoints_before(obstacle, turn):
                 loose = sweep.loosen(checkpoint, [*expected, others[0]])
                 if stuck := self._try_to_refute(loose, obstacle + 1, MERGED, turn):
                     return replace(stuck, values=tuple(others))
@@ -249,12 +265,13 @@ class _Refinement:
         )
         return self._sweep.stuck(0) if status == STUCK else None
 
-    def _before(self, obstacle: int, turn: int) -> Iterator[Checkpoint]:
+    def _checkpoints_before(self, obstacle: int, turn: int) -> Iterator[Checkpoint]:
         """Yields the checkpoints to which a turn goes back, nearest first.
 
-        It ends with one that is complete.
+        It stops at one that has dropped nothing, since going further back would gain nothing.
         """
         events = self._sweep.events
+        # The obstacle is a completion, whose code is that of its invocation plus 1.
         invocation = int(np.argmax(events == events[obstacle] - 1))
         for distance in range(turn + 1):
             event = invocation - NEAREST * GROWTH**distance
@@ -273,7 +290,11 @@ class _Refinement:
 
 
 def _blur(subhistories: Subhistories, kept: Sequence[int], other: int) -> Subhistories:
-    """Turns all values but the kept ones into `other`. Every linearization remains one."""
+    """Turns all values but the kept ones into `other`, so that every linearization stays valid.
+
+    Equal values stay equal. Different ones may become equal, so a condition that the value differs
+    from one of those is dropped.
+    """
 
     def rename(codes: Int64, new: int) -> Int64:
         return np.where((codes >= 0) & ~isin(codes, kept), new, codes)

@@ -1,8 +1,32 @@
-"""Drives the search kernel through the events of each key, within a budget of steps and memory.
+"""Runs the search for a linearization of each key, within a budget of steps and memory.
 
-A configuration is a state of the object, together with the open operations that have taken effect.
-The sweep keeps the set of configurations that are possible after each event. See
-`tracekit.kernels.linearizability.search`.
+A *sweep* visits a key's invocations and completions in time order. It keeps the *configurations*
+that are possible so far: each is a state of the object, together with the open operations that have
+already taken effect. For a register that starts at 0::
+
+    c1   |---------------write 1---------------|
+    c2      |-read 1-|       |-read 0-|
+
+When the first read completes, one configuration is left: the value is 1, and the write has taken
+effect. Nothing leads from there to 0, so the sweep is *stuck* when the second read completes. What
+can happen next depends only on the configuration, and not on the order that led to it. So an exact
+sweep gets stuck if and only if there is no linearization. `Precision` describes the cheaper sweeps,
+which can each prove only one of the two verdicts.
+
+The inner loop is the *kernel* `tracekit.kernels.linearizability.search`. It is interpreted at
+first, and compiled if the search is long. It works only on integer arrays, and cannot enlarge them
+or call the object's Python model. So it returns whenever it needs something, and this file provides
+it and calls again:
+
+    MISSING   compute what an operation does to a state, and add that to the table
+    FULL      double the arrays of configurations
+    PAUSED    check the budget
+
+All progress is in those arrays (see `layout`), so nothing is lost between calls, and a copy of them
+is a `Checkpoint` to return to. A key that exhausts the budget or the memory is `Undecided`. It
+never passes or fails for that reason.
+
+Start with `Sweep.run` and `Sweep._advance`. The parameter `scale` lets tests force compilation.
 """
 
 from __future__ import annotations
@@ -129,6 +153,12 @@ class Sweep:
 
     Attributes
     ----------
+    events: 2 * operation for an invocation, plus 1 for a completion, sorted by key and time.
+    keys, actions: the kernel's tables, with a row for each key and for each operation.
+    progress, work: where the kernel is, and which operations are open. Each open operation has a
+        *slot*, which is its bit in the masks of a configuration.
+    configs: the current set of configurations, and the next one.
+    log: the step that led to each configuration, from which a linearization can be rebuilt.
     limit: why the last advance ended with OVERFLOW, if it did.
     spent: the steps so far, on which it depends whether the kernel is compiled.
     peak: the most configurations that there were at once.
@@ -227,9 +257,10 @@ class Sweep:
         return Checkpoint(progress, work, np.zeros(0, np.int64), self._rows(states))
 
     def loosen(self, checkpoint: Checkpoint, states: Sequence[int]) -> Checkpoint:
-        """A checkpoint at the same event, with any of these states.
+        """Returns a checkpoint at the same event that assumes nothing about the earlier ones.
 
-        It also allows any use of the open operations.
+        The object may be in any of these states, and each open operation may still take effect but
+        need not. Given all states, this covers any configuration that was dropped.
         """
         free = np.zeros(checkpoint.progress[layout.WORDS], np.int64)
         np.bitwise_or.at(
@@ -243,7 +274,7 @@ class Sweep:
 
     @contextmanager
     def acting_as(self, subhistories: Subhistories) -> Iterator[None]:
-        """Within the block, the same operations have other values.
+        """Gives the operations the values that they have in `subhistories`, within the block.
 
         Call `restore` in it, and after it.
         """
@@ -255,7 +286,7 @@ class Sweep:
             self.actions = own
 
     def _rows(self, states: Sequence[int]) -> Int64:
-        """A configuration for each state, in which nothing is free or needed."""
+        """Returns a configuration for each state, with no operation left to take effect."""
         rows = np.zeros((len(states), self.configs.shape[2]), np.int64)
         rows[:, sets.VALUE_OF] = states
         rows[:, sets.NODE] = -1
@@ -271,6 +302,8 @@ class Sweep:
 
     def restore(self, checkpoint: Checkpoint) -> None:
         """Goes to a checkpoint. The other checkpoints stay valid."""
+        # Stamps and the log are not saved. Their counters must not go back to the checkpoint's, or
+        # old stamps would look current and log entries of other checkpoints would be overwritten.
         stamp = self.progress[layout.STAMP]
         self.progress[:] = checkpoint.progress
         self.progress[layout.STAMP] = stamp
@@ -288,7 +321,7 @@ class Sweep:
     ) -> Iterator[tuple[int, Stuck | Undecided | None]]:
         """Sweeps all keys, and yields those that are violated or undecided.
 
-        It yields None where the precision is too low.
+        A key comes with None if it got stuck after dropping configurations, which proves nothing.
         """
         while self.progress[layout.KEY] < len(self.keys):
             status = self.advance(precision, budget, scale)
@@ -438,13 +471,13 @@ class Sweep:
         else:
             next_event = self.progress[layout.EVENT]
             pending = self.open_operations()
-            order = operation[self._so_far(at)].tolist()
+            order = operation[self._linearization_so_far(at)].tolist()
 
         # The lowest bit of an event tells an invocation from a response.
         stuck_entry = int(self.events[next_event]) >> 1
         answered = pending[self.actions[pending, moves.REQUIRED] == 1]
         oldest = min(answered.tolist(), key=lambda entry: int(start[entry]), default=stuck_entry)
-        left = Undecided(
+        undecided = Undecided(
             reason,
             at=int(operation[stuck_entry]),
             since=int(operation[oldest]),
@@ -456,9 +489,10 @@ class Sweep:
         self.keys[at, layout.VERDICT] = layout.OVERFLOW
         self.progress[layout.KEY] += 1
         self.progress[layout.STAGE] = layout.NOT_BEGUN
-        return left
+        return undecided
 
     def stuck(self, at: int) -> Stuck:
+        """Describes where the key in row `at` of `keys` has just got stuck."""
         pending = self.open_operations()
         place = int(self.keys[at, layout.FAILED_AT])
         before = int((self.events[self.keys[at, layout.FIRST_EVENT] : place] & 1).sum())
@@ -485,7 +519,7 @@ class Sweep:
         """Whether the path to every configuration was logged."""
         return bool(len(self.log)) and bool(self.progress[layout.LOGGED] < len(self.log))
 
-    def _so_far(self, at: int) -> list[int]:
+    def _linearization_so_far(self, at: int) -> list[int]:
         """A linearization of a key's events before the current one."""
         if not self._logged:
             return []
@@ -523,12 +557,18 @@ def _keys_by_size(subhistories: Subhistories) -> tuple[Int64, Int64]:
 
 def _action_table(subhistories: Subhistories, events: Int64) -> Int64:
     """The kernel's table of operations."""
-    a = subhistories.actions
+    recorded = subhistories.actions
     n = len(subhistories.key)
     actions = np.zeros((n, moves.ACTION), np.int64)
-    columns = (a.equals, a.or_equals, a.differs, a.effect, a.argument)
+    columns = (
+        recorded.equals,
+        recorded.or_equals,
+        recorded.differs,
+        recorded.effect,
+        recorded.argument,
+    )
     _, same = factorize(combine_codes(*columns))
-    plain = (a.equals == ANY) & (a.differs == ANY) & (a.effect >= 0)
+    plain = (recorded.equals == ANY) & (recorded.differs == ANY) & (recorded.effect >= 0)
     deadline = np.full(n, NEVER, np.int64)
     completions = np.flatnonzero(events & 1)
     deadline[events[completions] >> 1] = completions
@@ -536,16 +576,16 @@ def _action_table(subhistories: Subhistories, events: Int64) -> Int64:
         actions[:, field] = column
 
     actions[:, moves.SAME] = same
-    actions[:, moves.REQUIRED] = a.end != NEVER
+    actions[:, moves.REQUIRED] = recorded.end != NEVER
     actions[:, moves.PLAIN] = plain
     actions[:, moves.DEADLINE] = deadline
     actions[:, moves.AFTER] = -1
     if subhistories.program is not None:
         # Each operation waits for its client's previous one, so no two are interchangeable, and
-        # none may be applied or hidden eagerly.
+        # the kernel's shortcuts for reads and unconditional writes must be turned off.
         actions[:, moves.AFTER] = previous(subhistories)
         actions[:, moves.SAME] = np.arange(n)
         actions[:, moves.PLAIN] = 0
-        actions[a.effect == ANY, moves.EFFECT] = moves.KEEPS
-        actions[(a.effect == ANY) & (a.argument >= 0), moves.EFFECT] = COMPUTED
+        actions[recorded.effect == ANY, moves.EFFECT] = moves.KEEPS
+        actions[(recorded.effect == ANY) & (recorded.argument >= 0), moves.EFFECT] = COMPUTED
     return actions
