@@ -15,6 +15,7 @@ import tracekit
 from tests.inputs.read.fuzz import damaged, survives
 from tracekit.errors import TracekitError
 from tracekit.inputs.read.formats.native import recording, recording_csv
+from tracekit.inputs.read.formats.native.json_values import Values
 from tracekit.inputs.whole.one_file import read_traces
 from tracekit.trace.join import join
 from tracekit.trace.trace import TORN, Trace
@@ -458,3 +459,10 @@ def test_numbers_stay_exact_and_have_one_spelling(tmp_path: Path) -> None:
         *(f'{{"process":"a","kind":"ok","f":"read","value":{v}}}' for v in values),
     )
     assert [trace.fields(row)["value"] for row in range(4)] == [*values[:2], "1", '{"a":[2]}']
+
+
+def test_a_field_with_integers_then_floats_then_empty_lists_becomes_json() -> None:
+    values = Values(None, bad=lambda row, value: pytest.fail(f"row {row} was refused"))
+    for batch in ([1], [2.5], [[]]):
+        values.add(batch)
+    assert [values.column().at(row) for row in range(3)] == ["1", "2.5", "[]"]

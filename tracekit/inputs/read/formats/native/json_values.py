@@ -278,7 +278,7 @@ class Values:
             # A cast is enough, because an integer's digits are also its JSON text.
             return pa.int64() if kinds == {pa.int64()} else pa.string()
         if want is None and kinds == {pa.int64(), pa.float64()}:
-            return pa.float64()
+            kinds = {pa.float64()}
         if want is None and kinds == {ARROW["list<int64>"], ARROW["list<float64>"]}:
             return ARROW["list<float64>"]
 
