@@ -59,7 +59,7 @@ VALUE_SPELLING = "value_spelling"
 RECORD_KEY = "record:"
 """Begins the name of a column that keeps a key of described lines for monitors, as strings."""
 OUTCOME_WORD = "tracekit.outcome"
-"""The column with the log's word for how a call ended, and its meaning (`tracekit.english.outcomes`)."""
+"""The column with the log's word for how a call ended, and its meaning (`english.outcomes`)."""
 MAY_BE_TORN = "may_be_torn"
 """In the events of a last line without a line feed, the name of the field that it ends in
 (`tracekit.trace.damage.torn`)."""

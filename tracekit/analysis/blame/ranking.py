@@ -2,10 +2,10 @@
 
 It also decides which broken assumption bears on each.
 
-A violation is a consequence of another only if the protocol links them (`tracekit.analysis.blame.links`)
-and the other came first. Otherwise it is at most later. A run in parts has no happens-before order.
-There the parts' clock orders the checks, and only a witness or a direct link shows that one
-violation led to another.
+A violation is a consequence of another only if the protocol links them
+(`tracekit.analysis.blame.links`) and the other came first. Otherwise it is at most later. A run in
+parts has no happens-before order. There the parts' clock orders the checks, and only a witness or a
+direct link shows that one violation led to another.
 """
 
 from __future__ import annotations

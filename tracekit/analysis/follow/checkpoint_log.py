@@ -17,7 +17,7 @@ _COPIED = [field.name for field in fields(FollowedLog) if field.name not in ("st
 
 @immutable
 class StoredLog:
-    """Has the fields of a `FollowedLog`, and those of `LogState.to_stored` in place of its state."""
+    """Has the fields of a `FollowedLog`, with those of `LogState.to_stored` for its state."""
 
     name: str
     position: Mapping[str, Any] | None

@@ -6,9 +6,9 @@ Theory of operation
 Following works in rounds. A round reads the new bytes of each log and turns them into rows. It
 then judges what it can, prints what is certain, and may save a checkpoint::
 
-    bytes --> Input --> Log --> Checker --> Follower --> display, checkpoint
-                |        |          \         /
-          InputState  LogState       RunState
+    bytes --> Input --> FollowedLog --> Checker --> Follower --> display, checkpoint
+                |            |              \         /
+          InputState      LogState           RunState
 
 These classes report what has happened with ``state.handle(event)``, and ask which state they are
 in. They never set a state themselves.

@@ -1,7 +1,8 @@
 """Decides once for a large run whether its messages refute that all processes share a clock.
 
-A part without the messages cannot tell (`tracekit.order.physical_clocks.shared_clock`). If no message arrives before
-it was sent, no chain of messages does either, as long as each process's own clock goes forward.
+A part without the messages cannot tell (`tracekit.order.physical_clocks.shared_clock`). If no
+message arrives before it was sent, no chain of messages does either, as long as each process's own
+clock goes forward.
 """
 
 from __future__ import annotations

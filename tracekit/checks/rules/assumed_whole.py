@@ -5,16 +5,10 @@
 A log that may end early, as after a kill, casts doubt only on what could have followed its last
 line. So a rule says which part of a log it relies on:
 
-==========================================================
-===========================================================
-the rule relies on                                         it asks for
-==========================================================
-===========================================================
-what a process did before one of its own events            `AssumedWhole.intact`, `records` or `records_receipts`
-what a process did before an event of another process      those, and `AssumedWhole.reaches`
-what a process never did                                   `AssumedWhole.processes`
-==========================================================
-===========================================================
+- For what a process did before one of its own events, it asks for `AssumedWhole.intact`, `records`
+  or `records_receipts`.
+- For what it did before an event of another process, it also asks for `AssumedWhole.reaches`.
+- For what it never did, it asks for `AssumedWhole.processes`.
 """
 
 from __future__ import annotations

@@ -68,7 +68,8 @@ def read_clocks(data: bytes | memoryview, spans: Int64, kernel: Kernels | None =
 
     They are JSON objects of integers, which may have escaped quotes.
 
-    kernel: kernels/json/json_clocks.py, interpreted or compiled. By default, the amount of work decides.
+    kernel: kernels/json/json_clocks.py, interpreted or compiled. By default, the amount of work
+        decides.
     """
     clocks = read_usual_clocks(data, spans, kernel)
     return _parse_unusual(clocks, data, spans) if clocks.bad.any() else clocks

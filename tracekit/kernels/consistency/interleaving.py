@@ -1,8 +1,8 @@
 """A depth-first search for an interleaving of sessions where every read returns the latest write.
 
-Nodes, chains, `heads` and `edges` are as in `tracekit.kernels.consistency.causal`. `steps` has shape (n, 4):
-kind, key, value and source. The state is each chain's position (`cursor`) and each key's last write
-(`current`, -1 for the initial value). These rules keep the search small:
+Nodes, chains, `heads` and `edges` are as in `tracekit.kernels.consistency.causal`. `steps` has
+shape (n, 4): kind, key, value and source. The state is each chain's position (`cursor`) and each
+key's last write (`current`, -1 for the initial value). These rules keep the search small:
 
 * A read that fits is taken at once, since it changes nothing.
 * A write never overwrites a value that a read with a known source has yet to see.

@@ -1,1 +1,1 @@
-"""The loops over replicated logs. Start with `raft.py`, which stores all servers' logs as a tree."""
+"""The loops over replicated logs. Start with `raft.py`, which stores all logs as one tree."""

@@ -1,4 +1,4 @@
-"""What a log shows about the order of its events. `tracekit.order.precedence.real_time` draws the conclusions.
+"""What a log shows about the order of its events. `real_time` draws the conclusions.
 
 A *seam* is a place that no process has rows on both sides of. Logs that were pasted together meet
 at one.

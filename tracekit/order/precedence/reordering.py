@@ -1,4 +1,4 @@
-"""Gives a log the order that `tracekit.order.precedence.real_time` has chosen, or that the user declares."""
+"""Gives a log the order that `real_time` has chosen, or that the user declares."""
 
 from __future__ import annotations
 

@@ -5,8 +5,8 @@ This happens at midnight, at New Year, or when summer time ends.
 The functions take the times of one log in line order, and return what to add to each. They cost one
 pass over a log whose times never go back.
 
-Several logs may have been concatenated. At a seam between them (`tracekit.order.precedence.evidence`), the
-times may go back without any clock doing so.
+Several logs may have been concatenated. At a seam between them
+(`tracekit.order.precedence.evidence`), the times may go back without any clock doing so.
 """
 
 from __future__ import annotations

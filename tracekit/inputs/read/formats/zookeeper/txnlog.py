@@ -1,7 +1,7 @@
 """ZooKeeper's transaction log: one file ``log.ZXID``, or a server's data folder.
 
-A file consists of a 16-byte header, records (see `tracekit.kernels.binary.zookeeper`), and preallocated
-zeros. A snapshot contributes only the zxid in its name.
+A file consists of a 16-byte header, records (see `tracekit.kernels.binary.zookeeper`), and
+preallocated zeros. A snapshot contributes only the zxid in its name.
 """
 
 from __future__ import annotations
