@@ -313,7 +313,7 @@ class ServerStates(Timeline):
 
     @packed_property
     def vote(self) -> Int64:
-        """Whom the process voted for in its term, or `NOBODY`. A new term begins without a vote."""
+        """Whom the process voted for in its term, or `NOBODY`. A new term makes it unknown."""
         nobodies = dict.fromkeys(self.nobodies("raft.vote"), NOBODY)
         codes = self.codes | self._numbers_of_candidates() | nobodies
         vote = self.texts("raft.vote", codes.__getitem__)

@@ -339,8 +339,8 @@ class Gaps:
 
         Whatever lost that line may have lost others.
 
-        The sender is not declared whole, and its earlier and later messages of that name do have
-        their sends.
+        The sender is not declared whole, but it does record sends of that name, and some earlier
+        and later messages on the channel have their sends.
         """
         trace = self.trace
         messages = self.execution.messages

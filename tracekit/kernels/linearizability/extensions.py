@@ -17,11 +17,18 @@ When the write of 2 completes, one configuration is enough: the value is 2, and 
 hidden. When the read completes, there are two. Either the hidden write and the read came before the
 write of 2 (`use_hidden_writes`), or the write of 1 takes effect now (`extend`).
 
-The bits only record that an operation was open at such a hiding point: `need` is cleared for a
-plain write, and `free` is set for an observer, where it has no other meaning. A write that
-completes hidden satisfies every marked observer that fits. A marked observer that completes
-unsatisfied may use a hidden write, which is then no longer free. There is no need to remember the
-point, because every marked operation was open at the latest one.
+The bits only record that an operation is *marked*: it was open at such a hiding point::
+
+    need  free   a plain write          an observer
+    1     1      has not taken effect   is unsatisfied, and marked
+    1     0                             is unsatisfied
+    0     1      is hidden (marked)     is satisfied
+    0     0      has taken effect
+
+A write that completes hidden satisfies every marked observer that fits. A marked observer that
+completes unsatisfied may use a hidden write, which is then no longer free. There is no need to
+remember the point: an operation that was open at an earlier one and is open now was also open at
+the latest one. So any marked write and any marked observer can meet there.
 
 Two more shortcuts lose no linearization:
 
@@ -272,7 +279,8 @@ def use_hidden_writes(
 
     Only writes within the positions count.
     """
-    if not is_free(progress, actions, configs, row, completing):
+    is_marked = is_free(progress, actions, configs, row, completing)
+    if not is_marked:
         return
     side = progress[SIDE]
     stamps = mask_at(progress, WORK_MASKS)
@@ -374,7 +382,7 @@ def extend(
     """Extends one configuration by each possible next operation within the positions.
 
     Returns MISSING if a transition must be computed first, and FULL if the sets need larger arrays.
-    It is then called again, and skips what it has already done.
+    It is then called again. That is harmless, since a set takes no configuration twice.
     """
     stamps = mask_at(progress, WORK_MASKS)
     observer = actions[completing, EFFECT] == STAYS
@@ -389,8 +397,9 @@ def extend(
             continue
         if waits(progress, actions, configs, row, op):
             continue
-        # After a merge, an operation that is free but not needed may have taken effect, so it
-        # stands for no other.
+        # Let this operation stand for the equal ones after it. The exception is a pending update
+        # that is not plain, and is free but not needed. A merge leaves these: it may already have
+        # taken effect, so it cannot be swapped with one that has not.
         if (
             position >= progress[PENDING]
             or actions[op, PLAIN]

@@ -189,9 +189,13 @@ def log_tree(
     groups: shape (g + 1, 2): where each group begins in `starts` and in the hash tables, and where
         the last one ends.
     starts: where each process's changes begin, followed by k. Changes are in program order.
-    changes: shape (k, 9): log_from and known_from; the offset and count in `entries`; the index and
-        term of a snapshot taken or installed; the index and term (or `ANY`) of the log's last
-        entry; and whether storing an entry again keeps the later ones. -1 means absent.
+    changes: shape (k, 9), where -1 means absent. The columns are:
+        LOG_FROM: the index from which the change replaces the log.
+        KNOWN_FROM: the first index that the recording vouches for.
+        FIRST_ENTRY, ENTRIES: where the new entries begin in `entries`, and how many there are.
+        SNAPSHOT, SNAPSHOT_TERM: the last entry in a snapshot that is taken or installed.
+        LAST_INDEX, LAST_TERM: the last entry of the log, as the event states it.
+        KEEPS_LATER: whether storing an entry again keeps the later ones.
     entries: shape (m, 2): the term and the digest code, or -1 if unknown.
     nodes_out: shape (1 + m + 3 k, 7).
     table, named: hash tables filled with -1. Each group's share is a power of two larger than its
@@ -366,6 +370,18 @@ def one_change(
 ) -> int:
     """Applies one change of process `p` for `log_tree`.
 
+    What an event says wins over what was rebuilt, since an earlier change may be unrecorded.
+    Suppose that the rebuilt log is 1/1 2/1::
+
+        the change                 the new log                     does it confirm the old one?
+        writes 3/1                 1/1 2/1 3/1                     yes
+        writes 2/2                 1/1 2/2, with 2 replaced        maybe
+        writes 5/2                 BASE(4) 5/2                     no
+        says that it ends at 1/1   1/1, with 2 replaced            maybe
+        says that it ends at 4/2   another server's log up to 4/2  no
+        has a snapshot up to 2/1   the same                        maybe
+        has a snapshot up to 4/2   another server's log up to 4/2  maybe
+
     Returns the new number of nodes, or -1 if the change must wait for another process to write
     the entry that it names.
     """
@@ -381,12 +397,14 @@ def one_change(
     agrees = MAY_AGREE
     is_other_log = False  # Whether the log differs from the one that was rebuilt so far.
 
-    # A snapshot, or a stated last entry, may not fit the log as it was rebuilt.
+    # A snapshot, or else a stated end, names an entry that the log must have. `index` and `term`
+    # become that entry's.
     if installs:
         known = UNKNOWN
         if old >= 0:
             is_other_log = not has_entry(nodes, tip, floor, index, term)
         else:
+            # The log is unknown so far. New entries right after the snapshot reveal all of it.
             is_other_log = start == index + 1
     elif start < 1 and changes[k, LAST_INDEX] >= 0:
         index = changes[k, LAST_INDEX]
@@ -420,7 +438,8 @@ def one_change(
             tip = child(nodes, table, count, ROOT, known - 1, BASE, known - 1, k)
             count = max(count, tip + 1)
 
-    # Where storing an entry again keeps the later ones, it must not truncate the log.
+    # Where storing an entry again keeps the later ones, it must not truncate the log. Clearing
+    # `start` skips the write below.
     if changes[k, KEEPS_LATER] > 0 and tip >= 0 and start >= floor and changes[k, ENTRIES] == 1:
         e = changes[k, FIRST_ENTRY]
         if _holds(nodes, tip, start, entries[e, 0], entries[e, 1]):
@@ -584,7 +603,8 @@ def stored_by(
 ) -> None:
     """Finds whether each process holds an entry at its frontier.
 
-    The answer is 2 for certainly, 1 for possibly, and 0 for certainly not.
+    The answer is 2 for certainly, 1 for possibly, and 0 for certainly not. As in Raft itself,
+    an entry is identified by its index and term.
 
     entries, indexes: shape (k,): each entry's node and index.
     logs, floors: shape (n,): the log and its first known index after each event, in program order.

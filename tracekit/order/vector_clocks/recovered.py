@@ -93,16 +93,18 @@ class Contradictions:
         n = len(trace)
         loops = kernels("order.recovery", work=len(values) + n)
         present = with_vectors(trace)
+
+        # First drop the events whose vectors decrease within their own process.
         chain = np.empty(n, np.int64)
         starts = np.zeros(len(trace.processes) + 1, np.int64)
         size = loops.chains(program.rows, trace.process, present, offsets, values, chain, starts)
         chain = chain[:size]
 
-        # Now compare each event with the events of other processes that it knows.
         own = own_components(trace)
-        back = np.arange(size)
-        evidence = np.zeros((size, 2), np.int64)
         known_from = _known_from(trace, chain, own[chain], ticks)
+
+        # An event is `closed` if its vector covers those of all events that it knows. Finding these
+        # first only saves comparisons in the next step.
         closed = np.zeros(size, np.bool_)
         if len(trace.processes) > FEW_PROCESSES and values.min(initial=0) >= 0:
             total = np.empty(size, np.int64)
@@ -111,12 +113,15 @@ class Contradictions:
                 chain, starts, known_from, offsets, values, total, order_by(total), closed
             )
 
+        # Compare each event with the events of other processes that it knows. The kernel drops a
+        # position by pointing it to an earlier one in `back`. `evidence` gets the wrong component
+        # and the other event's position, each plus 1 so that 0 means none.
         limit = _most_recorded(trace, present, own)
+        back = np.arange(size)
+        evidence = np.zeros((size, 2), np.int64)
         loops.contradictions(
             chain, starts, known_from, offsets, values, limit, closed, back, evidence
         )
-        # A dropped position points to an earlier one in `back`. `evidence` has the wrong component
-        # and the other event's position, each plus 1 so that 0 means none.
         is_kept = back == np.arange(size)
         at = np.flatnonzero(evidence[:, 0])
         others = np.where(evidence[at, 1] > 0, chain[evidence[at, 1] - 1], -1)
@@ -216,6 +221,10 @@ def recover(trace: Trace, program: ProgramOrder) -> Recovered:
     join_count = loops.joins(chain, starts, known_from, offsets, values, is_join)
     # A cell takes 4 bytes, and 1 more while `_edges` compares the rows.
     require_room(5 * join_count * processes, join_count, processes, trace.path)
+
+    # A clock also counts events that were not logged, so translate its components into counts of
+    # recorded events. If A's events have the components 1, 4 and 6, a component of 5 becomes 2.
+    # The extra column is for the join's Lamport timestamp.
     vectors = np.zeros((join_count, processes + 1), np.int32)
     in_chain = np.zeros(n, np.bool_)
     in_chain[chain] = True
@@ -268,8 +277,8 @@ def _known_from(trace: Trace, chain: Int64, own: Int64, ticks: NDArray[np.bool_]
     """For each position in the chain, the smallest component that proves knowledge of that event.
 
     That is the event's own component if it advanced the clock. Otherwise it is one more, since a
-    message may have left before the event. Sends always tick. Any other kind of event may merely
-    follow an unrecorded send, unless events of that kind are known to tick.
+    message may have left before the event. A send whose component has risen has ticked. Any other
+    kind of event may merely follow an unrecorded send, unless that kind is known to tick.
     """
     kind = trace.kind[chain]
     step = np.diff(own, prepend=0)

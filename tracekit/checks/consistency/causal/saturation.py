@@ -124,6 +124,8 @@ def saturate(
         known = (heads, linked, clocks)
         forced = _find_forced_edges(chains, run.conflicts, known, of_chains, budget, reader)
         if total:
+            # These put each read before the writes that replace its value. For a read of the
+            # initial value, they take the place of its conflicts.
             followers = _find_forced_edges(chains, run.followers, (clocks,), of_chains, budget)
             forced = np.concatenate([forced[forced[:, 1] >= 0], followers])
 

@@ -207,6 +207,7 @@ def _zones_of(subhistories: Subhistories) -> _Zones:
     run = kernels("linearizability.zones", work=2 * n)
     low, high = np.full((2, len(writer)), INITIAL_WRITE_TIME, np.int64)
     last = np.full(len(writer), -1, np.int64)
+    # The kernel also takes a read out of its cluster if it ends before its write begins.
     run.zones(actions.start, actions.end, writer, cluster, low, high, last)
     wrong = np.flatnonzero(cluster < 0)
     cluster_key = np.concatenate([key[writer[: len(writer) - keys]], np.arange(keys)])

@@ -164,7 +164,7 @@ class EntryTree:
         return self.changes.at[self.nodes[entry, CHANGE]]
 
     def stored(self, entry: int, process: int | None = None) -> list[int]:
-        """Where each process, or just one, first stored the entry.
+        """Where each process, or just one, first stored an entry with the same index and term.
 
         O(changes), so use it only for witnesses.
         """

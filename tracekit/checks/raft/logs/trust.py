@@ -204,7 +204,7 @@ class TrustedLogs(EntryTree):
     def is_premature(self) -> Bool:
         """By position, whether the commit index is past the end of a log that is known to be right.
 
-        It then says nothing about the entries, until the log changes.
+        It then says nothing about the entries, until it or the log changes.
         """
         raft = self.raft
         if not self._overshoots.any():

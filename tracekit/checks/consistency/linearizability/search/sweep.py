@@ -293,7 +293,7 @@ class Sweep:
         return rows
 
     def save(self) -> Checkpoint:
-        """Copies everything that the sweep will change."""
+        """Copies what `restore` needs in order to return to this event."""
         self._log_in_use = int(self.progress[layout.LOGGED])
         slots = self.actions[self.open_operations(), moves.SLOT]
         rows = self.configs[self.progress[layout.SIDE], : self.progress[layout.COUNT]].copy()

@@ -1,4 +1,4 @@
-"""Says in Jepsen's words what `tracekit.order.precedence.real_time` decides about a history's order."""
+"""Says in Jepsen's words what `tracekit.order.precedence` decides about a history's order."""
 
 from __future__ import annotations
 
