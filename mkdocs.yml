@@ -35,25 +35,18 @@ nav:
       - guides/raft-lab.md
       - guides/cluster-down.md
       - guides/orders.md
+      - guides/text-logs.md
       - guides/json-logs.md
+      - guides/replicated-stores.md
       - guides/pandas.md
+      - guides/monitors.md
       - guides/what-to-log.md
-      - guides/recording.md
+      - guides/spans.md
+      - guides/transactions.md
+      - guides/real-systems.md
       - guides/pytest.md
       - guides/ci.md
-      - guides/real-systems.md
-      - guides/replicated-stores.md
-      - guides/databases.md
-      - guides/transactions.md
-      - guides/spans.md
-      - guides/sql.md
-      - guides/large-runs.md
       - guides/inspecting.md
-      - guides/shrink.md
-      - guides/simulating.md
-      - guides/predicates.md
-      - guides/monitors.md
-      - guides/plugins.md
   - Concepts:
       - concepts/verdicts.md
       - concepts/order.md
@@ -63,11 +56,17 @@ nav:
       - reference/configuration.md
       - reference/api.md
       - reference/python.md
+      - reference/recording.md
+      - reference/plugins.md
       - reference/verdict-rules.md
+      - reference/order-rules.md
       - reference/progress.md
       - reference/outages.md
       - reference/summary.md
       - reference/ids.md
+      - reference/predicates.md
+      - reference/sql.md
+      - reference/large-runs.md
       - reference/lines.md
       - reference/log-formats.md
       - reference/mapping.md
@@ -130,6 +129,7 @@ nav:
           - learn/tour/generals.md
           - learn/tour/cap.md
           - learn/tour/flp.md
+      - learn/simulating.md
       - reference/real-anomalies.md
   - Development:
       - development/contributing.md

@@ -1,6 +1,6 @@
 """Finds checks and exports by scanning their packages.
 
-Other packages add checks and formats through entry points (docs/guides/plugins.md).
+Other packages add checks and formats through entry points (docs/reference/plugins.md).
 """
 
 from __future__ import annotations

@@ -78,6 +78,7 @@ def test_the_readme_links_to_the_most_common_tasks():
         "getting-started/report",
         "guides/pytest",
     } <= set(linked)
+    assert {name for name in manual() if name.startswith("guides/")} <= set(linked)
 
 
 @pytest.mark.sweep(quick=30)

@@ -5,7 +5,7 @@ import re
 from tests.manual import ROOT
 from tracekit.order.global_states.expressions import parse, parse_total
 
-PAGE = (ROOT / "docs/guides/predicates.md").read_text()
+PAGE = (ROOT / "docs/reference/predicates.md").read_text()
 
 
 def test_the_table_of_the_language_is_the_language() -> None:

@@ -30,7 +30,8 @@ def installed(name):
 
 def test_the_readme(tmp_path):
     page = installed("README.md")
-    main_job, tests, *_ = commands(page)
+    example, main_job, tests, *_ = commands(page)
+    assert "VIOLATED" in example.shown
     assert "simulate" in main_job.line and tests.line == "true && pytest -q"
     steps = list(follow(page.replace(tests.line, "true"), tmp_path))
     assert len(steps) == 6 and all(shows(command.shown, output) for command, output in steps), steps

@@ -56,7 +56,7 @@ def test_the_example_package(install, capsys) -> None:
     declared = (EXAMPLE / "pyproject.toml").read_text()
     groups = tomllib.loads(declared)["project"]["entry-points"]
     install(groups)
-    assert declared.rpartition("\n\n")[2] in run_page("docs/guides/plugins.md")
+    assert declared.rpartition("\n\n")[2] in run_page("docs/reference/plugins.md")
     printed = " ".join(capsys.readouterr().out.split())
     assert "ann and bob both got ticket 2" in printed and "the next ticket was 3" in printed
     for group, (name,) in groups.items():
@@ -86,7 +86,7 @@ def test_the_example_package(install, capsys) -> None:
             "formats",
             "f",
             f"{__name__}:FAILING_FORMAT",
-            "analyze docs/guides/plugins.md",
+            "analyze docs/reference/plugins.md",
             "ZeroDivisionError",
         ),
         ("models", "m", "math:absent", "analyze lock --model m", "AttributeError"),

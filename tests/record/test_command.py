@@ -24,7 +24,7 @@ from tracekit.record.systems.redis import RedisCluster
 
 pytestmark = pytest.mark.usefixtures("scratch")
 PAGE = (ROOT / "docs/guides/real-systems.md").read_text()
-ETCD, REDIS, EVENTUAL, OWN, CLUSTER = (
+ETCD, REDIS, EVENTUAL, _, _, _, OWN, CLUSTER = (  # test_databases.py runs the other three.
     line.split() for line in re.findall(r"(?s)```sh\ntracekit (.*?)```", PAGE)
 )
 SHORT = ("--duration", "300ms", "--timeout", "60s")

@@ -28,9 +28,10 @@ from tracekit.trace.run import Run
 from tracekit.trace.trace import Trace
 
 pytestmark = pytest.mark.usefixtures("scratch")
-PAGE = (ROOT / "docs/guides/databases.md").read_text()
+PAGE = (ROOT / "docs/guides/real-systems.md").read_text()
+SECTION = PAGE.partition("\n## Databases\n")[2].partition("\n## ")[0]
 SQLITE, POSTGRES, BY_URL = (
-    line.split() for line in re.findall(r"(?s)```sh\ntracekit (.*?)```", PAGE)
+    line.split() for line in re.findall(r"(?s)```sh\ntracekit (.*?)```", SECTION)
 )
 SHORT = ("--duration", "300ms", "--timeout", "60s", "--clients", 3)
 

@@ -34,7 +34,7 @@ from tracekit.protocols import Simulation
 from tracekit.results import Verdict
 from tracekit.trace.schema import Kind
 
-PAGE = (Path(__file__).parents[2] / "docs/guides/simulating.md").read_text()
+PAGE = (Path(__file__).parents[2] / "docs/learn/simulating.md").read_text()
 X = Span(0, 0)
 Y = Span(1, 1)
 

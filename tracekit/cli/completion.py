@@ -65,7 +65,7 @@ def consistency() -> Iterable[str]:
 def pages() -> Iterable[str]:
     """Every topic that ``tracekit explain`` knows."""
     from tracekit.base.pages import pages
-    from tracekit.base.pages.manual import manual
+    from tracekit.base.pages.manual import MOVED, manual
     from tracekit.protocols import protocols
 
     named = [
@@ -74,7 +74,7 @@ def pages() -> Iterable[str]:
         *sorted({*formats()} - {"infer"}),
         *models(),
         *manual(),
-        *(name.rpartition("/")[2] for name in manual()),
+        *(name.rpartition("/")[2] for name in (*manual(), *MOVED)),
     ]
     chapters = (name.removeprefix("learn/") for name in manual())
     return dict.fromkeys([*named, *chapters, *pages("anomalies"), *pages("errors")])

@@ -57,8 +57,10 @@ def rule(
     Parameters
     ----------
     names: the names of the events, or globs. Without any, all events match.
-    per: one or more fields. The function is called once for each value, with the events that have
-        it.
+    per: one or more fields. The function is called once for each value, or combination of values,
+        with the events that share it. If a selected event lacks one of the fields, the function is
+        never called and the verdict is UNKNOWN. To skip such events, also require the field, as in
+        ``per="order", order=...``.
     where: required field values, such as ``kind="send"``. ``...`` matches any value, and None an
         absent one.
     """

@@ -18,7 +18,7 @@ import tracekit
 from tests.explain.queries.support import printed
 from tracekit.api.sql import query_source
 
-PAGE = (Path(__file__).parents[3] / "docs/guides/sql.md").read_text()
+PAGE = (Path(__file__).parents[3] / "docs/reference/sql.md").read_text()
 
 
 def rows(source: Any, query: str) -> list[tuple[Any, ...]]:

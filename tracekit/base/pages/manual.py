@@ -14,11 +14,21 @@ LINK = re.compile(r"\[([^\]]+)\]\((?!https?:)([^)#]*)[^)]*\)")
 """A link within the manual: its text, and the path without the anchor."""
 MOVED = {
     "case-studies": "real-anomalies",
+    "databases": "guides/real-systems",
+    "shrink": "guides/inspecting",
     "learn/case-studies": "real-anomalies",
+    "guides/databases": "guides/real-systems",
+    "guides/shrink": "guides/inspecting",
+    "guides/simulating": "learn/simulating",
+    "guides/large-runs": "reference/large-runs",
     "guides/lines": "reference/lines",
     "guides/log-formats": "reference/log-formats",
+    "guides/plugins": "reference/plugins",
+    "guides/predicates": "reference/predicates",
     "guides/progress": "reference/progress",
     "guides/python": "reference/python",
+    "guides/recording": "reference/recording",
+    "guides/sql": "reference/sql",
 }
 """The names that pages had in a release, with their current names."""
 

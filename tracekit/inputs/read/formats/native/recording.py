@@ -1,6 +1,6 @@
 """The recorder's logs: JSON Lines with the schema's column names, one event per line.
 
-See docs/guides/recording.md.
+See docs/reference/recording.md.
 
 The file needs no footer, and a last line that was only partly written is skipped. A line with
 ``tracekit.version`` holds the run's declarations. ``{"tracekit.complete": true}`` says that nothing
