@@ -122,6 +122,9 @@ def check_commands() -> None:
     for topic in sorted(topics):
         code, output = run("explain", topic)
         assert code == 0 and output.strip(), f"explain {topic}\n{output}"
+        assert not output.startswith("No topic is named"), output
+    code, output = run("explain", "PgBouncer")
+    assert code == 0 and "tracekit explain real-systems" in output, output
     print(f"{recorded} samples recorded again, {len(topics)} pages opened")
 
 

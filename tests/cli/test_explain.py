@@ -9,16 +9,37 @@ import click
 import pytest
 from click.testing import CliRunner
 
+from tests.manual import ROOT
 from tracekit.base.pages.manual import contents, manual, read_page
 from tracekit.cli import completion
 from tracekit.cli.explain import OTHER_TOPICS, command
 from tracekit.cli.list_ import command as list_command
+from tracekit.cli.text import width
+from tracekit.errors import TracekitError
 from tracekit.inputs.find.samples import GROUPS, samples
 from tracekit.report.markdown import render
 
+SEARCHED = "No topic is named"
+
+
+def run(*arguments):
+    result = CliRunner().invoke(command, arguments, catch_exceptions=False)
+    assert result.exit_code == 0
+    return result.output
+
 
 def explain(*arguments):
-    return CliRunner().invoke(command, arguments, catch_exceptions=False).output
+    """Opens a topic. The search must not cover up for one that is missing."""
+    output = run(*arguments)
+    assert not output.startswith(SEARCHED), arguments
+    return output
+
+
+def results(phrase):
+    """Returns the name and the quoted line of each page that a search lists."""
+    output = run(phrase)
+    assert output.startswith(SEARCHED)
+    return dict(re.findall(r"(?m)^tracekit explain (\S+)\n    (.*)", output))
 
 
 def test_each_listed_topic_opens_its_own_page():
@@ -45,10 +66,85 @@ def test_a_page_opens_by_its_name(name, title):
     assert explain(name).startswith(f"# {title}\n")
 
 
-@pytest.mark.parametrize("name", ["lines", "log-formats", "progress", "python"])
+@pytest.mark.parametrize(
+    "name",
+    [
+        "large-runs",
+        "lines",
+        "log-formats",
+        "plugins",
+        "predicates",
+        "progress",
+        "python",
+        "recording",
+        "sql",
+    ],
+)
 @pytest.mark.parametrize("form", ["{}", "guides/{}", "docs/guides/{}.md"])
 def test_a_page_that_has_moved_opens_by_its_released_names(name, form):
     assert read_page(f"reference/{name}") in explain(form.format(name))
+
+
+@pytest.mark.parametrize(
+    ("name", "heading"),
+    [
+        ("databases", "## Databases"),
+        ("shrink", "## Shrink a violation"),
+        ("simulating", "# Simulating protocols"),
+    ],
+)
+@pytest.mark.parametrize("form", ["{}", "guides/{}", "docs/guides/{}.md"])
+def test_a_former_guide_opens_the_page_that_has_its_text(name, heading, form):
+    assert heading in explain(form.format(name)).splitlines()
+
+
+@pytest.mark.parametrize(
+    ("phrase", "best"),
+    [("pgbouncer", "real-systems"), ("Kernel Cache", "installation"), ("GitLab", "ci")],
+)
+def test_a_search_lists_the_best_page_first_and_quotes_each(phrase, best):
+    quotations = results(phrase)
+    assert next(iter(quotations)) == best
+    for name, line in quotations.items():
+        assert phrase.lower() in line.lower()
+        assert phrase.lower() in explain(name).lower()
+
+
+def test_a_search_for_a_common_word_stays_short():
+    output = run("the")
+    assert output.count("\ntracekit explain ") == 8
+    assert "the best 8 of" in output
+    assert max(map(len, output.splitlines())) <= width()
+
+
+def test_a_word_that_is_nearly_a_name_suggests_the_name_too():
+    assert "did you mean: verdicts" in run("verdict")
+    assert "did you mean: consistency.linearizable" in run("linearizability")
+
+
+@pytest.mark.parametrize(
+    ("typo", "name"), [("stale-rea", "stale-read"), ("verdcts", "verdicts"), ("shrnk", "shrink")]
+)
+def test_a_misspelled_name_is_an_error_with_a_suggestion(typo, name):
+    with pytest.raises(TracekitError, match=f"did you mean.*{name}"):
+        run(typo)
+
+
+@pytest.mark.parametrize("phrase", ["xyzzy", "TK999", "", " ", "-", ".*", "a(["])
+def test_a_word_that_no_page_has_is_an_error(phrase):
+    with pytest.raises(TracekitError, match="unknown topic") as raised:
+        run(phrase)
+    assert raised.value.code == "TK303"
+
+
+@pytest.mark.slow
+def test_every_topic_that_the_code_names_exists():
+    names = {
+        name
+        for path in ROOT.glob("tracekit/**/*.py")
+        for name in re.findall(r"tracekit\s+explain +([a-z][\w./-]*\w)", path.read_text("utf-8"))
+    }
+    assert len(names) > 10 and all(map(explain, names))
 
 
 def test_every_topic_that_the_manual_names_exists():

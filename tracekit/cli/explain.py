@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 import re
 import sys
 import textwrap
@@ -12,6 +13,7 @@ import click
 from tracekit.base import shell
 from tracekit.base.pages import page_file, pages
 from tracekit.base.pages.manual import contents, find_pages, linked_pages, manual, read_page
+from tracekit.base.pages.search import search
 from tracekit.cli import completion
 from tracekit.cli.list_ import NATIVE
 from tracekit.cli.output import emit
@@ -19,6 +21,7 @@ from tracekit.cli.text import style, width
 from tracekit.errors import TracekitError, nearest
 
 INDENT = "    "
+MAX_RESULTS = 8
 OTHER_TOPICS = {
     "raft.log-matching": "A check, from tracekit list checks. The family's name is optional.",
     "stale-read": "An anomaly",
@@ -38,15 +41,16 @@ Examples:
   tracekit explain raft.commit-current-term
   tracekit explain stale-read
   tracekit explain TK201
-  tracekit explain tour""",
+  tracekit explain tour
+  tracekit explain 'clock skew'""",
 )
 @click.argument("name", required=False, shell_complete=completion.offer(completion.pages))
 def command(name: str | None) -> None:
     """Show a page of the manual, or explain a check, anomaly, error code, format, model or
     protocol.
 
-    Without NAME, list the topics. Pages are formatted on a terminal, and printed as Markdown to a
-    pipe or a file.
+    Without NAME, list the topics. If no topic has that name, search the manual's text for it.
+    Pages are formatted on a terminal, and printed as Markdown to a pipe or a file.
     """
     if name is None:
         emit(_topics())
@@ -62,6 +66,8 @@ def command(name: str | None) -> None:
         emit("\n".join([text, *hints, next_step]) if namesakes else entry)
     elif namesakes:
         emit(_with_links(read_page(namesakes[0]), manual()[namesakes[0]]))
+    elif quotations := search(name, width() - len(INDENT)):
+        emit(_search_results(name, quotations))
     else:
         raise TracekitError(
             "TK303",
@@ -69,6 +75,31 @@ def command(name: str | None) -> None:
             near=nearest(name, completion.pages(), 5),
             help="omit the name to list all topics",
         )
+
+
+def _search_results(phrase: str, quotations: dict[str, str]) -> str:
+    """Lists the best pages, each as the command that opens it and a line with the phrase."""
+    lines = [f'No topic is named "{phrase}", but the manual mentions it.']
+    # A misspelled name may also be a word of the text, as "verdict" is for "verdicts".
+    if near := _similar_names(phrase):
+        lines.append(f"did you mean: {', '.join(near)}")
+    for page in list(quotations)[:MAX_RESULTS]:
+        opening = shell.command("explain", _shortest_name(page))
+        lines += ["", style(opening, "name"), INDENT + quotations[page]]
+    if len(quotations) > MAX_RESULTS:
+        lines += ["", f"These are the best {MAX_RESULTS} of {len(quotations)} pages."]
+    return "\n".join(lines)
+
+
+def _similar_names(phrase: str) -> list[str]:
+    """Returns the topics that are spelled almost like the phrase, with or without their family."""
+    spellings = {
+        spelling: name
+        for name in completion.pages()
+        for spelling in (name, name.rpartition(".")[2])
+    }
+    close = difflib.get_close_matches(phrase.lower(), spellings, cutoff=0.75)
+    return list(dict.fromkeys(spellings[spelling] for spelling in close))
 
 
 def _topics() -> str:
