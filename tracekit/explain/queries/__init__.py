@@ -1,6 +1,6 @@
 """SQL over one run, through DuckDB.
 
-``views.py`` and ``lines.py`` have the views, and ``order.py`` the functions. See docs/guides/sql.md.
+``views.py`` and ``lines.py`` have the views, and ``order.py`` the functions. See docs/reference/sql.md.
 """
 
 from __future__ import annotations
