@@ -17,12 +17,12 @@ from tracekit.base.immutable import immutable
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import count, duration, listed
 from tracekit.checks.rules.facts import Facts
-from tracekit.checks.rules.gaps import DeclaredWhole, earlier_receipts, whole_run
+from tracekit.checks.rules.gaps import DeclaredWhole, earlier_receipts, pair_codes, whole_run
 from tracekit.checks.rules.rows import Codes, RowView
 from tracekit.checks.rules.rule import Finding, never, rule, together
 from tracekit.execution import Execution
 from tracekit.kernels.engine import kernels
-from tracekit.order.messages.matching import Origin
+from tracekit.order.messages.matching import NOBODY, Origin
 from tracekit.results import Violation
 from tracekit.trace.columns import AnyColumn, ListColumn
 from tracekit.trace.schema import Kind
@@ -278,20 +278,34 @@ def perfect_links(c: Channels) -> Iterator[Finding]:
         "{receive} received message {message} again. "
         "Its channel is declared reliable, so each message must arrive exactly once.",
     )
+    lost = messages.undelivered[~_another_copy_arrived(c, messages.undelivered)]
     explained: Bool | bool = True
     why: Statement | None = Statement(
         Why.NOT_SETTLED, "the run is not marked quiescent, so it may still have been in flight"
     )
     if c.trace.run.quiescent:
-        explained, why = c.missing(Kind.RECEIVE, messages.undelivered)
+        explained, why = c.missing(Kind.RECEIVE, lost)
     yield c.forbid(
         "never-delivered",
-        messages.undelivered,
+        lost,
         "Message {message}, sent at {receive}, never arrived. Its channel is declared reliable.",
         explained,
         why and why.reworded(f"no receipt of its message is recorded, but {why}"),
         of=len(messages.sends),
     )
+
+
+def _another_copy_arrived(c: Channels, sends: Int64) -> Bool:
+    """Whether each send's message reached its addressee, or anyone if it names none.
+
+    A receive is matched to the first send of its message, so a retransmission never has one.
+    """
+    identity = c.messages.identity
+    receives = c.messages.resent
+    deliveries = pair_codes(identity[receives], c.trace.process[receives])
+    reached_addressee = isin(pair_codes(identity[sends], c.peer[sends]), deliveries)
+    reached_anyone = isin(identity[sends], identity[receives])
+    return np.where(c.peer[sends] == NOBODY, reached_anyone, reached_addressee)
 
 
 def _without_ids(c: Channels) -> Finding:
