@@ -206,7 +206,7 @@ def test_each_package_says_what_it_holds_and_names_only_files_that_exist() -> No
     for init in (path for path in MODULES.values() if path.name == "__init__.py"):
         text = ast.get_docstring(syntax_of(init))
         assert text, init
-        folders = (init.parent, init.parent.parent, ROOT / "tracekit", ROOT)
+        folders = [ROOT / folder for folder in init.relative_to(ROOT).parents]
         for name in re.findall(r"(?:    |(?<!`)`)([\w/]+\.py)\b", text):
             assert any((folder / name).is_file() for folder in folders), f"{init}: {name}"
 
