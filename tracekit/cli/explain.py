@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 import re
 import sys
 import textwrap
@@ -93,6 +92,8 @@ def _search_results(phrase: str, quotations: dict[str, str]) -> str:
 
 def _similar_names(phrase: str) -> list[str]:
     """Returns the topics that are spelled almost like the phrase, with or without their family."""
+    import difflib  # ``tracekit --help`` imports this file too.
+
     spellings = {
         spelling: name
         for name in completion.pages()

@@ -302,10 +302,11 @@ def _another_copy_arrived(c: Channels, sends: Int64) -> Bool:
     """
     identity = c.messages.identity
     receives = c.messages.resent
-    deliveries = pair_codes(identity[receives], c.trace.process[receives])
-    reached_addressee = isin(pair_codes(identity[sends], c.peer[sends]), deliveries)
+    addressee = c.peer[sends].astype(np.int64)
+    deliveries = pair_codes(identity[receives], c.trace.process[receives].astype(np.int64))
+    reached_addressee = isin(pair_codes(identity[sends], addressee), deliveries)
     reached_anyone = isin(identity[sends], identity[receives])
-    return np.where(c.peer[sends] == NOBODY, reached_anyone, reached_addressee)
+    return np.where(addressee == NOBODY, reached_anyone, reached_addressee)
 
 
 def _without_ids(c: Channels) -> Finding:
