@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from dataclasses import replace
 from random import Random
 
@@ -40,6 +40,20 @@ def open_questions(run: oracle.Run) -> frozenset[str]:
     )
 
 
+def applies_misplaced_command(trace: Trace) -> bool:
+    """Whether a server applies a command that the logs have, but only at other indexes."""
+    events = [trace.fields(row) for row in range(len(trace))]
+    indexes = defaultdict(set)
+    for event in events:
+        for offset, command in enumerate(event.get("raft.entry_digests", ())):
+            indexes[command].add(event["raft.log_from"] + offset)
+    return any(
+        event["raft.apply_index"] not in indexes[event["raft.apply_digest"]]
+        for event in events
+        if event.get("raft.apply_digest") in indexes
+    )
+
+
 def compare(trace: Trace) -> dict[str, CheckResult]:
     assume(not oracle.Run(trace).unclear)
     return assert_agreement(trace)
@@ -59,7 +73,8 @@ def assert_agreement(trace: Trace, *may_be_unknown: str) -> dict[str, CheckResul
             assert found[name].violations_total <= len(broken), (name, broken)
             continue
         assert found[name].violations_total == len(broken), (name, broken)
-        assert broken or not found[name].reasons, (name, found[name].reasons)
+        is_in_doubt = name == "raft.state-machine-safety" and applies_misplaced_command(trace)
+        assert broken or bool(found[name].reasons) == is_in_doubt, (name, found[name].reasons)
         told = found[name].violations
         assert len(told) == min(len(broken), 20)
     assert (found["raft.log-matching"].verdict is Verdict.VIOLATED) == oracle.log_matching(run)
