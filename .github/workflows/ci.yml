@@ -19,7 +19,7 @@ jobs:
   full:
     name: All tests, lint and types
     runs-on: ubuntu-24.04
-    timeout-minutes: 150
+    timeout-minutes: 240
     container:
       # .ci/run installs Debian's servers and Chromium. Ubuntu has Chromium only as a snap.
       image: debian:12
