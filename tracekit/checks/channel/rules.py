@@ -278,7 +278,12 @@ def perfect_links(c: Channels) -> Iterator[Finding]:
         "{receive} received message {message} again. "
         "Its channel is declared reliable, so each message must arrive exactly once.",
     )
-    lost = messages.undelivered[~_another_copy_arrived(c, messages.undelivered)]
+    has_arrived, is_unclear = _follow_other_copies(c, messages.undelivered)
+    lost = messages.undelivered[~has_arrived & ~is_unclear]
+    if is_unclear.any():
+        reason = "its send names no peer, so it may be a retry or a lost part of a multicast"
+        unclear = messages.undelivered[is_unclear]
+        yield Finding(0, undecided=unclear, why=Statement(Why.FIELD_MISSING, reason))
     explained: Bool | bool = True
     why: Statement | None = Statement(
         Why.NOT_SETTLED, "the run is not marked quiescent, so it may still have been in flight"
@@ -295,8 +300,8 @@ def perfect_links(c: Channels) -> Iterator[Finding]:
     )
 
 
-def _another_copy_arrived(c: Channels, sends: Int64) -> Bool:
-    """Whether each send's message reached its addressee, or anyone if it names none.
+def _follow_other_copies(c: Channels, sends: Int64) -> tuple[Bool, Bool]:
+    """Returns which sends' messages have arrived after all, and for which that is unclear.
 
     A receive is matched to the first send of its message, so a retransmission never has one.
     """
@@ -305,8 +310,15 @@ def _another_copy_arrived(c: Channels, sends: Int64) -> Bool:
     addressee = c.peer[sends].astype(np.int64)
     deliveries = pair_codes(identity[receives], c.trace.process[receives].astype(np.int64))
     reached_addressee = isin(pair_codes(identity[sends], addressee), deliveries)
-    reached_anyone = isin(identity[sends], identity[receives])
-    return np.where(addressee == NOBODY, reached_anyone, reached_addressee)
+
+    # Without an addressee, only a receipt for every send shows that nobody was missed.
+    reached_someone = (addressee == NOBODY) & isin(identity[sends], identity[receives])
+    if not reached_someone.any():
+        return reached_addressee, reached_someone
+    sent = np.bincount(identity[c.messages.sends])
+    received = np.bincount(identity[receives], minlength=len(sent))
+    reached_all = reached_someone & (received >= sent)[identity[sends]]
+    return reached_addressee | reached_all, reached_someone & ~reached_all
 
 
 def _without_ids(c: Channels) -> Finding:
