@@ -153,8 +153,8 @@ def _describe_possible(execution: Execution, text: str, detection: Detection) ->
     assert detection.cut is not None, "a possible state has its cut"
     trace = execution.trace
     order = execution.happens_before
-    states = detection.states()
     fields = fields_of(parse(text))
+    states = detection.states(also=fields)
     witness = []
     for row in sorted(detection.cut.last.tolist(), key=lambda row: (int(order.lamport(row)), row)):
         state = states[trace.processes[trace.process[row]]]

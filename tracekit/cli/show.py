@@ -349,10 +349,9 @@ def _state(execution: Execution, expression: str, found: Detection) -> str:
 
     cut = found.cut or found.asynchronous
     if cut is not None:
-        states = {
-            name: s for name, s in replace(found, cut=cut).states().items() if name != NEMESIS
-        }
         wanted = fields_of(parse(expression))
+        states = replace(found, cut=cut).states(also=wanted)
+        states = {name: state for name, state in states.items() if name != NEMESIS}
         widest = max(7, *(len(clean(name)) for name in states)) + 2
         room = max(width() - widest - 16, 24)
         lines += ["", f"  {'process':<{widest}}{'after':<14}state"]

@@ -18,7 +18,8 @@ from tracekit.history.models.values import decoded, frozen
 from tracekit.history.operations import Outcome
 from tracekit.trace.columns import ListColumn, texts_of
 from tracekit.trace.schema import KINDS, Kind
-from tracekit.trace.trace import RECORD_KEY, Trace
+from tracekit.trace.trace import DIGITS, RECORD_KEY, Trace
+from tracekit.trace.values.long_integers import exact_values
 
 LITERAL = re.compile(r"-?(?:0|[1-9]\d*)(?:\.\d+)?|true|false|null|[\[{].*")
 """The values of a record that are not strings. ``007`` and ``12e4`` may be ids."""
@@ -209,6 +210,8 @@ class EventTable:
         column = self.trace.columns.get(name)
         if column is None:
             return [None] * len(rows)
+        if name + DIGITS in self.trace:
+            return list(map(frozen, exact_values(self.trace, name, rows)))
         if isinstance(column, ListColumn):
             return [frozen(column.at(row)) for row in rows.tolist()]
         values = zip(column.array[rows].tolist(), column.filled[rows].tolist(), strict=True)

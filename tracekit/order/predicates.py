@@ -14,7 +14,7 @@ For conjunctions of local conditions, both are decided without enumerating cuts 
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any, Protocol
 
@@ -35,6 +35,8 @@ from tracekit.order.global_states.totals import Extreme, extreme, possible
 from tracekit.order.happens_before import HappensBefore
 from tracekit.order.physical_clocks.synchronised import synchronise
 from tracekit.trace.schema import Kind
+from tracekit.trace.trace import DIGITS
+from tracekit.trace.values.long_integers import exact_values
 
 Window = tuple[Cut, Cut]
 """A lower and an upper cut. Only the cuts between them are considered."""
@@ -81,11 +83,12 @@ class Detection:
     examined: int = 0
     asynchronous: Cut | None = None
 
-    def states(self) -> Mapping[str, Mapping[str, Any]]:
+    def states(self, also: Collection[str] = ()) -> Mapping[str, Mapping[str, Any]]:
         """The state of every process in the cut: the last recorded value of each field.
 
         ``event`` is the process's last event, and ``up`` is false if it is crashed. For messages,
-        see `Cut.in_flight` and `Cut.undelivered`.
+        see `Cut.in_flight` and `Cut.undelivered`. A field without a dot in its name is left out,
+        unless it is in `also`.
         """
         if self.cut is None:
             return {}
@@ -101,7 +104,12 @@ class Detection:
             state: dict[str, Any] = {"event": trace.event(int(rows[-1])) if count else None, UP: up}
             for name, column in trace.columns.items():
                 some = np.flatnonzero(column.filled[rows])
-                if "." in name and len(some):
+                is_state = name in also or ("." in name and not name.endswith(DIGITS))
+                if not is_state or not len(some):
+                    continue
+                if name + DIGITS in trace:
+                    (state[name],) = exact_values(trace, name, rows[some[-1:]])
+                else:
                     state[name] = column.at(int(rows[some[-1]]))
             out[process] = state
         return out

@@ -27,6 +27,7 @@ from tracekit.trace.provenance.guesses import SETTLED, joint_guesses
 from tracekit.trace.run import DECLARED, TEST, Run
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import SetAsides, Trace, process_order
+from tracekit.trace.values.long_integers import keep_digits
 
 
 def as_log(trace: Trace) -> Trace:
@@ -156,6 +157,7 @@ def _with_one_system(traces: Sequence[Trace]) -> list[Trace]:
 
 def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Trace:
     traces = _disambiguate_sources(_without_own_index(traces))
+    traces = keep_digits(traces)
     with_events = dict.fromkeys(name for trace in traces for name in first_seqs(trace))
     every_process = [name for trace in traces for name in trace.processes]
 
@@ -196,11 +198,11 @@ def _concatenate_logs(traces: Sequence[Trace], guesses: Mapping[str, str]) -> Tr
 
 def in_sequence(earlier: Trace, later: Trace) -> Trace:
     """Concatenates two stretches of one log. The result has the metadata of the later one."""
-    traces = earlier, later
+    traces = keep_digits([earlier, later])
     names = earlier.processes + later.processes
     processes, count = process_order(names, list(_components(traces)))
     codes = _new_codes(traces, processes)
-    column_names = dict.fromkeys([*earlier.columns, *later.columns])
+    column_names = dict.fromkeys(name for trace in traces for name in trace.columns)
 
     kept = None
     if earlier.kept is not None and later.kept is not None:
@@ -403,7 +405,7 @@ def concatenate(parts: Sequence[AnyColumn | None], rows: Sequence[int]) -> AnyCo
             for a in arrays
         ]
     else:
-        arrays = [a.cast(target) for a in arrays]
+        arrays = [a.cast(target, safe=False) for a in arrays]  # See `keep_digits`.
     return from_arrow(pa.chunked_array(arrays))
 
 

@@ -56,6 +56,8 @@ RUN_SEQ = "tracekit.seq"
 
 VALUE_SPELLING = "value_spelling"
 """The column with the values that a log spells with a zero fraction, such as ``1.0``."""
+DIGITS = ":digits"
+"""Ends the name of the column with the integers that a field's floats round (`long_integers`)."""
 RECORD_KEY = "record:"
 """Begins the name of a column that keeps a key of described lines for monitors, as strings."""
 OUTCOME_WORD = "tracekit.outcome"

@@ -17,6 +17,7 @@ from tracekit.trace.building.vectors import VECTORS, reorder
 from tracekit.trace.columns import AnyColumn, Column, ListColumn
 from tracekit.trace.join import concatenate
 from tracekit.trace.trace import RUN_SEQ, Outline, Trace, process_order
+from tracekit.trace.values.long_integers import keep_digits
 
 LOST = "tracekit.lost"
 """How far a row's `seq` is ahead of its position among the recorded events. A run without gaps has
@@ -74,6 +75,7 @@ def stack(traces: Sequence[Trace]) -> Trace:
         processes, count = process_order(list(names), list(components))
         traces = [_with_processes(trace, processes, count) for trace in traces]
 
+    traces = keep_digits(traces)
     sizes = [len(trace) for trace in traces]
     numbers = [trace.kept for trace in traces if trace.kept is not None]
     columns = {}

@@ -21,7 +21,7 @@ from numpy.typing import NDArray
 from tracekit.base.arrays import Bool, Int64, unique
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, matching, numbers_of
 from tracekit.trace.schema import Kind, Type
-from tracekit.trace.trace import MAY_BE_TORN, OUTCOME_WORD, VALUE_SPELLING, Trace
+from tracekit.trace.trace import DIGITS, MAY_BE_TORN, OUTCOME_WORD, VALUE_SPELLING, Trace
 from tracekit.vocabulary import find_field
 
 MAX_SORTS = 200
@@ -171,7 +171,7 @@ def digests(trace: Trace, rows: Int64, made_up: Collection[str]) -> dict[str, st
     for name, column in trace.columns.items():
         if name in ("source", "line", MAY_BE_TORN, OUTCOME_WORD, VALUE_SPELLING):
             continue
-        if column.filled[rows].any():
+        if column.filled[rows].any() and not name.endswith(DIGITS):
             values[name] = "made up" if name in made_up else _values(column.take(rows))
 
     # A clock's digest must not depend on the order of the processes, or on those that it lacks.

@@ -39,6 +39,8 @@ from tracekit.order.global_states.in_flight import flights
 from tracekit.order.happens_before import HappensBefore
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import NEMESIS, Kind
+from tracekit.trace.trace import DIGITS
+from tracekit.trace.values.long_integers import exact_values
 
 NEGATED = {"==": "!=", "!=": "==", "<": ">=", "<=": ">", ">": "<=", ">=": "<"}
 
@@ -260,11 +262,19 @@ class Binder:
         else:
             latest = rows
         known = np.concatenate([[False], latest >= 0])
-        values = np.concatenate([column.array[:0], [0], column.array[rows[np.maximum(latest, 0)]]])
+        latest_rows = rows[np.maximum(latest, 0)]
+        if self._has_digits(field):
+            numbers = exact_values(self.trace, field.name, latest_rows)
+            return States(np.array([0, *(number or 0 for number in numbers)], object), known)
+        values = np.concatenate([column.array[:0], [0], column.array[latest_rows]])
         if field.name == UP:
             values = values.astype(np.bool_) | ~known
             known = np.ones(len(known), np.bool_)
         return States(values.astype(column.array.dtype), known)
+
+    def _has_digits(self, field: FieldOf) -> bool:
+        """Whether the field has integers that only Python's own numbers can compare exactly."""
+        return field.name + DIGITS in self.trace and _kind(self.column(field)) == "number"
 
     def _against_literal(self, comparison: Comparison, process: int) -> Truth:
         field = comparison.left
@@ -287,7 +297,7 @@ class Binder:
             fits = is_equality and isinstance(value, str)
             expected = "== or != with a string"
         else:
-            fits = (is_equality or kind == "number") and _number(value)
+            fits = _number(value) or (type(value) is int and self._has_digits(field))
             expected = "a number below 2^63"
         if value is None or not fits:
             summary = f"{field.name} is {_WORDS[kind]} and cannot be compared like this"

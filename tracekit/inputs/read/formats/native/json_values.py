@@ -13,7 +13,7 @@ There are two steps. First, each batch becomes an Arrow array of a type that fit
 At the end, one type is chosen that fits all batches, and they are converted to it. When inferring,
 a mix of integers and floats becomes floats, and any other mix becomes canonical JSON text, which
 spells equal values alike. That text can hold every type, so no batch has to be read again, and it
-keeps 2 apart from "2".
+keeps 2 apart from "2". A batch whose floats may have rounded an integer keeps that text as well.
 
 Every row keeps its place, so the columns of a trace stay aligned. A value that cannot be converted
 becomes absent and is reported to the caller. It is never dropped silently.
@@ -40,7 +40,7 @@ import pyarrow as pa
 
 from tracekit.base import exact_json
 from tracekit.base.arrays import Bool, Int64
-from tracekit.base.exact_json import Numeral
+from tracekit.base.exact_json import EXACT, Numeral
 from tracekit.history.canonical import json_text
 from tracekit.inputs.parse.json.cells import Cells
 from tracekit.inputs.parse.json.columns import narrow
@@ -54,7 +54,7 @@ from tracekit.inputs.parse.numbers import (
     without_separators,
 )
 from tracekit.kernels.json.json_values import BIG, BOOL, FLOAT, INTEGER, LIST, OBJECT, STRING
-from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn
+from tracekit.trace.columns import AnyColumn, Column, ColumnReader, ListColumn, numbers_of
 from tracekit.trace.schema import Type
 
 JSON = "json"
@@ -98,10 +98,12 @@ class Batch(NamedTuple):
     array: the values. To save memory, integers may have fewer than 64 bits, and strings may be
         dictionary-encoded.
     encoded: whether the array holds JSON texts rather than plain values.
+    unrounded: the JSON texts of the values, if the array may have rounded an integer.
     """
 
     array: pa.Array
     encoded: bool = False
+    unrounded: pa.Array | None = None
 
     @property
     def type(self) -> pa.DataType:
@@ -195,13 +197,14 @@ class Values:
             return Batch(cells.strings()) if kinds <= {INTEGER, BIG, STRING} else None
         if kinds == {STRING} and want != JSON:
             return Batch(cells.strings())
-        if want is None and kinds == {FLOAT, STRING}:
-            return None  # The strings may stand for floats, as "NaN" does.
+        if want is None and STRING in kinds and _spell_floats(cells.of_kind(STRING).strings()):
+            return None
 
         inferred = _convert_cells(cells, None) if want is None else None
         if inferred is None:
             return Batch(cells.canonical(exact=want == JSON), encoded=True)
-        return Batch(inferred)
+        unrounded = cells.canonical(exact=False) if _has_large_floats(inferred) else None
+        return Batch(inferred, unrounded=unrounded)
 
     def _make_batch(self, values: list[Any]) -> Batch:
         """Converts Python values to the wanted type, or else to the simplest one that fits."""
@@ -222,11 +225,14 @@ class Values:
         if kinds <= {str} and want != JSON:
             return Batch(pa.array(values, pa.string()))
         inferred = _infer_array(values, kinds) if want is None else None
-        if inferred is not None:
+        if inferred is not None and not _has_large_floats(inferred):
             return Batch(inferred)
         write = exact_json.dumps if want == JSON else json_text
         texts = self._convert_each(values, partial(_unless_too_deep, write))
-        return Batch(pa.array(texts, pa.string()), encoded=True)
+        written = pa.array(texts, pa.string())
+        if inferred is None:
+            return Batch(written, encoded=True)
+        return Batch(inferred, unrounded=written)
 
     def _to_fixed_type(self, values: list[Any], kinds: set[type], want: str) -> pa.Array:
         """Converts values, whose Python types are `kinds`, to one of the types in `ARROW`."""
@@ -263,7 +269,7 @@ class Values:
         """Returns all values as a column."""
         target = self._common_type()
         if target is None:
-            return self._as_json()
+            return self.as_json()
         return self._concatenate(target, (b.as_type(target) for b in self.batches))
 
     def _common_type(self) -> pa.DataType | None:
@@ -277,8 +283,8 @@ class Values:
         if want == Type.TEXT_OR_INT or want == JSON:
             # A cast is enough, because an integer's digits are also its JSON text.
             return pa.int64() if kinds == {pa.int64()} else pa.string()
-        if want is None and kinds == {pa.int64(), pa.float64()}:
-            kinds = {pa.float64()}
+        if want is None and len(kinds) > 1 and all(map(_fits_floats, self.batches)):
+            return pa.float64()
         if want is None and kinds == {ARROW["list<int64>"], ARROW["list<float64>"]}:
             return ARROW["list<float64>"]
 
@@ -291,7 +297,8 @@ class Values:
         (kind,) = kinds
         return None if has_empty_lists and not pa.types.is_list(kind) else kind
 
-    def _as_json(self) -> AnyColumn:
+    def as_json(self) -> AnyColumn:
+        """Returns all values as a column of canonical JSON."""
         return self._concatenate(
             pa.string(), (b.array if b.encoded else _json_of(b) for b in self.batches)
         )
@@ -499,9 +506,8 @@ def _fit_int64(values: Iterable[Any]) -> bool:
 def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
     """Infers the type of floats, booleans or uniform lists. Returns None for any other mix."""
     strings = (value for value in values if type(value) is str)
-    strings_are_floats = kinds == {float, str} and all(text in NOT_FINITE for text in strings)
-    if kinds <= {int, float} or strings_are_floats:
-        floats = [None if value is None else _convert(value, "float64") for value in values]
+    if kinds <= {int, float, str} and all(text in NOT_FINITE for text in strings):
+        floats = [None if value is None else _to_float(value) for value in values]
         return pa.array(floats, pa.float64())
     if kinds == {bool}:
         return pa.array(values, pa.bool_())
@@ -515,7 +521,7 @@ def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
     if member_kinds == {int} and _fit_int64(members):
         return pa.array(values, ARROW["list<int64>"])
     if member_kinds <= {int, float}:
-        float_lists = [None if value is None else list(map(float, value)) for value in values]
+        float_lists = [None if value is None else list(map(_to_float, value)) for value in values]
         return pa.array(float_lists, ARROW["list<float64>"])
     if member_kinds not in ({str}, {bool}):
         return None
@@ -526,8 +532,32 @@ def _infer_array(values: list[Any], kinds: set[type]) -> pa.Array | None:
 _LISTS: Mapping[type, str] = {str: "string", bool: "bool"}
 
 
+def _to_float(value: int | float | str) -> float:
+    """Returns the nearest float, which is infinite for an integer of over 308 digits."""
+    return float(str(value) if type(value) is int else value)
+
+
+def _spell_floats(strings: pa.Array) -> bool:
+    """Whether all strings stand for floats, as "NaN" does."""
+    return all(text.as_py() in NOT_FINITE for text in strings.dictionary_encode().dictionary)
+
+
+def _fits_floats(batch: Batch) -> bool:
+    if batch.type == pa.string():
+        return not batch.encoded and _spell_floats(batch.array)
+    return batch.type in (pa.null(), pa.int64(), pa.float64())
+
+
+def _has_large_floats(array: pa.Array) -> bool:
+    """Whether an array, or its lists, have floats that several integers round to."""
+    items = array.values if pa.types.is_list(array.type) else array
+    return items.type == pa.float64() and bool((np.abs(numbers_of(items)) >= EXACT).any())
+
+
 def _json_of(batch: Batch) -> pa.Array:
     """Converts numbers, strings or lists to canonical JSON."""
+    if batch.unrounded is not None:
+        return batch.unrounded
     array = batch.array
     if pa.types.is_null(array.type) or pa.types.is_integer(array.type):
         return array.cast(pa.string())

@@ -67,6 +67,7 @@ from tracekit.trace.building.vectors import VECTORS
 from tracekit.trace.columns import AnyColumn, Column
 from tracekit.trace.schema import FIELD, KINDS, REQUIRED, Type
 from tracekit.trace.trace import TORN, Trace
+from tracekit.trace.values.long_integers import digit_columns, may_be_rounded
 from tracekit.vocabulary import domain_fields, find_field
 
 NAME = "tracekit-jsonl"
@@ -357,11 +358,12 @@ class _FileReader:
         }
         names = [name for name in names if name not in clocks]
         built = (parallel_map if self.text.size >= json_cells.BULK_FROM else map)(
-            self._column, names
+            self._columns, names
         )
         columns = {
             name: column
-            for name, column in zip(names, built, strict=True)
+            for of_field in built
+            for name, column in of_field.items()
             if name in metadata.columns or name in ("process", "kind") or column.filled.any()
         }
         processes, vectors = build_columns(clocks, metadata.processes, columns["process"], at)
@@ -393,14 +395,17 @@ class _FileReader:
             )
         return NativeLog(trace, metadata, lines, has_own_lines=not added, is_closed=metadata.closed)
 
-    def _column(self, name: str) -> AnyColumn:
-        """Builds the column of a field, and lets go of its batches."""
+    def _columns(self, name: str) -> dict[str, AnyColumn]:
+        """Builds the column of a field and any that has its digits, and lets go of its batches."""
         field = self.fields.pop(name, None)
         if field is None:
             field = _collector("", self.metadata.columns.get(name, Type.TEXT), _ignore)
             field.skip(self.count)
         assert not isinstance(field, Clocks), "clocks need their components"
-        return field.column()
+        column = field.column()
+        if isinstance(field, Values) and field.want is None and may_be_rounded(column):
+            return {name: column, **digit_columns(name, field.as_json())}
+        return {name: column}
 
     def _locations(self, columns: dict[str, AnyColumn], lines: Int64) -> dict[str, AnyColumn]:
         """Returns `source` and `line` columns, unless the events have their own."""

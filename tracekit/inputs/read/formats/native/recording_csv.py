@@ -65,7 +65,8 @@ from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, ma
 from tracekit.trace.schema import FIELD, KINDS, NUMERIC, REQUIRED, Type
 from tracekit.trace.tables.arrow_types import schema_spelling
 from tracekit.trace.tables.row_order import in_written_order
-from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, VALUE_SPELLING, Trace
+from tracekit.trace.trace import CSV_ESCAPED, CSV_METADATA, DIGITS, VALUE_SPELLING, Trace
+from tracekit.trace.values.long_integers import digit_columns, may_be_rounded
 from tracekit.vocabulary import domain_fields, find_field
 
 NAME = "tracekit-csv"
@@ -168,10 +169,10 @@ def read_chunk(path: Path, scope: ChunkScope) -> NativeLog:
     clocks = {
         name: field for name in VECTORS if isinstance(field := fields.pop(name, None), Clocks)
     }
-    build = partial(_column, fields, text.size)
+    build = partial(_columns, fields, text.size)
     names = list(fields)
     built = (parallel_map if text.size >= json_cells.BULK_FROM else map)(build, names)
-    columns = dict(zip(names, built, strict=True))
+    columns = {name: column for of_field in built for name, column in of_field.items()}
     columns.pop(CSV_ESCAPED, None)
     notes = columns.pop(CSV_METADATA, None)
     if isinstance(notes, Column):
@@ -266,7 +267,7 @@ def _read_metadata(cells: Column, lines: Int64, metadata: Metadata) -> None:
 
 def _type(name: str) -> Type | None:
     field = find_field(name)
-    if name in (CSV_METADATA, VALUE_SPELLING):
+    if name in (CSV_METADATA, VALUE_SPELLING) or name.endswith(DIGITS):
         return Type.TEXT
     if field is None:
         return None
@@ -347,12 +348,19 @@ def _narrowed(numbers: pa.Array) -> pa.Array:
     )
 
 
-def _column(fields: dict[str, Field], size: int, name: str) -> AnyColumn:
-    """Builds the column of a field, and lets go of its batches."""
+def _columns(fields: dict[str, Field], size: int, name: str) -> dict[str, AnyColumn]:
+    """Builds the column of a field and any that has its digits, and lets go of its batches."""
     field = fields.pop(name)
     assert not isinstance(field, Clocks), "clocks need their components"
-    column = field.column()
-    kind = _type(name)
+    written = field.column()
+    column = _with_inferred_type(written, _type(name), size)
+    if column is not written and may_be_rounded(column):
+        return {name: column, **digit_columns(name, written)}
+    return {name: column}
+
+
+def _with_inferred_type(column: AnyColumn, kind: Type | None, size: int) -> AnyColumn:
+    """Converts strings to the type that they all spell, if the schema's `kind` allows it."""
     if kind not in (None, Type.TEXT_OR_INT) or not isinstance(column, Column) or not column.texts:
         return column
     if column.mask is None:

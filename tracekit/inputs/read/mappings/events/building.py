@@ -149,6 +149,7 @@ def _column(target: str, values: Values, *, typed: bool, appends: bool) -> AnyCo
         target not in FIELD
         and target not in domain_fields()
         and kinds in ({bool}, {float}, {int, float})
+        and not any(type(item) is int and abs(item) > exact_json.EXACT for item in values.items)
     ):
         return _expand(values, values.items, pa.bool_() if kinds == {bool} else pa.float64())
 
