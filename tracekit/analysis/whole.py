@@ -13,8 +13,9 @@ from tracekit.analysis.blame.ranking import assign_blame
 from tracekit.analysis.progress.check import with_progress
 from tracekit.analysis.request import Request, note_unclaimed, note_waived, require_examined
 from tracekit.analysis.result import RunResult, TraceSummary
+from tracekit.analysis.verdicts.doubts import OPEN_FAMILIES
 from tracekit.analysis.verdicts.strength import count_operations
-from tracekit.analysis.verdicts.weighing import OPEN_FAMILIES, guesses_of_run, require_shown, weigh
+from tracekit.analysis.verdicts.weighing import guesses_of_run, require_shown, weigh
 from tracekit.base import shell
 from tracekit.base.arrays import unique
 from tracekit.base.immutable import amend

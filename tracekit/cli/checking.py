@@ -7,7 +7,7 @@ from collections.abc import Container, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import click
 
@@ -36,10 +36,19 @@ from tracekit.trace.provenance.accounts import DRAFTED
 from tracekit.trace.run import PROGRESS
 
 if TYPE_CHECKING:
+    from tracekit.cli.unchecked import UncheckedLogs
     from tracekit.execution import Execution
     from tracekit.inputs.config import Config
     from tracekit.inputs.find.paths import Files
     from tracekit.report.ci.groups import RunGroup
+
+
+class _Page(NamedTuple):
+    """A run for the report, with the arguments that make a command read it again."""
+
+    result: RunResult
+    execution: Execution
+    arguments: Sequence[str]
 
 
 def check_files(
@@ -69,8 +78,7 @@ def check_files(
     _warn_about_inputs(inputs, config, unused_settings, unknown)
 
     checked: list[CheckedRun] = []
-    pages: list[tuple[RunResult, Execution]] = []
-    page_arguments = []
+    pages: list[_Page] = []
     among = len(inputs.runs) + len(inputs.errors)
     are_many = among > FEW_RUNS and len(inputs.runs) > 1
     is_fruitless = partial(_is_fruitless, verbose=delivery.verbose, are_many=are_many)
@@ -87,9 +95,9 @@ def check_files(
         execution = result.execution
         result = replace(result, notes=(*result.notes, *unused_settings), execution=None)
         if report and execution:
-            pages.append((result, execution))
             named = arguments if among == 1 else paths
-            page_arguments.append(shell.inputs(named) + as_options(config.settings(*paths).from_))
+            options = as_options(config.settings(*paths).from_)
+            pages.append(_Page(result, execution, shell.inputs(named) + options))
 
         run = delivery.apply_baseline(CheckedRun(result, tuple(paths)))
         checked.append(run)
@@ -118,6 +126,31 @@ def check_files(
         _suggest_lines(checked, sources.paths)
     if left_out := sum(NOT_CHECKED in run.result for run in checked):
         warn(f"interrupted: {count(left_out, 'run')} not checked")
+    return _finish(
+        outcome,
+        config,
+        delivery,
+        report,
+        pages=pages,
+        groups=groups,
+        fruitless=fruitless,
+        unchecked=unchecked,
+    )
+
+
+def _finish(
+    outcome: Outcome,
+    config: Config,
+    delivery: Delivery,
+    report: Report | None,
+    *,
+    pages: Sequence[_Page],
+    groups: Sequence[RunGroup],
+    fruitless: Sequence[CheckedRun],
+    unchecked: UncheckedLogs | None,
+) -> int:
+    """Writes the requested files, prints the closing lines, and returns the exit code."""
+    has_results = len(outcome.runs) > len(fruitless)
     outcome = delivery.write(outcome)
 
     written_report = None
@@ -125,14 +158,14 @@ def check_files(
     if report and (pages or unchecked):
         with collect_error(unwritten), status("writing the report"):
             is_draft_wanted = any(config.settings(*run.files).from_ for run in fruitless)
-            if unchecked and len(checked) == len(fruitless) and not is_draft_wanted:
+            if unchecked and not has_results and not is_draft_wanted:
                 unchecked.write_page(report)
             else:
-                _write_report(pages, page_arguments, report, outcome, groups)
+                _write_report(pages, report, outcome, groups)
             written_report = report.path
     outcome = replace(outcome, unwritten=unwritten)
 
-    if len(checked) > len(fruitless):
+    if has_results:
         delivery.show_summary(outcome, written_report, groups)
     elif unchecked:
         unchecked.close(delivery, outcome.exit_code, written_report)
@@ -151,22 +184,21 @@ def _is_fruitless(run: CheckedRun, *, verbose: bool, are_many: bool) -> bool:
 
 
 def _write_report(
-    pages: Sequence[tuple[RunResult, Execution]],
-    arguments: Sequence[Sequence[str]],
+    pages: Sequence[_Page],
     report: Report,
     outcome: Outcome,
     groups: Sequence[RunGroup],
 ) -> None:
     from tracekit.report.html import write_report
 
-    drawn = {id(result) for result, _ in pages}
+    drawn = {id(page.result) for page in pages}
     undrawn = [run.name for run in outcome.runs if id(run.result) not in drawn]
     write_report(
-        pages,
+        [(page.result, page.execution) for page in pages],
         report.path,
         size=report.size,
         assets=report.assets,
-        arguments=arguments,
+        arguments=[page.arguments for page in pages],
         lines=report.lines,
         groups=groups if groups and not undrawn else None,
         missing=[*outcome.errors, *undrawn],

@@ -11,7 +11,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from tracekit.analysis.result import RunResult
-from tracekit.analysis.verdicts.weighing import reads
+from tracekit.analysis.verdicts.doubts import reads
 from tracekit.base.statements import facts_of
 from tracekit.inputs.read.language.verbs import find_verb
 from tracekit.results import CheckResult, Verdict

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from tracekit.analysis.verdicts.doubts import ONE_CHECK
 from tracekit.analysis.verdicts.draft_suspicions import drafts_of
-from tracekit.analysis.verdicts.weighing import MAY_BE_MISREAD, ONE_CHECK
+from tracekit.analysis.verdicts.weighing import MAY_BE_MISREAD
 from tracekit.analysis.whole import analyze
 from tracekit.trace.run import about_subjects
 from tracekit.trace.trace import Trace

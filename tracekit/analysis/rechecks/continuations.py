@@ -22,7 +22,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from tracekit.analysis.result import RunResult
-from tracekit.analysis.verdicts.weighing import weigh_against
+from tracekit.analysis.verdicts.readings import weigh_against
 from tracekit.base.statements import Assumed
 from tracekit.checks.consistency import ladder
 from tracekit.checks.consistency.initial import AS_FIRST_READ

@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from tracekit.analysis.result import RunResult
-from tracekit.analysis.verdicts.weighing import Doubt, apply_doubts
+from tracekit.analysis.verdicts.doubts import Doubt, apply_doubts
 from tracekit.base.statements import Statement, Why
 from tracekit.base.words import clean
 from tracekit.results import Verdict

@@ -8,7 +8,7 @@ may lack, such as message ids.
 
 from __future__ import annotations
 
-from tracekit.analysis.verdicts.weighing import reads
+from tracekit.analysis.verdicts.doubts import reads
 from tracekit.base.statements import Statement, Why, code_of, facts_of
 from tracekit.execution import Execution
 from tracekit.results import CheckResult, Verdict

@@ -1,0 +1,137 @@
+"""What a doubt about a verdict is, which checks it concerns, and how it withdraws their verdicts.
+
+A doubt usually starts from a field, as when an unread line may have recorded `raft.vote`. `reads`
+tells which checks could use that field. It goes by whole families, and so errs toward too many.
+That may cost an answer, whereas too few could leave a wrong verdict standing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Sequence
+from dataclasses import replace
+
+from tracekit.base.immutable import immutable
+from tracekit.base.statements import Statement, Why, has_code
+from tracekit.execution import Execution
+from tracekit.results import CheckResult, Verdict
+from tracekit.trace.provenance.guesses import (
+    ANY_FIELD,
+    Alternative,
+    Guess,
+)
+from tracekit.trace.trace import Trace
+
+Judge = Callable[[Execution, Collection[str] | None], Sequence[CheckResult]]
+"""Runs the checks that the user asked for, or only those of them that are listed."""
+
+HISTORY_FAMILIES = ("consistency", "session", "isolation", "theory", "watch")
+MESSAGE_FAMILIES = ("clock", "channel", "timing", "broadcast", "snapshot")
+FAMILIES_READING = {
+    **dict.fromkeys(("f", "key", "value", "op", "txn", "history", "replica"), HISTORY_FAMILIES),
+    **dict.fromkeys(("message", "peer", "lamport", "vclock", "carried"), MESSAGE_FAMILIES),
+    **dict.fromkeys(
+        ("time_ns", "true_time_ns"), (*HISTORY_FAMILIES, "clock", "timing", "lock", "request")
+    ),
+    "commit": ("atomic-commit",),
+    "hlc": ("clock",),
+    "span": ("request",),
+}
+"""By field or domain, the families that read it, apart from the family that has the domain's
+name."""
+IGNORING_VALUES = {
+    "smr.command": ("smr.prefix",),
+    "raft.entry_digests": (
+        "raft.election-safety",
+        "raft.one-vote-per-term",
+        "raft.term-monotonic",
+        "raft.commit-index-monotonic",
+    ),
+}
+"""By field, the checks of its family to which its values make no difference. `lock.token` has none,
+because it pairs each release with its grant."""
+OPEN_FAMILIES = ("monitor", "predicate")
+"""Their checks are the user's own, and may read anything."""
+ONE_CHECK = "check:"
+"""Starts a subject of a question that is the name of a check, and not of a field."""
+DECIDED = (Verdict.HOLDS, Verdict.VIOLATED)
+
+
+@immutable
+class Doubt:
+    """Why one check's verdict does not stand, and the steps that would settle it."""
+
+    result: CheckResult
+    reason: Statement
+    steps: tuple[str, ...]
+
+
+def apply_doubts(doubts: Iterable[Doubt], results: Sequence[CheckResult]) -> dict[str, CheckResult]:
+    """Returns the results by name, with UNKNOWN in place of each verdict that is in doubt."""
+    weighed = {result.check: result for result in results}
+    for doubt in doubts:
+        weighed[doubt.result.check] = withdraw(weighed.get(doubt.result.check, doubt.result), doubt)
+    return weighed
+
+
+def withdraw(result: CheckResult, doubt: Doubt) -> CheckResult:
+    """Makes a result UNKNOWN. Its violations become suspects."""
+    suspects = [
+        doubt.reason.reworded(f"suspected: {violation.summary}")
+        for violation in result.violations[:1]
+    ]
+    return replace(
+        result,
+        required=result.required or doubt.result.required,
+        reasons=tuple(dict.fromkeys([*result.reasons, doubt.reason, *suspects])),
+        tried=tuple(dict.fromkeys([*result.tried, *doubt.steps])),
+        suspected=result.violations or result.suspected,
+        violations=(),
+        violations_total=0,
+        certificate=None,
+        implied_by=None,
+        remark="",
+    )
+
+
+def ambiguity(result: CheckResult, guess: Guess, other: Alternative, outcome: str) -> Doubt:
+    """Spells out both readings, and the option that chooses each."""
+    sentence = (
+        f"The verdict depends on a guess: {guess.chosen}. But {other.evidence}. "
+        f"If {other.reading}, {outcome}"
+    )
+    otherwise = "if not" if len(guess.alternatives) == 1 else f"if {other.reading}"
+    steps = (f"if the guess is right: {guess.declare}", f"{otherwise}: {other.declare}")
+    return Doubt(
+        result,
+        Statement(Why.AMBIGUOUS, sentence),
+        (other.declare,) if other.declare == guess.declare else steps,
+    )
+
+
+def reads(check: str, fields: Collection[str]) -> bool:
+    """Whether a check may read one of the fields."""
+    family = check.partition(".")[0]
+    domains = {field.partition(".")[0] for field in fields}
+    if ANY_FIELD in domains or family in domains or (domains and family in OPEN_FAMILIES):
+        return True
+    return any(family in FAMILIES_READING.get(domain, ()) for domain in domains)
+
+
+def concerns(check: str, subjects: Collection[str], trace: Trace) -> bool:
+    """Whether a doubt about some fields, domains or checks may change a check's verdict."""
+    if ONE_CHECK + check in subjects:
+        return True
+    if trace.run.is_described:  # A draft's doubt may also mean that such events are missing.
+        subjects = [name for name in subjects if check not in IGNORING_VALUES.get(name, ())]
+    return reads(check, subjects)
+
+
+def is_shown(result: CheckResult) -> bool:
+    """Whether the output explains this result. It says little about undecided optional checks."""
+    return result.required or result.verdict in DECIDED
+
+
+def examined_nothing(result: CheckResult) -> bool:
+    return result.verdict not in DECIDED and (
+        not result.reasons or has_code(result.reasons, Why.NOTHING_EXAMINED)
+    )
