@@ -8,10 +8,10 @@ from itertools import permutations
 import pytest
 
 import tracekit
-from tests.inputs.open.test_pieces import outcome
 from tracekit.analysis.parts.rows import stack
 from tracekit.cli.main import main
-from tracekit.inputs.read.formats.native import recording
+from tracekit.inputs.open import pieces
+from tracekit.inputs.parse.json import cells
 from tracekit.inputs.read.formats.native.json_values import Values
 from tracekit.monitors import rule
 from tracekit.trace.join import in_sequence, join
@@ -86,12 +86,18 @@ def test_concatenating_keeps_the_numbers(tmp_path, tickets):
 @pytest.mark.parametrize(
     "tickets", [*TICKETS.values(), (1, "NaN", 2.5), (2**70, "Infinity", 1e300), (2**70, "x", 1)]
 )
-def test_bulk_parsing_agrees_with_parsing_each_line(tmp_path, tickets):
+def test_bulk_parsing_agrees_with_parsing_each_line(tmp_path, monkeypatch, tickets):
     log = write_log(tmp_path / "run.jsonl", tickets)
-    expected = outcome(recording.read, log)
-    assert "ticket" in expected
-    assert outcome(recording.read, log, bulk=True) == expected
-    assert outcome(recording.read, log, piece=64, bulk=True) == expected
+
+    def read_rows():
+        trace = tracekit.read_trace(log)
+        return repr([trace.fields(row) for row in range(3)])  # NaN does not equal itself.
+
+    expected = read_rows()
+    monkeypatch.setattr(cells, "BULK_FROM", 0)
+    assert read_rows() == expected
+    monkeypatch.setattr(pieces, "PIECE", 64)
+    assert read_rows() == expected
 
 
 def collect(*batches):
