@@ -131,6 +131,18 @@ def test_predicates_compare_exactly(tmp_path, expression, verdict):
     assert tracekit.analyze(log, never=expression).verdict == verdict
 
 
+@pytest.mark.parametrize("other", ["1e24", 'limit["a"]', 'amount["b"]'])
+def test_a_long_integer_equals_its_spelling_with_an_exponent(tmp_path, other):
+    rows = [
+        {"process": "a", "kind": "internal", "amount": 10**24, "limit": 1e24},
+        {"process": "b", "kind": "internal", "amount": 1e24},
+    ]
+    log = tmp_path / "run.jsonl"
+    log.write_text("".join(json.dumps(row) + "\n" for row in rows))
+    assert tracekit.analyze(log, never=f'amount["a"] > {other}').verdict == "holds"
+    assert tracekit.analyze(log, never=f'amount["a"] >= {other}').verdict == "violated"
+
+
 def test_a_finding_shows_the_exact_values_of_a_field_without_a_domain(tmp_path):
     log = write_log(tmp_path / "run.jsonl", UNSIGNED)
     (violation,) = tracekit.analyze(log, never='ticket["a"] < ticket["b"]').violations

@@ -40,7 +40,7 @@ from tracekit.order.happens_before import HappensBefore
 from tracekit.trace.columns import Column
 from tracekit.trace.schema import NEMESIS, Kind
 from tracekit.trace.trace import DIGITS
-from tracekit.trace.values.long_integers import exact_values
+from tracekit.trace.values.long_integers import as_spelled, exact_values
 
 NEGATED = {"==": "!=", "!=": "==", "<": ">=", "<=": ">", ">": "<=", ">=": "<"}
 
@@ -308,6 +308,8 @@ class Binder:
             if code < 0:
                 self.unseen[f'{field.name} is never "{value}" in this run'] = None
             value = code
+        elif self._has_digits(field):
+            value = as_spelled(value)
         truth: Truth = states.known & OPERATORS[operator](states.values, value)
         return truth | ~states.known if operator == "!=" else truth
 
@@ -334,7 +336,14 @@ class Binder:
             codes = {text: code for code, text in enumerate(a.texts.to_pylist())}
             table = np.array([codes.get(text, -2) for text in b.texts.to_pylist()] + [-1])
             right = States(table[right.values], right.known)
+        if self._has_digits(comparison.left) != self._has_digits(comparison.right):
+            return _as_exact(left), _as_exact(right)
         return left, right
+
+
+def _as_exact(states: States) -> States:
+    numbers = list(map(as_spelled, states.values.tolist()))
+    return States(np.array(numbers, object), states.known)
 
 
 _WORDS = {"text": "a string", "bool": "true or false", "number": "a number"}

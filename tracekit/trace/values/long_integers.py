@@ -19,13 +19,14 @@ import json
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from decimal import Decimal
 from typing import Any
 
 import numpy as np
 import pyarrow as pa
 
 from tracekit.base.arrays import Int64
-from tracekit.base.exact_json import EXACT, replace_floats, whole
+from tracekit.base.exact_json import EXACT, replace_floats
 from tracekit.trace.columns import AnyColumn, Column, ListColumn, from_arrow, from_values, matching
 from tracekit.trace.trace import DIGITS, Trace
 
@@ -75,12 +76,18 @@ def exact_values(trace: Trace, name: str, rows: Int64) -> list[Any]:
     return list(map(_restore, rounded, digits))
 
 
+def as_spelled(number: float) -> int | float:
+    """Returns a whole float as the integer that it spells, so that 1e24 equals 10**24."""
+    is_whole = isinstance(number, float) and number.is_integer()
+    return int(Decimal(repr(number))) if is_whole else number
+
+
 def _restore(rounded: Any, digits: Any) -> Any:
     """Returns what the digits say, unless the user has since edited them or the value."""
     with suppress(TypeError, ValueError, RecursionError):
         if digits and json.loads(digits, parse_int=float) == rounded:
             return json.loads(digits)
-    return replace_floats(rounded, whole)  # Adding 95.0 to a long integer would round it.
+    return replace_floats(rounded, as_spelled)  # Adding 95.0 to a long integer would round it.
 
 
 def _number_type(column: AnyColumn) -> np.dtype[Any]:
