@@ -1,4 +1,4 @@
 """The version; the package takes it from here."""
 
-VERSION = "0.4.0"
+VERSION = "0.5.0"
 TOOL = f"tracekit {VERSION}"
